@@ -96,6 +96,8 @@ function mergeSameKind(a, b) {
   if (a.kind === 'string') return { ...a, values: a.values && b.values && [...new Set([...a.values, ...b.values])] };
   if (a.kind !== 'object') return a;
   const names = new Set([...a.fields, ...b.fields].map(({ name }) => name));
+  // C++ initializers depend on the order of fields. This one was released as the last, before an earlier variant had it.
+  if (names.delete('accept_data_risk')) names.add('accept_data_risk');
   const fields = [...names].map((name) => {
     const [left, right] = [a, b].map(({ fields }) => fields.find((field) => field.name === name));
     if (!left || !right) return { ...(left ?? right), isRequired: false };

@@ -39,9 +39,13 @@ export const GENERAL_ADVICE: Readonly<Partial<Record<VerdictCode, string>>> = {
 };
 
 const MOVE_DATA = 'with volume export and volume import';
-export const RESTIC_HINT = 'For a backup in restic, use volume restore instead of volume import.';
-/** The wipe is not among the suggested commands, because people run those from top to bottom. */
-const WIPE = 'As a last resort, app wipe replaces the instance with one that has empty volumes.';
+
+/** Names the alternatives to an import. They are not among the suggested commands, which people run from top to bottom. */
+export function describeRecovery(restored: string, deleted: string): string {
+  const deletion = sh`mesoctl volume delete ${deleted}`;
+  const wipe = deleted.includes(':') ? '' : 'app wipe or ';
+  return `For a backup in restic, run "${sh`mesoctl volume restore ${restored} --agent AGENT`}" instead of the import. As a last resort, ${wipe}"${deletion}" lets it start with empty volumes.`;
+}
 
 const AGENT_STEPS: Readonly<Record<RestartBlocker['obstacle'], string>> = {
   absent: 'Start an agent with that work directory, on that machine or on another one that has its disks.',
@@ -160,7 +164,8 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
       text: 'Wait for a minute, and start any agent that is still RECOVERED.',
       commands: ['mesoctl agent list'],
     };
-  if (hold === 'missing') return { text: `Import a backup. ${RESTIC_HINT} ${WIPE}`, commands: [importElsewhere] };
+  if (hold === 'missing')
+    return { text: `Import a backup. ${describeRecovery(own, own)}`, commands: [importElsewhere] };
   if (hold === 'outdated')
     return {
       text: 'Import a backup. To start with the outdated data, export it to a file and import that. Deleting the copy starts the instance with empty volumes.',
@@ -169,14 +174,14 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   if (obstacle === undefined && hold === 'unrestored') {
     const volume = sharedVolumeIn(reservation) ?? `${own}:${reservation.unrestoredVolumes?.[0]}`;
     return {
-      text: 'Wait for the restore, or repeat it with --replace. To start on volumes from different times instead, export this one and import that file.',
+      text: `Wait for the restore, or repeat it, as in "${sh`mesoctl volume restore ${name.split(':')[0] ?? name} --replace`}". To start on volumes from different times instead, export this one and import that file.`,
       commands: [sh`mesoctl volume export ${volume} FILE`, sh`mesoctl volume import ${volume} FILE --replace`],
     };
   }
   if (obstacle === undefined)
     return hold === 'importing'
       ? {
-          text: 'Wait for the import. If it has failed, repeat it or delete those volumes.',
+          text: `Wait for the import. If it has failed, repeat it, or run "${sh`mesoctl volume delete ${own}`}".`,
           commands: [sh`mesoctl volume list ${name}`],
         }
       : { text: 'Check that the agent still has the reservation.', commands: [sh`mesoctl agent show ${place.host}`] };
@@ -185,7 +190,7 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   // it is intact.
   if (obstacle !== 'absent' && obstacle !== 'away') return { text, commands };
   return {
-    text: `${text} The instance is not replaced automatically. If its disks are lost, scale the app to 0, import a backup on another agent, and scale it up. ${RESTIC_HINT} ${WIPE}`,
+    text: `${text} The instance is not replaced automatically. If its disks are lost, scale the app to 0, import a backup on another agent, and scale it up. ${describeRecovery(own, own)}`,
     commands: [...commands, sh`mesoctl app scale ${name} 0`, importElsewhere],
   };
 }

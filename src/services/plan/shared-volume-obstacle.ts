@@ -6,9 +6,10 @@
 import { formatMegabytes } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { describeVolumeWait } from '../api/messages/reservation-messages.js';
+import { uuidOf } from '../api/records/instance-id.js';
 import type { ReservationStatus, SharedVolumeStatus } from '../api/records/reservations.js';
 import { splitSharedVolume } from '../spec/shared-volumes.js';
-import { adviseOnBlocker, adviseOnReservation, RESTIC_HINT } from './app-advice.js';
+import { adviseOnBlocker, adviseOnReservation, describeRecovery } from './app-advice.js';
 
 const code = 'volume-unavailable';
 
@@ -62,7 +63,7 @@ function findAccessObstacle({ current, volume }: SharedVolumeStatus, all: readon
   const advice = adviseOnBlocker({ full, host: place.host, obstacle: obstacle ?? 'absent' });
   if (isMissing !== true && obstacle !== 'absent' && obstacle !== 'away') return { code, cause, advice } as const;
   const { project } = splitSharedVolume(volume);
-  const text = `${advice.text} Nothing starts on an empty volume. If the disk is lost, stop the project, import a backup on another agent, and start it. ${RESTIC_HINT}`;
+  const text = `${advice.text} Nothing starts on an empty volume. If the disk is lost, stop the project, import a backup on another agent, and start it. ${describeRecovery(volume, `${volume}/${uuidOf(current.instanceId).slice(0, 8)}`)}`;
   // Suggest imports only for the agent's volumes in the same state, because an agent can lose one volume and keep the
   // rest.
   const lost = all.filter((one) => one.current?.place.agentId === place.agentId && one.current.isMissing === isMissing);

@@ -139,7 +139,7 @@ export function dataVersionOf({ appId, data, instanceId, lineage }: Reservation)
 
 /**
  * Returns why the reservation's volumes may not hold the data that their service last wrote. No task starts on them
- * unless this is undefined. See core/volumes/DESIGN.md.
+ * unless this is undefined. See src/services/core/volumes/DESIGN.md.
  */
 export function dataHoldOf(reservation: ReservationStatus) {
   if (reservation.restoreHold !== undefined) return 'unverified';

@@ -94,6 +94,7 @@ describe.each(['shared', 'per-instance'])('a service with %s volumes', (kind) =>
     expect(shop.tasks).toEqual([]);
     expect(shop.problem).toMatchObject({ code: 'down', cause: expect.stringContaining('is not in the cluster') });
     expect(shop.obstacleOf('db')?.advice?.commands).toContainEqual(expect.stringContaining('volume import'));
+    expect(shop.obstacleOf('db')?.advice?.text).toMatch(/mesoctl volume restore shop.*mesoctl volume delete shop/);
     world.moveDisk(agentId, 'a3');
     shop.rest();
     expect([shop.tasks, shop.volumeIds]).toEqual([['db a3'], volumeIds]);

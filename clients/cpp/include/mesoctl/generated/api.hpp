@@ -1538,7 +1538,7 @@ struct PerformActionRequest {
   std::optional<bool> keep_secrets{};
   /// Changes nothing, and returns the `plan` or the refusal.
   std::optional<bool> dry_run{};
-  /// Also restores the services whose data a later version may have upgraded.
+  /// Rolls a project's service back even if that risks its data.
   std::optional<bool> accept_data_risk{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;

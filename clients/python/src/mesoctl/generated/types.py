@@ -1129,7 +1129,7 @@ class PerformActionRequest(TypedDict):
     dry_run: NotRequired[bool]
     """Changes nothing, and returns the `plan` or the refusal."""
     accept_data_risk: NotRequired[bool]
-    """Also restores the services whose data a later version may have upgraded."""
+    """Rolls a project's service back even if that risks its data."""
 
 class PlanRequestPendingSecret(TypedDict):
     """Secrets that the client will set before it applies the documents."""

@@ -2386,9 +2386,9 @@ public final class Types {
     public Boolean dryRun() { return readField("dry_run", BOOLEAN); }
     /** Changes nothing, and returns the <code>plan</code> or the refusal. */
     public PerformActionRequest dryRun(boolean value) { set("dry_run", value); return this; }
-    /** Also restores the services whose data a later version may have upgraded. */
+    /** Rolls a project's service back even if that risks its data. */
     public Boolean acceptDataRisk() { return readField("accept_data_risk", BOOLEAN); }
-    /** Also restores the services whose data a later version may have upgraded. */
+    /** Rolls a project's service back even if that risks its data. */
     public PerformActionRequest acceptDataRisk(boolean value) { set("accept_data_risk", value); return this; }
   }
 
