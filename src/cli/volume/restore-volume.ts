@@ -69,6 +69,9 @@ export function restoreVolumes(reference: string, id: string | undefined, flags:
             const options = { agent, data, replace, finish: index === snapshots.size - 1, signal: transfer.signal };
             const { messages, row, summary } = await importArchive(volume, watch(archive), options, catalog);
             for (const line of [...summary, ...(options.finish ? messages : [])]) transfer.report(line);
+            // The import itself warns only if it knows both versions.
+            if (replace && !(data && row.data) && rows.some((one) => one.id === row.id && one.state !== 'importing'))
+              transfer.report(`Warning: any writes to ${row.reference} since that backup were overwritten.`);
             restored.push({ volume: volumeToJson(row), backup: backupToJson(snapshot) });
           }
       });

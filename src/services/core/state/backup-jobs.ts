@@ -34,8 +34,8 @@ import { expandNetwork } from '../../spec/network/scope.js';
 import { projectNameOf, serviceNameOf } from '../../spec/project-spec.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
-import { compareByPreference, hasCurrentData, isReservationRetained } from './reservation-index.js';
-import { joinVolumes } from './volume-sets.js';
+import { compareByPreference, compareBySeniority, hasCurrentData, isReservationRetained } from './reservation-index.js';
+import { declaredSpecOf, joinVolumes } from './volume-sets.js';
 
 /** A project, or an app outside a project, that has `backup`. */
 interface BackupSubject {
@@ -93,8 +93,13 @@ export function* listBackupSubjects(view: ServicesView, { jobs }: JobsView): Ite
     running.delete(app.lastConfigChangeAt);
     return [app, ...older.filter((one) => running.delete(one.lastConfigChangeAt))].map(({ spec }) => spec);
   };
-  for (const [name, [{ plan, steps }]] of view.projects)
-    if (plan.spec.backup) yield { name, settings: plan.spec.backup, services: Object.keys(steps).flatMap(specsOf) };
+  for (const [name, project] of view.projects) {
+    const [{ plan, steps }] = project;
+    if (plan.spec.backup === undefined) continue;
+    // Keep the file's order, because imports also map file owners for the first service that mounts a volume.
+    const ids = [...Object.values(declaredSpecOf(project).services).map(({ spec }) => spec.id), ...Object.keys(steps)];
+    yield { name, settings: plan.spec.backup, services: [...new Set(ids)].flatMap(specsOf) };
+  }
   for (const [id, { spec }] of view.apps)
     if (spec.backup) yield { name: id.slice(1), settings: spec.backup, services: specsOf(id) };
 }
@@ -176,7 +181,7 @@ function* sharedUnitsOf(view: ServicesView, subject: BackupSubject): Iterable<Ba
 function inStartOrder(copies: readonly ReservationStatus[]): readonly ReservationStatus[] {
   return copies
     .filter((one) => isReservationRetained(one) && hasCurrentData(one))
-    .sort((a, b) => (a.isSpare || b.isSpare ? compareByPreference(a, b) : 0) || a.createdAt - b.createdAt);
+    .sort((a, b) => (a.isSpare || b.isSpare ? compareByPreference(a, b) : 0) || compareBySeniority(a, b));
 }
 
 /** Returns, by instance id, the copies that the app does not use at its last number of instances above 0. */
@@ -186,9 +191,10 @@ export function findSurplusCopies(view: ServicesView, appId: string): ReadonlyMa
   const [current, ...earlier] = view.versionsOf(appId).map(({ spec }) => spec.instances);
   const count = [current, stopped?.kind === 'app' ? stopped.spec.instances : 0, ...earlier].find(Boolean);
   const copies = inStartOrder(view.reservationsOf(appId));
-  const newestUsed = Math.max(...copies.slice(0, count).map(({ createdAt }) => createdAt));
+  const joinedAtOf = ({ createdAt, joinedAt = createdAt }: Reservation) => joinedAt;
+  const newestUsed = Math.max(...copies.slice(0, count).map(joinedAtOf));
   const surplus = copies.slice(count ?? copies.length);
-  return new Map(surplus.map(({ createdAt, instanceId }) => [instanceId, createdAt < newestUsed ? 'older' : 'newer']));
+  return new Map(surplus.map((one) => [one.instanceId, joinedAtOf(one) < newestUsed ? 'older' : 'newer']));
 }
 
 function hasData(reservation: ReservationStatus): boolean {

@@ -13,7 +13,7 @@ import { absoluteId } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { persistentVolumesOf, volumeMountPathOf } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';
-import { splitSharedVolume } from '../../spec/shared-volumes.js';
+import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
 import type { ApiRequest } from '../api-request.js';
 import { change } from '../change.js';
 import { forEachInTimeSlices } from '../in-slices.js';
@@ -125,7 +125,10 @@ function ownerOf(view: ServicesView, volume: string, role: string): VolumeReport
   const { apps = [], jobs = [] } = findVolumeSet(view.projects.get(project), volume) ?? {};
   const isSource = (spec: AppSpec) =>
     projectNameOf(spec.id) === project && persistentVolumesOf(spec).some(({ containerPath }) => containerPath === name);
-  const user = apps[0] ?? jobs[0] ?? Array.from(view.apps.values(), ({ spec }) => spec).find(isSource);
+  const deployed = Object.keys(view.projects.get(project)?.[0].steps ?? {})
+    .flatMap((id) => view.apps.get(id)?.spec ?? [])
+    .find((spec) => sharedVolumesOf(spec).includes(volume));
+  const user = apps[0] ?? jobs[0] ?? deployed ?? Array.from(view.apps.values(), ({ spec }) => spec).find(isSource);
   return user?.role === role
     ? { imageSemantics: user.imageSemantics, hostUser: user.hostUser, user: user.user }
     : undefined;

@@ -284,10 +284,11 @@ it('runs on the agent of the volumes, and excuses unanswered checks for no longe
 
 const withData = (...all: typeof services) => ({ ...project(all, { data: 10 }), backup });
 
-it('keeps backing up a service that runs although the latest release omits it', () => {
-  const { plans, scenario } = start();
+it('keeps backing up a service that runs although the latest release omits it', async () => {
+  const { plans, scenario, volumes } = start();
   scenario.deploy({ ...project([sharing('db', ['data', 'wal'])], { data: 10, wal: 10 }), backup });
   expect(plans()).toEqual(['data,wal', 'own', 'own', 'uploads']);
+  expect((await volumes()).find(({ name }) => name === 'uploads')?.owner).toBeDefined();
 });
 
 it.each([sharing('db', ['data']), owning('db', { own: 10 })])(
