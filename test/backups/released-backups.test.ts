@@ -1,0 +1,152 @@
+/**
+ * Release 0.2.0 creates a project, and 0.3.0 backs it up. Steps 3 and 4 of docs/disaster-recovery.md then run as written
+ * on a new cluster of this build. disaster-recovery.test.ts covers steps 1 and 2, which read no backup.
+ */
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, expect, vi } from 'vitest';
+import { savedFiles } from '../contract/images/saved-image.js';
+import { waitForScheduler } from '../e2e/services-fixture.js';
+import { writeFiles } from '../harness/builders.js';
+import { type Cluster, freePorts, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
+import { mesoctlPath, projectRoot } from '../harness/process.mjs';
+import { createSteps } from '../harness/steps.js';
+import { busyboxLayer } from '../images/layers.js';
+import { tar } from '../unit/fetcher/archives.js';
+import { BUILD_TIMEOUT_MS, checkOutRelease, RELEASE_0_2_SECRETS, RELEASE_0_3 } from '../upgrade/released.js';
+
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 2 * BUILD_TIMEOUT_MS });
+
+const PAGE = readFileSync(join(projectRoot, 'docs/disaster-recovery.md'), 'utf8');
+const service = (...volumes: string[]) => ({
+  image: 'busybox',
+  command: ['sleep', '9999'],
+  stop_grace_period: '1s',
+  volumes,
+});
+const FIRST = { name: 'shop', services: { db: service('data:/data') }, volumes: { data: {} } };
+
+const step = createSteps();
+const home = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
+let cluster: Cluster;
+
+/** Runs a script in which `mesoctl` is the command of `version`, and returns its output. */
+async function run(version: string, script: string, status = 0): Promise<string> {
+  const env = { HOME: home, PATH: `${home}/${version}:${process.env.PATH}`, MESOCTL_MASTER: cluster.master.url };
+  const options = { cwd: home, env, extendEnv: false, stdin: 'ignore', all: true, reject: false } as const;
+  const { all, exitCode } = await execa('bash', ['-ec', script], options);
+  expect(exitCode, all).toBe(status);
+  return all;
+}
+
+function commandsOf(heading: string): string {
+  const section = PAGE.split(/^## /m).find((text) => text.startsWith(heading));
+  const lines = section?.match(/(?<=^ann\$ ).*/gm) ?? expect.unreachable(`${heading} has commands`);
+  return lines.join('\n').replace('GIT_URL', 'source');
+}
+
+async function start(version: string): Promise<void> {
+  const binPath = join(home, version, 'mesoctl');
+  // A restarted master reports its scheduler's previous address at first, so the port must not change.
+  const [port] = await freePorts(1);
+  cluster = await startCluster({
+    master: { binPath, args: ['--services', '--services-port', String(port)] },
+    agent: {
+      binPath,
+      args: ['--docker-registry', home],
+      resources: 'cpus:8;mem:8192;disk:16384',
+    },
+  });
+  chmodSync(cluster.scratchDir, 0o755);
+  await untilAgentsActive(cluster);
+  await waitForScheduler(cluster.master);
+}
+
+async function upgrade(version: string, daemons = [cluster.master, ...cluster.agents]): Promise<void> {
+  for (const daemon of daemons) {
+    daemon.binPath = join(home, version, 'mesoctl');
+    await daemon.restart();
+  }
+  await untilAgentsActive(cluster);
+  await waitForScheduler(cluster.master);
+}
+
+beforeAll(async () => {
+  chmodSync(home, 0o755);
+  const paths = {
+    '0.2.0': (await checkOutRelease(RELEASE_0_2_SECRETS)).binPath,
+    '0.3.0': (await checkOutRelease(RELEASE_0_3)).binPath,
+    current: mesoctlPath,
+  };
+  for (const [version, path] of Object.entries(paths)) {
+    mkdirSync(join(home, version));
+    symlinkSync(path, join(home, version, 'mesoctl'));
+  }
+  writeFiles(home, {
+    'backup.env': `RESTIC_REPOSITORY=${home}/repository\nRESTIC_PASSWORD=test-password\n`,
+    'busybox.tar': tar(savedFiles({ 'busybox:latest': { layers: [busyboxLayer()], config: { Env: ['PATH=/bin'] } } })),
+    '.gitconfig': '[user]\nname = Ann\nemail = ann@shop.test',
+  });
+  await start('0.2.0');
+});
+
+afterAll(async () => {
+  await cluster?.stop();
+  rmSync(home, { recursive: true });
+});
+
+step(
+  '0.3.0 backs up a volume that 0.2.0 has created, and its agent backs up another under a current master',
+  async () => {
+    writeFiles(join(home, 'source'), { 'compose.yaml': JSON.stringify(FIRST) });
+    await run(
+      '0.2.0',
+      `mesoctl app deploy source/compose.yaml; mesoctl app exec shop/db -- sh -c 'seq 50000 >/data/rows'`,
+    );
+    await upgrade('0.3.0');
+    const compose = {
+      ...FIRST,
+      services: { ...FIRST.services, web: service('uploads:/data', `${home}/logs:/logs`) },
+      volumes: { data: {}, uploads: {} },
+      'x-mesoctl': { backup: { secret: 'shop/backup' }, release: { stable_for: '1s' } },
+    };
+    writeFiles(join(home, 'source'), { 'compose.yaml': JSON.stringify(compose) });
+    const saved = await run(
+      '0.3.0',
+      `mkdir -m 777 repository logs; cd source
+    git init; git add .; git commit -m Start; mkdir secrets; touch secrets/.env
+    mesoctl secret set shop/backup --file ~/backup.env
+    mesoctl project deploy
+    mesoctl app exec shop/web -- sh -c 'echo photo >/data/upload'
+    mesoctl volume backup shop/db --init
+    set -a; . ~/backup.env; restic backup --tag shop-secrets secrets`,
+    );
+    expect(saved).toMatch(/Saved shop\/db\/\w+:data/);
+    await upgrade('current', [cluster.master]);
+    expect(await run('current', 'mesoctl volume backup shop/web')).toMatch(
+      /host path .* is not backed up.*Saved shop:uploads/s,
+    );
+    await cluster.stop();
+  },
+);
+
+step('the page restores both volumes, although the same file now creates a shared volume', async () => {
+  await start('current');
+  expect(await run('current', commandsOf('3.'))).toMatch(/host path .* is not backed up.*Restoring shop:data/s);
+  const read = 'mesoctl app exec shop/db -- tail -n1 /data/rows; mesoctl app exec shop/web -- cat /data/upload';
+  expect(await run('current', read)).toBe('50000\nphoto');
+  expect(await run('current', commandsOf('4.'))).toContain('Saved shop:data');
+});
+
+step('a wiped volume fails its backup until that is accepted, and 0.3.0 restores the backup before it', async () => {
+  const failed = await run(
+    'current',
+    `mesoctl app exec shop/db -- sh -c 'echo 1 >/data/rows'; mesoctl volume backup shop:data`,
+    1,
+  );
+  const [, restore, accept] = /has shrunk .* run "(.*)", or run "(.*)"/.exec(failed) ?? expect.unreachable(failed);
+  await run('current', `${accept}; mesoctl project stop shop`);
+  await run('0.3.0', `${restore} --env-file backup.env; mesoctl volume export shop:data | tar -xO | grep -x 50000`);
+});
