@@ -93,7 +93,8 @@ function deploy(backup: object, ...flags: string[]): Promise<string> {
     'x-mesoctl': {
       backup: { secret: 'shop/backup', max_pause: '2m', ...backup },
       release: { stable_for: '1s' },
-      volumes: { data: { size: '200M' }, wal: { size: '200M' } },
+      // The database outgrows this size, which must not prevent its restore.
+      volumes: { data: { size: '10M' }, wal: { size: '200M' } },
     },
     volumes: { data: {}, wal: {} },
     services: {

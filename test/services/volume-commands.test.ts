@@ -8,6 +8,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { assertPresent } from '../../src/base/assert.js';
 import { OperatorClient } from '../../src/client/operator-client.js';
+import { encodeTarHeader } from '../../src/runtime/archive/tar-writer.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { API_POLL, requestApi, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
@@ -217,7 +218,8 @@ step(
   'keeps the data after an oversized import, a disconnect and an agent crash',
   async () => {
     const agent = agentOf(first);
-    writeFileSync(path('big.tar'), tar([{ path: 'value', data: Buffer.alloc(11 << 20) }]));
+    const huge = { type: '0', path: 'value', linkPath: '', size: 1e14, mode: 0, uid: 0, gid: 0, mtimeNs: 0n };
+    writeFileSync(path('big.tar'), Buffer.concat([encodeTarHeader(huge), Buffer.alloc(11 << 20)]));
     expect(await run('import', 'db', path('big.tar'), '--replace')).toMatchObject(refusal(6, 'enlarge the volume'));
     const isIdle = async () =>
       stagedOn(agent).length === 0 && !(await (await fetch(`${agent.url}/volumes`)).text()).includes('used_by');

@@ -313,6 +313,17 @@ describe('a run with an earlier backup', () => {
     expect(log).toHaveBeenCalledWith('Warning: no backup covers db:/pg.');
   });
 
+  it.each([
+    [2047, true],
+    [2048, false],
+  ])('with %i bytes of space for the restore of 2K, warns: %s', async (space, warns) => {
+    const log = vi.fn();
+    const sizes = [{ entries: 2, bytes: 2048 }];
+    const clone = async () => ({ sizes, importSpace: [space], pauseMs: 0, read: vi.fn(), close: vi.fn() });
+    await backUp({}, { clone, log });
+    expect(/too full to restore.*needs 2K.*"size"/.test(log.mock.calls.join())).toBe(warns);
+  });
+
   it('records the lineage of the copy', async () => {
     const volumes = [{ id: 'v', app: 'db', instance: 'a', name: 'data', lineage: 'x', since: 5 }];
     expect(await backUp({}, { volumes })).toContain(',lineage=x,since=5,');

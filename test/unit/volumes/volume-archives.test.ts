@@ -119,6 +119,11 @@ describe('an import', () => {
     ['a truncated gzip stream', gzipSync(tar([file])).subarray(0, -4), 'unexpected end of file'],
     ['entries after the end marker', Buffer.concat([tar([file]), tar([file])]), 'data after its end marker'],
     ['more data than the volume holds', tar([{ path: 'big', size: 2 << 20 }]), 'enlarge the volume'],
+    [
+      'excess data, and names the size of all its files',
+      tar(['a', 'b', 'c'].map((path) => ({ path, data: Buffer.alloc(900_000) }))),
+      /at least 3M.*"size"/,
+    ],
     ['a path with ..', tar([{ path: '../file' }]), 'escapes the volume'],
     ['a hard link to the outside', tar([{ path: 'a', type: '1', linkPath: '../file' }]), 'escapes the volume'],
     ['a file below a link', tar([{ path: 'a', type: '2', linkPath: outside }, { path: 'a/file' }]), 'symbolic link'],

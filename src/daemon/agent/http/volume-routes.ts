@@ -171,12 +171,12 @@ async function importVolume(context: AgentHandlerContext, exchange: Exchange): P
   const mayReplace = exchange.query.get('replace') === 'true';
   const request = admitTransfer(context, exchange, mayReplace ? 'replace' : 'import');
   if (isRejection(request)) return exchange.reject(request);
-  const { role, sizeBytes: maxBytes } = request.volume;
+  const { role, sizeBytes } = request.volume;
   const keepsSetuid = mayImportSetuid(exchange, role, context.findView()?.forbidsRoot === true);
   const source: ArchiveSource = async (sink, stop) => {
     if ((await exchange.streamBody(sink, stop)) !== 'ended') throw disconnected();
   };
-  const result = await context.transfers.import({ ...request, maxBytes, mayReplace, keepsSetuid }, source);
+  const result = await context.transfers.import({ ...request, sizeBytes, mayReplace, keepsSetuid }, source);
   if (isRejection(result)) exchange.reject(result);
   else exchange.sendJson(JSON.stringify(result));
 }

@@ -157,6 +157,10 @@ async function saveClone(
     const args = [`--stdin-filename=${name}.tar`, `--host=${instance}`, `--time=${time}`, `--tag=${tags}`];
     await retryWhileLocked(run, () => restic.save(args, withProgress()));
     log(`Saved ${label}: ${formatBytes(bytes)}.`);
+    if (bytes > (clone.importSpace?.[index] ?? bytes))
+      log(
+        `Warning: the agent's disk may be too full to restore ${label}. A restore needs ${formatBytes(bytes)} of free space, and a volume of that "size".`,
+      );
   }
   log(`Backup ${backup} is complete.`);
 }

@@ -1,5 +1,6 @@
 /** Extracts a tar stream, which may be compressed, into the staging directory of an import. No link is followed. */
 import { constants, statSync } from 'node:fs';
+import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { formatBytes } from '../../../base/text/format.js';
 import type { VolumeImportResult } from '../../../wire/volume-transfer.js';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
@@ -25,6 +26,8 @@ export interface UnpackOptions {
 }
 
 const SETUID_AND_SETGID = 0o6000;
+/** An oversized archive is read up to this multiple of the limit. */
+const MAX_MEASURED_FACTOR = 10;
 const DEVICE_TYPES: readonly string[] = ['3', '4'];
 
 /** Resolves only if the archive is complete. Throws ArchiveFailure, system errors and decompression errors. */
@@ -54,10 +57,7 @@ async function unpackEntries(
   for (let entry: TarEntry | undefined = first; entry !== undefined; entry = await reader.next()) {
     result.entries += 1;
     result.bytes += entry.storedBytes;
-    if (result.bytes > maxBytes)
-      throw new ArchiveFailure(
-        `the archive holds more than the volume's size of ${formatBytes(maxBytes)}: enlarge the volume first`,
-      );
+    if (result.bytes > maxBytes) throw await tooLarge(reader, result.bytes, maxBytes);
     const metadata = { ...inodeMetadataOf(entry), ...mapOwner(entry), mtimeSecs: Math.max(0, entry.mtimeSecs) };
     if (entry.type === '0' && !keepsSetuid && (metadata.mode & SETUID_AND_SETGID) !== 0) {
       metadata.mode &= ~SETUID_AND_SETGID;
@@ -69,6 +69,19 @@ async function unpackEntries(
   await reader.requireEndMarker();
   await finishDirectories(tree, directory, { ...mapOwner(first), mode: 0o755, mtimeSecs: Date.now() / 1000 });
   return result;
+}
+
+/** Reads the rest of an oversized archive without storing it, so that the error can name the size that it needs. */
+async function tooLarge(reader: TarReader, seenBytes: number, maxBytes: number): Promise<ArchiveFailure> {
+  let bytes = seenBytes;
+  while (bytes < maxBytes * MAX_MEASURED_FACTOR) {
+    const entry = await reader.next().catch(() => undefined);
+    if (entry === undefined) break;
+    bytes += entry.storedBytes;
+  }
+  return new ArchiveFailure(
+    `the archive needs at least ${Math.ceil(bytes / BYTES_PER_MB)}M, but the volume's size and the agent's free disk space allow only ${formatBytes(maxBytes)}: free disk space, or enlarge the volume to that "size"`,
+  );
 }
 
 async function unpackEntry(

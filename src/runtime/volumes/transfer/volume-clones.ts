@@ -16,7 +16,7 @@ import type { VolumeLocks } from '../volume-locks.js';
 import type { CloneOptions, CloneSize } from './clone-volume.js';
 import type { PackOptions } from './pack-volume.js';
 import { type ArchiveSink, runClone, runExport } from './transfer-process.js';
-import type { TransferRequest, VolumeTransfers } from './volume-transfers.js';
+import { importSpaceAt, type TransferRequest, type VolumeTransfers } from './volume-transfers.js';
 
 interface VolumeClonesOptions {
   readonly workDir: string;
@@ -37,6 +37,8 @@ interface CloneRequest extends Pick<TransferRequest, 'runAs' | 'signal'> {
 export interface Clone {
   readonly sizes: readonly CloneSize[];
   readonly pauseMs: number;
+  /** For each volume, the bytes that an import could write to its disk before the clone, whatever the volume's size. */
+  readonly importSpace?: readonly number[];
   export(index: number, sink: ArchiveSink, signal: AbortSignal): Promise<void>;
 }
 
@@ -90,6 +92,7 @@ export class VolumeClones {
           ),
         );
       const volumes = sources.map(({ volume }) => volume);
+      const importSpace = await Promise.all(parts.map(({ directory }) => importSpaceAt(directory)));
       const copied = await whenClear(
         () => this.#whyNotSteady(volumes),
         STEADY_TIMEOUT_MS,
@@ -103,6 +106,7 @@ export class VolumeClones {
       this.#options.logger.info({ volumes: volumes.map(({ id }) => id), pauseMs: copied.pauseMs }, 'cloned volumes');
       await use({
         ...copied,
+        importSpace,
         export: (index, sink, stop) =>
           runExport(assertPresent(parts[index], 'the clone must have this volume'), sink, stop).catch(
             (error: unknown) => {

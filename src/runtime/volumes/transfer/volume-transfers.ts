@@ -1,8 +1,9 @@
 /** Exports, imports and measures the persistent volumes of an agent. See DESIGN.md. */
-import { stat } from 'node:fs/promises';
+import { stat, statfs } from 'node:fs/promises';
 import { getErrorMessage } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
+import { shareOf } from '../../../security/rules/shares.js';
 import { TRANSFER_IDLE_TIMEOUT_MS, type VolumeImportResult } from '../../../wire/volume-transfer.js';
 import { measureDirectory } from '../../disk/disk-meter.js';
 import { isUnknownUserError, type UserIds } from '../../users/users.js';
@@ -26,7 +27,9 @@ export interface TransferRequest {
   readonly signal: AbortSignal;
 }
 
-interface ImportRequest extends TransferRequest, Pick<UnpackOptions, 'maxBytes' | 'keepsSetuid'> {
+interface ImportRequest extends TransferRequest, Pick<UnpackOptions, 'keepsSetuid'> {
+  /** The volume's declared size. */
+  readonly sizeBytes: number;
   readonly mayReplace: boolean;
 }
 
@@ -92,12 +95,13 @@ export class VolumeTransfers {
   }
 
   import(request: ImportRequest, source: ArchiveSource): Promise<VolumeImportResult | Rejection> {
-    const { keepsSetuid, maxBytes, mayReplace, runAs, volume } = request;
+    const { keepsSetuid, mayReplace, runAs, sizeBytes, volume } = request;
     return this.#transfer('import', request, async ({ isUnclaimed, signal, staging, user }) => {
       if (!mayReplace && !(await staging.isVolumeEmpty()))
         throw new Error('the volume is not empty: use --replace to delete its files');
       const importers = this.#options.directories.importersOf(volume);
       const result = await staging.replace(async (directory) => {
+        const maxBytes = Math.max(sizeBytes, await importSpaceAt(directory));
         const imported = await runImport({ directory, keepsSetuid, maxBytes, user }, source, signal);
         if (isUnclaimed) await importers.record(runAs ?? []);
         return imported;
@@ -217,6 +221,12 @@ export class VolumeTransfers {
     if ((await directories.findMissing([volume])).length === 0) return directories.stagingOf(volume);
     throw new Error(`${directories.path(volume)} is missing, or its disk is not mounted`);
   }
+}
+
+/** Returns how many bytes an import may write to a directory's disk, whatever the size of its volume. */
+export async function importSpaceAt(directory: string): Promise<number> {
+  const { bavail, bsize } = await statfs(directory);
+  return shareOf(bavail * bsize, 0);
 }
 
 function busy(what: string): Rejection {
