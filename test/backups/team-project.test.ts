@@ -3,7 +3,7 @@
  */
 
 import { once } from 'node:events';
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -37,6 +37,8 @@ const LIST_FILES = `cd /files; find . | sort | xargs stat -c '%N %F %u:%g %a %h 
 const step = createSteps();
 const commands = new CommandHost();
 const dir = mkdtempSync(join(tmpdir(), 'mesoctl-backups-'));
+/** The agent's Node, in a directory that the team's user cannot search. */
+const PRIVATE_NODE = `${dir}/home/node`;
 let s3: S3Server;
 let cluster: SecuredCluster;
 let files: string;
@@ -71,11 +73,15 @@ const problems = async () => (await attempt('problem', 'list', '--json')).stdout
 const SLOW_POLL = { ...WAIT, pollMs: 2_000 };
 
 async function startCluster(masters?: number): Promise<void> {
-  const agentArgs = ['--docker-registry', dir];
   cluster = await SecuredCluster.start({
     ...(masters && { masters }),
     masterArgs: ['--services', '--services-port', '0'],
-    agentArgs,
+    agents: 0,
+  });
+  await cluster.daemons.addAgent({
+    resources: 'cpus:8;mem:4096;disk:1024;ports:[31000-32000]',
+    args: ['--token-file', cluster.tokenFile, '--docker-registry', dir],
+    launcher: ['sh', '-c', `exec ${PRIVATE_NODE} "$@"`],
   });
   const team = { name: 'shop', members: { operate: ['ann'] }, policy: { networks: ['bridge'] } };
   await cluster.administer({ type: 'SET_TEAM', set_team: { team } });
@@ -120,6 +126,8 @@ beforeAll(async () => {
   if (process.env.MESOCTL_TEST_PRIVATE_NETWORK !== '1')
     throw new Error('Run this test with: npm run test:system -- backups');
   chmodSync(dir, 0o755);
+  mkdirSync(`${dir}/home`, 0o750);
+  copyFileSync(process.execPath, PRIVATE_NODE);
   await execa('ip', ['address', 'replace', `${IP}/32`, 'dev', 'lo']);
   write('postgres.tar', serverImageArchive('postgres'));
   s3 = await startS3Server(IP);

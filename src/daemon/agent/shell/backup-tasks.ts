@@ -9,6 +9,7 @@ import { buildNodeArgsAndEnv } from '../../../base/system/node-command.js';
 import type { ContainerSpec } from '../../../runtime/containerizer.js';
 import type { Owner } from '../../../runtime/sandbox/mkdir-beneath.js';
 import { serveClone } from '../../../runtime/volumes/backup/clone-socket.js';
+import { requireSearchPermission } from '../../../runtime/volumes/search-permission.js';
 import type { VolumeClones } from '../../../runtime/volumes/transfer/volume-clones.js';
 import {
   BACKUP_INIT_VARIABLE,
@@ -77,13 +78,19 @@ export class BackupTasks {
       ROLE: role,
       ...(team && { TEAM: team.name }),
     });
+    const hasMounts = isolation.includes('namespaces/mnt');
+    // Node is mounted only if necessary, because some builds find their libraries relative to their own path.
+    const mountsNode = hasMounts && owner !== undefined && !(await canReach(process.execPath, owner));
     return {
       ...spec,
-      argv: [process.execPath, ...args],
+      argv: [mountsNode ? `${SANDBOX}/node` : process.execPath, ...args],
       program: undefined,
       docker: undefined,
       environment,
-      volumes: [{ source: dist, containerPath: 'dist', readOnly: isolation.includes('namespaces/mnt') }],
+      volumes: [
+        { source: dist, containerPath: 'dist', readOnly: hasMounts },
+        ...(mountsNode ? [{ source: process.execPath, containerPath: 'node', readOnly: true }] : []),
+      ],
       // Use a unique host name: restic treats a lock from its own host as stale if it cannot see the process, which may
       // be in another PID namespace.
       hostname: isolation.includes('namespaces/uts') ? containerId : undefined,
@@ -98,6 +105,13 @@ export class BackupTasks {
   close(): void {
     for (const containerId of this.#sockets.keys()) this.release(containerId);
   }
+}
+
+function canReach(path: string, owner: Owner): Promise<boolean> {
+  return requireSearchPermission(path, { groups: [], ...owner }, path).then(
+    () => true,
+    () => false,
+  );
 }
 
 function isReservedBy({ reservations }: mesos.Resource, { id }: mesos.FrameworkInfo): boolean {
