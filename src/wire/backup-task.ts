@@ -14,6 +14,11 @@ export const BACKUP_INIT_VARIABLE = 'MESOCTL_BACKUP_INIT';
 /** The environment variable with which `volume backup --accept-shrink` accepts a collapse in a volume's size. */
 export const BACKUP_SHRINK_VARIABLE = 'MESOCTL_BACKUP_ACCEPT_SHRINK';
 
+/** With a volume's mount path appended, the task label that holds the shell command which copies that volume. */
+export const BACKUP_COMMAND_LABEL_PREFIX = 'mesoctl.backup-command:';
+/** The environment variable that names the directory which a backup command fills. */
+export const BACKUP_DIR_VARIABLE = 'MESOCTL_BACKUP_DIR';
+
 export const KEEP_PERIODS = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const;
 
 export interface BackupVolume {

@@ -9,6 +9,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -114,6 +115,13 @@ it('exports consistent copies of a busy SQLite database in WAL mode', async () =
   await run('app', 'delete', 'lite', '--yes', '--detach');
 });
 
+it('exports a volume that is large enough for a pre-copy', async () => {
+  const volume = await deploy('large', 'yes | head -c 65M >file; touch ready; exec sleep 9999');
+  await until('the file exists', () => existsSync(`${volume}/ready`), WAIT);
+  await execa('diff', ['-r', volume, await extractLive('large')]);
+  await run('app', 'delete', 'large', '--yes', '--detach');
+});
+
 describe('a copy that would take very long', () => {
   let volume: string;
   const childWith = (word: string) =>
@@ -191,6 +199,58 @@ describe('a copy that would take very long', () => {
     await fetch(`${cluster.apis[0]}/v2/apps/slow/tasks?scale=true&force=true`, { method: 'DELETE' });
     expect((await result).stderr).toContain('stopped during the pause');
     await until('the task has handled SIGTERM', () => existsSync(`${volume}/stopped`), WAIT);
+  });
+});
+
+describe('a backup command', () => {
+  const WRITE = 'id -un >$MESOCTL_BACKUP_DIR/user';
+  let volume: string;
+  const setCommand = (script: string) => writeFileSync(`${volume}/script`, script);
+  const untilClean = () => until('the output is deleted', () => readdirSync(volume).join() === 'script', WAIT);
+
+  beforeAll(async () => {
+    const labels = { 'mesoctl.backup-command:data': '. data/script' };
+    volume = await deploy('own', 'exec sleep 9999', { labels, user: 'nobody' });
+  });
+
+  it("replaces the clone, and runs as the task's user", async () => {
+    setCommand(WRITE);
+    const copy = await extractLive('own');
+    expect([readdirSync(copy), read(`${copy}/user`)]).toEqual([['user'], 'nobody\n']);
+    const { gid, mode, uid } = statSync(volume);
+    expect(statSync(copy)).toMatchObject({ gid, mode, uid });
+    await untilClean();
+  });
+
+  it.each([
+    [`${WRITE}; echo broken >&2; false; true`, /status 1: broken/],
+    [`${WRITE}; kill -9 $$`, /the command in the label/],
+    ['true', /wrote no data/],
+    ['rmdir $MESOCTL_BACKUP_DIR; ln -s . $MESOCTL_BACKUP_DIR', /not a directory/i],
+  ])('fails the export after: %s', async (script, message) => {
+    setCommand(script);
+    expect(await exportLive('own')).toMatchObject({ status: 6, stderr: expect.stringMatching(message) });
+    await untilClean();
+  });
+
+  it('is refused if its label names no volume', async () => {
+    await deploy('typo', 'exec sleep 9999', { labels: { 'mesoctl.backup-command:date': WRITE } });
+    expect((await exportLive('typo')).stderr).toContain('must end with the path of a writable persistent volume');
+  });
+
+  it.each(['client', 'agent'])('is killed and leaves no files if the %s is lost', async (lost) => {
+    setCommand(`${WRITE}; flock data/script sleep 9999`);
+    const isRunning = async () => (await execa('flock', ['-n', `${volume}/script`, 'true'], { reject: false })).failed;
+    const { id, role } = JSON.parse(await run('volume', 'show', 'own', '--json'));
+    const client = new AbortController();
+    const url = `${agent.url}/volumes/export?${new URLSearchParams({ id, role, live: 'true' })}`;
+    const response = fetch(url, { method: 'POST', signal: client.signal }).catch(() => undefined);
+    await until('the command runs', isRunning, WAIT);
+    if (lost === 'client') client.abort();
+    else await agent.kill().then(() => agent.restart());
+    expect(await response).toBeUndefined();
+    await until('the command is killed', async () => !(await isRunning()), WAIT);
+    await untilClean();
   });
 });
 

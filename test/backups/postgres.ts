@@ -1,5 +1,5 @@
 /** Loads a PostgreSQL server with pgbench, and checks copies of its files. */
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import { until } from '../harness/process.mjs';
@@ -15,6 +15,12 @@ const BALANCES = [
 ];
 /** Yields the number of transactions, and no row unless all balances equal the history. */
 export const AUDIT = `select count(*) from pgbench_history having ${BALANCES.map((one) => `sum(delta) = (select sum(${one})`).join(' and ')}`;
+
+/** Returns the manual's backup command for PostgreSQL. */
+export function documentedBackupCommand(): string {
+  const page = readFileSync(new URL('../../docs/backups.md', import.meta.url), 'utf8');
+  return /^ +pg_basebackup .*\n.*/m.exec(page)?.[0] ?? expect.unreachable();
+}
 
 const login = (host: string, port: number) => ['-h', host, '-p', String(port), '-U', 'postgres', 'postgres'];
 

@@ -19,7 +19,7 @@ import { createSteps } from '../harness/steps.js';
 import { serverImageArchive } from '../images/server-images.js';
 import { RELEASE_0_3 } from '../upgrade/released.js';
 import { copyFixture, resticSettings } from '../upgrade/stored-state.js';
-import { AUDIT, auditCopy, INITDB, query, underPgbench, WAIT } from './postgres.js';
+import { AUDIT, auditCopy, documentedBackupCommand, INITDB, query, underPgbench, WAIT } from './postgres.js';
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });
 
@@ -43,6 +43,7 @@ let s3: S3Server;
 let cluster: SecuredCluster;
 let files: string;
 let transactions = 0;
+let dbLabels = {};
 
 function write(name: string, data: string | Buffer): string {
   writeFileSync(join(dir, name), data, { mode: 0o600 });
@@ -108,6 +109,7 @@ function deploy(backup: object, ...flags: string[]): Promise<string> {
         image: 'postgres',
         command: ['sh', '-ec', START_DB],
         environment: { PGDATA: '/data/pg' },
+        labels: dbLabels,
         volumes: ['data:/data', 'wal:/wal'],
         'x-mesoctl': { ports: { sql: { container: 5432, host: PORT } } },
       },
@@ -279,12 +281,43 @@ step('keeps a schedule across a change of the leader, and applies "keep" only to
 step('restores the project into a new cluster before it first starts', async () => {
   await cluster.stop();
   await startCluster();
+  // The next steps use this command, and can slow it down.
+  const command = documentedBackupCommand().replace('_DIR"', '_DIR/pg" $(cat /wal/flags)');
+  dbLabels = { 'mesoctl.backup-command:/data': command.replaceAll('$', () => '$$') };
   await deploy({}, '--no-start');
   expect(await json('volume', 'restore', 'shop', '--env-file', `${dir}/backup.env`)).toHaveLength(3);
   await run('project', 'start', 'shop', '--timeout', '5m');
   expect(await inFiles(LIST_FILES)).toBe(files);
   expect(files).toContain('999:7 604 2');
   expect(Number(await query(IP, PORT, AUDIT))).toBeGreaterThan(transactions);
+});
+
+const inDb = (script: string) => run('app', 'exec', 'shop/db', '--', 'sh', '-ec', script);
+
+step('saves nothing if pg_basebackup is interrupted', async () => {
+  await setSecret();
+  await inDb('echo --max-rate=32k >/wal/flags');
+  const before = await backupsOf('shop');
+  const result = attempt('volume', 'backup', 'db');
+  await query(IP, PORT, 'select pg_terminate_backend(pid) from pg_stat_progress_basebackup where backup_streamed > 0');
+  expect(await result).toMatchObject({ status: 1, stderr: expect.stringMatching(/backup-command:\/data.*status 1/) });
+  expect(new Set(await backupsOf('shop'))).toEqual(new Set(before));
+  expect(await inDb(': >/wal/flags; ls -A /data')).toBe('pg\n');
+});
+
+step('restores what pg_basebackup has copied from a busy database', async () => {
+  const listOwners = () => inDb('stat -c "%u %a" /data /data/pg /data/pg/PG_VERSION');
+  const owners = await listOwners();
+  await underPgbench(IP, PORT, async () => {
+    transactions = Number(await query(IP, PORT, AUDIT));
+    await run('volume', 'backup', 'db');
+  });
+  await run('project', 'stop', 'shop');
+  await run('volume', 'restore', 'db', '--replace');
+  await run('project', 'start', 'shop', '--timeout', '5m');
+  expect(Number(await query(IP, PORT, AUDIT))).toBeGreaterThan(transactions);
+  expect(await listOwners()).toBe(owners);
+  expect(await inDb('cat /data/pg/backup_label.old')).toContain('pg_basebackup');
 });
 
 step('lists and restores the backups that release 0.3.0 made', async () => {

@@ -65,6 +65,7 @@ function postgres(): ServerImage {
         'bin/postgres',
         'bin/initdb',
         'bin/psql',
+        'bin/pg_basebackup',
         'bin/pg_isready',
         'lib/plpgsql.so',
         'lib/dict_snowball.so',

@@ -31,6 +31,8 @@ import { createAgentImages } from '../images/agent-images.js';
 import type { ContainerImages } from '../images/container-images.js';
 import { KnownMasters } from '../known-masters.js';
 import { type AgentNetworks, createAgentNetworks } from '../networks/agent-networks.js';
+import { findBackupCommand } from '../sessions/backup-commands.js';
+import { type ExecTarget, type ExecTargetDeps, findExecTarget } from '../sessions/exec-target.js';
 import type { ContainerSessionManager } from '../sessions/sessions.js';
 import { createAgentFetcher } from '../shell/agent-fetcher.js';
 import type { AgentShell } from '../shell/agent-shell.js';
@@ -125,6 +127,7 @@ export class AgentComponents {
           ({ id, kill, phase }) => ({ id, isSteady: phase === 'running' && kill === undefined }),
         ),
       cgroupOf: (id) => this.containerizer?.cgroupOf?.(id),
+      commandOf: (volume) => this.#findBackupCommand(this.volumes.path(volume)),
     });
     this.lifecycle.defer('volume transfers', () => this.transfers.close());
     this.fetcher = createAgentFetcher(config, logger);
@@ -155,6 +158,24 @@ export class AgentComponents {
   /** Returns the core's state, or undefined during recovery. */
   findView(): AgentView | undefined {
     return this.core?.view.recovered === true ? this.core.view : undefined;
+  }
+
+  findExecTarget(containerId: string): ExecTarget | undefined {
+    const deps: ExecTargetDeps = {
+      agentId: this.agentId ?? '',
+      config: this.config,
+      workDir: this.config.workDir,
+      endpoint: this.endpoint,
+      sandboxPath: (run) => this.sandboxPath(run),
+      imageOf: (id) => this.images.find(id),
+    };
+    return this.core && findExecTarget(this.core.view, containerId, deps);
+  }
+
+  #findBackupCommand(volumeDir: string) {
+    const { containerizer, core, execProcesses } = this;
+    const parts = core && containerizer && execProcesses && { view: core.view, containerizer, execProcesses };
+    return parts && findBackupCommand({ ...parts, findExecTarget: (id) => this.findExecTarget(id) }, volumeDir);
   }
 
   sandboxPath({ container, executorId, frameworkId }: Parameters<AgentHandlerContext['sandboxPath']>[0]): string {

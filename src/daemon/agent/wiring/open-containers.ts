@@ -14,9 +14,8 @@ import { checkpointDirectory } from '../checkpoint/location.js';
 import type { ParentContainer } from '../containers/client-container.js';
 import { formatContainerId } from '../containers/container-id.js';
 import { createClientContainerManager } from '../containers/create-client-containers.js';
-import type { AgentHandlerContext } from '../http/handler-context.js';
 import { masterDirectoryFinder } from '../master-directories.js';
-import { type ExecTarget, findExecTarget } from '../sessions/exec-target.js';
+import type { ExecTarget } from '../sessions/exec-target.js';
 import { ContainerSessionManager } from '../sessions/sessions.js';
 import { ExecProcesses } from '../shell/exec-processes.js';
 import { SecretValueStore } from '../shell/secret-value-store.js';
@@ -112,15 +111,7 @@ function containerizerOptions(
 }
 
 function findTaskExecTarget(agent: AgentComponents, id: mesos.ContainerID): ExecTarget | undefined {
-  const deps = {
-    agentId: agent.agentId ?? '',
-    config: agent.config,
-    workDir: agent.config.workDir,
-    endpoint: agent.endpoint,
-    sandboxPath: (run: Parameters<AgentHandlerContext['sandboxPath']>[0]) => agent.sandboxPath(run),
-    imageOf: (containerId: string) => agent.images.find(containerId),
-  };
-  const target = agent.core && findExecTarget(agent.core.view, id.value, deps);
+  const target = agent.findExecTarget(id.value);
   return target !== undefined && formatContainerId(target.id) === formatContainerId(id) ? target : undefined;
 }
 

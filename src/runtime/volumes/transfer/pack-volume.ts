@@ -50,6 +50,12 @@ interface TreeNode extends TreeFile {
 
 type Segment = [offset: number, length: number];
 
+/**
+ * The prefix of the top-level directories that backup commands fill, which no archive includes. PostgreSQL skips names
+ * that begin with `pgsql_tmp`, so that pg_basebackup does not copy its own output.
+ */
+export const COMMAND_OUTPUT_PREFIX = 'pgsql_tmp.mesoctl-backup-';
+
 const CHUNK_BYTES = 256 * 1024;
 const HOLE_BYTES = 4096;
 const STAT_BLOCK_BYTES = 512;
@@ -180,8 +186,12 @@ class HardLinks {
 }
 
 /** Yields the top directory and everything below it, parents first. */
-function* walkTree({ directory, excludedNames }: PackOptions): Generator<TreeNode> {
+export function* walkTree(
+  { directory, excludedNames }: PackOptions,
+  { skipsErrors = false } = {},
+): Generator<TreeNode> {
   const stack = new DirectoryStack(directory);
+  const isExcluded = (name: string) => excludedNames.includes(name) || name.startsWith(COMMAND_OUTPUT_PREFIX);
 
   function* visit(components: readonly string[]): Generator<TreeNode> {
     const path = ['.', ...components].join('/');
@@ -192,9 +202,9 @@ function* walkTree({ directory, excludedNames }: PackOptions): Generator<TreeNod
       yield { path, location, stats };
       if (!stats.isDirectory()) return;
       for (const name of namesIn(stack.entryPath(stack.enter(components), '.')))
-        if (components.length > 0 || !excludedNames.includes(name)) yield* visit([...components, name]);
+        if (components.length > 0 || !isExcluded(name)) yield* visit([...components, name]);
     } catch (error) {
-      throw readFailure(path, error);
+      if (!skipsErrors) throw readFailure(path, error);
     }
   }
 

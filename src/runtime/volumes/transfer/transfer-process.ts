@@ -16,16 +16,19 @@ import { killGroup } from '../../process/start-process.js';
 import { startWorkerTiedToParent } from '../../process/tied-process.js';
 import type { CloneOptions, CloneSize } from './clone-volume.js';
 import type { PackOptions } from './pack-volume.js';
+import type { PreCopyOptions } from './pre-copy.js';
 import type { UnpackOptions } from './unpack-volume.js';
 
 export type TransferJob =
   | ({ readonly kind: 'export' } & (PackOptions | CloneOptions))
   | { readonly kind: 'clone'; readonly parts: readonly CloneOptions[] }
+  | ({ readonly kind: 'pre-copy' } & PreCopyOptions)
   | ({ readonly kind: 'import' } & UnpackOptions);
 
 export interface TransferOutcome {
   readonly imported?: VolumeImportResult;
   readonly cloned?: readonly CloneSize[];
+  readonly isPreCopied?: boolean;
   readonly failure?: string;
 }
 
@@ -79,6 +82,14 @@ export async function runClone(
   return assertPresent(cloned, 'a successful clone must have a result');
 }
 
+/** Runs `preCopyVolumes` in a worker process, and returns its result. */
+export async function runPreCopy(options: PreCopyOptions, signal: AbortSignal): Promise<boolean> {
+  const { isPreCopied } = await runWorker({ kind: 'pre-copy', ...options }, signal, async ({ onProgress, stdout }) => {
+    for await (const _ of stdout) onProgress();
+  });
+  return isPreCopied === true;
+}
+
 export async function runImport(
   options: UnpackOptions,
   source: ArchiveSource,
@@ -103,8 +114,8 @@ async function runWorker(
   const child = startWorkerTiedToParent(import.meta.url, 'transfer-worker', {
     environment: { PATH: process.env.PATH ?? '/usr/bin:/bin' },
     flags: ['--expose-gc', '--max-old-space-size=1024'],
-    // A clone runs at normal priority, because tasks are paused until it finishes.
-    niceness: job.kind === 'clone' ? 0 : NICENESS,
+    // A clone runs at normal priority, because tasks are paused until it finishes. A pre-copy predicts its speed.
+    niceness: job.kind === 'clone' || job.kind === 'pre-copy' ? 0 : NICENESS,
     stdinAndStdout: 'pipe',
   });
   const closed = once(child, 'close');

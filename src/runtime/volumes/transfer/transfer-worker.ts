@@ -5,10 +5,20 @@ import { syncFileSystem } from '../../provision/store/flusher.js';
 import { describeSystemError } from '../../util/system-error.js';
 import { cloneVolume, packClone } from './clone-volume.js';
 import { packVolume } from './pack-volume.js';
+import { preCopyVolumes } from './pre-copy.js';
 import type { TransferJob, TransferOutcome } from './transfer-process.js';
 import { unpackVolume } from './unpack-volume.js';
 
+let reportedAtMs = 0;
+
+function reportProgress(): void {
+  if (performance.now() - reportedAtMs < 1_000) return;
+  reportedAtMs = performance.now();
+  process.stdout.write('\n');
+}
+
 async function run(job: TransferJob): Promise<TransferOutcome> {
+  if (job.kind === 'pre-copy') return { isPreCopied: await preCopyVolumes(job, reportProgress) };
   if (job.kind === 'clone') {
     // Flush dirty pages before the containers are paused. Otherwise the reflinks would flush them during the pause.
     for (const { directory, hasReflinks } of job.parts) if (hasReflinks) await syncFileSystem(directory);

@@ -1,4 +1,4 @@
-/** Clones volumes that are in use, while their containers are paused. See DESIGN.md. */
+/** Clones volumes that are in use, with their tasks' backup commands or while their containers are paused. See DESIGN.md. */
 import { constants, copyFile, mkdir, mkdtemp, readdir, readFile, stat, statfs, writeFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { assertPresent } from '../../../base/assert.js';
@@ -7,6 +7,7 @@ import type { Logger } from '../../../base/system/logger.js';
 import { formatDuration } from '../../../base/text/duration.js';
 import { formatBytes } from '../../../base/text/format.js';
 import { shareOf } from '../../../security/rules/shares.js';
+import { BACKUP_COMMAND_LABEL_PREFIX } from '../../../wire/backup-task.js';
 import { MAX_PAUSE_MS, TRANSFER_IDLE_TIMEOUT_MS } from '../../../wire/volume-transfer.js';
 import { PauseExpiredError, thaw, whileFrozen } from '../../cgroups/freezer.js';
 import { measureDirectory } from '../../disk/disk-meter.js';
@@ -14,8 +15,9 @@ import { removeTree } from '../../sandbox/remove-tree.js';
 import { type Volume, type VolumeDisk, volumesDirectory } from '../volume.js';
 import type { VolumeLocks } from '../volume-locks.js';
 import type { CloneOptions, CloneSize } from './clone-volume.js';
+import { type BackupCommand, cloneWithCommand, removeCommandOutput } from './command-clone.js';
 import type { PackOptions } from './pack-volume.js';
-import { type ArchiveSink, runClone, runExport } from './transfer-process.js';
+import { type ArchiveSink, runClone, runExport, runPreCopy } from './transfer-process.js';
 import { importSpaceAt, type TransferRequest, type VolumeTransfers } from './volume-transfers.js';
 
 interface VolumeClonesOptions {
@@ -26,6 +28,7 @@ interface VolumeClonesOptions {
   /** Returns the containers that can write to the volumes. `isSteady` is false while one starts or stops. */
   containersOf(volumes: readonly Volume[]): readonly { readonly id: string; readonly isSteady: boolean }[];
   cgroupOf(containerId: string): string | undefined;
+  commandOf(volume: Volume): BackupCommand | undefined;
 }
 
 interface CloneRequest extends Pick<TransferRequest, 'runAs' | 'signal'> {
@@ -49,12 +52,28 @@ interface Staging {
   isCopied: boolean;
 }
 
+interface StagedVolume extends CloneOptions {
+  readonly volume: Volume;
+  /** The volume's disk usage. It is 0 with reflinks, which need no measurement. */
+  readonly usedBytes: number;
+  readonly needsPreCopy: boolean;
+}
+
+/** Runs `work` while the containers of some volumes are paused. */
+type Pause = (work: () => Promise<unknown>) => Promise<unknown>;
+
 const MAX_CLONES = 8;
 const POLL_MS = 200;
 const SLOT_TIMEOUT_MS = 60 * 60_000;
 const STEADY_TIMEOUT_MS = 2 * 60_000;
 /** Allowance for a volume's growth between measuring its size and pausing its containers for the copy. */
 const GROWTH = { factor: 1.1, bytes: 32 << 20 };
+/** A smaller volume is copied in one short pause. */
+const MIN_PRE_COPY_BYTES = 64 << 20;
+/** The `statfs` types of ext4 and XFS, on which a write to a clean mapped page changes the file's ctime. */
+const PRE_COPY_FILE_SYSTEMS: readonly number[] = [0xef53, 0x58465342];
+/** A pause is not attempted if it is predicted to last this multiple of its limit. A paused copy can be faster. */
+const MAX_PREDICTED_PAUSE_FACTOR = 2;
 
 export class VolumeClones {
   readonly #options: VolumeClonesOptions;
@@ -68,7 +87,7 @@ export class VolumeClones {
     this.#options = options;
   }
 
-  /** Takes a point-in-time clone of the volumes, passes it to `use`, and deletes it when `use` settles. */
+  /** Takes a clone of the volumes, passes it to `use`, and deletes it when `use` settles. */
   async with(request: CloneRequest, use: (clone: Clone) => Promise<void>): Promise<void> {
     const { maxPauseMs, runAs, signal, sources } = request;
     if (!(maxPauseMs >= 1 && maxPauseMs <= MAX_PAUSE_MS))
@@ -81,27 +100,18 @@ export class VolumeClones {
       () => this.#stagings.add(staging),
     );
     try {
-      const parts: CloneOptions[] = [];
-      for (const source of sources)
-        parts.push(
-          await this.#stage(
-            staging,
-            source.volume,
-            await this.#options.transfers.packOptionsOf({ ...source, runAs }),
-            signal,
-          ),
-        );
       const volumes = sources.map(({ volume }) => volume);
-      const importSpace = await Promise.all(parts.map(({ directory }) => importSpaceAt(directory)));
-      const copied = await whenClear(
-        () => this.#whyNotSteady(volumes),
-        STEADY_TIMEOUT_MS,
-        signal,
-        () =>
-          this.#options.locks.hold(volumes, 'clone', (cancelled) =>
-            this.#copy(volumes, parts, maxPauseMs, AbortSignal.any([signal, cancelled])),
-          ),
+      const authorized: (readonly [Volume, PackOptions])[] = [];
+      for (const source of sources)
+        authorized.push([source.volume, await this.#options.transfers.packOptionsOf({ ...source, runAs })]);
+      const commands = await this.#whenSteady(volumes, signal, () =>
+        volumes.map((one) => this.#options.commandOf(one)),
       );
+      const parts: StagedVolume[] = [];
+      for (const [index, [volume, source]] of authorized.entries())
+        parts.push(await this.#stage(staging, { ...source, volume }, commands[index] !== undefined, signal));
+      const importSpace = await Promise.all(parts.map(({ directory }) => importSpaceAt(directory)));
+      const copied = await this.#copyAll(parts, commands, request);
       staging.isCopied = true;
       this.#options.logger.info({ volumes: volumes.map(({ id }) => id), pauseMs: copied.pauseMs }, 'cloned volumes');
       await use({
@@ -119,7 +129,7 @@ export class VolumeClones {
           ),
       });
     } finally {
-      for (const { directory } of staging.parts) await removeTree(directory);
+      for (const { directory } of staging.parts) await removeStaging(directory);
       this.#stagings.delete(staging);
     }
   }
@@ -147,7 +157,7 @@ export class VolumeClones {
       for (const name of await readdir(root).catch(() => [])) {
         const cgroups = await readFile(`${root}/${name}/clone.frozen`, 'utf8').catch(() => '');
         await thaw(cgroups.split('\n').filter(Boolean));
-        void removeTree(`${root}/${name}`);
+        void removeAbandonedStaging(`${root}/${name}`);
       }
   }
 
@@ -173,14 +183,24 @@ export class VolumeClones {
     return containers.every(({ isSteady }) => isSteady) ? undefined : 'a task is starting or stopping';
   }
 
+  #whenSteady<T>(volumes: readonly Volume[], signal: AbortSignal, start: () => T | Promise<T>): Promise<T> {
+    return whenClear(() => this.#whyNotSteady(volumes), STEADY_TIMEOUT_MS, signal, start);
+  }
+
   /** Creates the staging directory of one volume, and reserves its space within the owner's share. */
-  async #stage(staging: Staging, volume: Volume, source: PackOptions, signal: AbortSignal): Promise<CloneOptions> {
-    const root = this.#rootOf(volume.backingDisk);
+  async #stage(
+    staging: Staging,
+    source: PackOptions & Pick<StagedVolume, 'volume'>,
+    hasCommand: boolean,
+    signal: AbortSignal,
+  ): Promise<StagedVolume> {
+    const root = this.#rootOf(source.volume.backingDisk);
     await mkdir(root, { recursive: true });
     const part: Staging['parts'][number] = { directory: await mkdtemp(`${root}/`), bytes: 0 };
     staging.parts.push(part);
     part.device = (await stat(root)).dev;
-    const hasReflinks = part.device === (await stat(source.directory)).dev && (await supportsReflinks(part.directory));
+    const hasReflinks =
+      !hasCommand && part.device === (await stat(source.directory)).dev && (await supportsReflinks(part.directory));
     const used = hasReflinks ? 0 : await measureDirectory(source.directory, TRANSFER_IDLE_TIMEOUT_MS, signal);
     const { bavail, bsize } = await statfs(root);
     const bytesOf = (counts: (other: Staging) => boolean) =>
@@ -193,14 +213,72 @@ export class VolumeClones {
     const available = Math.max(0, shareOf(capacity, bytesOf(() => true) - own) - own);
     if (used > available)
       throw new Error(
-        `a copy needs ${formatBytes(used)}, but role ${staging.owner} may use only ${formatBytes(available)} more of the free space in ${root}. Free disk space, or use XFS or Btrfs, which need no copy`,
+        `a copy needs ${formatBytes(used)}, but role ${staging.owner} may use only ${formatBytes(available)} more of the free space in ${root}. Free disk space${hasCommand ? '' : ', or use XFS or Btrfs, which need no copy'}`,
       );
     part.bytes = used;
-    const maxBytes = Math.min(available, used * GROWTH.factor + GROWTH.bytes);
-    return { ...source, cloneDir: `${part.directory}/clone`, hasReflinks, maxBytes };
+    const needsPreCopy =
+      used >= MIN_PRE_COPY_BYTES && PRE_COPY_FILE_SYSTEMS.includes((await statfs(source.directory)).type);
+    // A pre-copy also holds files that are deleted before the pause, and a command's output the log of its duration.
+    const maxBytes = Math.min(available, used * (GROWTH.factor + (needsPreCopy || hasCommand ? 1 : 0)) + GROWTH.bytes);
+    const cloneDir = `${part.directory}/clone`;
+    await mkdir(cloneDir);
+    return { ...source, cloneDir, hasReflinks, maxBytes, needsPreCopy, usedBytes: used };
   }
 
-  async #copy(volumes: readonly Volume[], parts: readonly CloneOptions[], limitMs: number, signal: AbortSignal) {
+  /** Runs the commands first, so that the other volumes have the files to which a database's copy refers. */
+  async #copyAll(
+    parts: readonly StagedVolume[],
+    commands: readonly (BackupCommand | undefined)[],
+    request: CloneRequest,
+  ) {
+    const byCommand = new Map<StagedVolume, CloneSize>();
+    for (const [index, part] of parts.entries()) {
+      const command = commands[index];
+      if (command !== undefined) byCommand.set(part, await cloneWithCommand(command, part, request.signal));
+    }
+    const rest = parts.filter((part) => !byCommand.has(part));
+    const firstPauseMs = await this.#preCopy(
+      rest.filter(({ needsPreCopy }) => needsPreCopy),
+      request,
+    );
+    const last =
+      rest.length === 0 ? undefined : await this.#locked(rest, request, (pause, stop) => runClone(rest, stop, pause));
+    const sizes = parts.map((part) =>
+      assertPresent(byCommand.get(part) ?? last?.result[rest.indexOf(part)], 'each volume must have been copied'),
+    );
+    return { sizes, pauseMs: Math.max(firstPauseMs, last?.pauseMs ?? 0) };
+  }
+
+  /** Copies the files that are not changing. Returns how long it paused the containers, in ms. */
+  async #preCopy(parts: readonly StagedVolume[], request: CloneRequest): Promise<number> {
+    const { maxPauseMs, signal } = request;
+    if (this.#options.containersOf(parts.map(({ volume }) => volume)).length === 0) return 0;
+    const settledAtMs = Date.now();
+    // A write sets the ctime when it begins. This empty pause waits for the writes that are in progress.
+    const { pauseMs } = await this.#locked(parts, request, (pause) => pause(() => Promise.resolve()));
+    if (await runPreCopy({ parts, settledAtMs, maxRecopyMs: maxPauseMs * MAX_PREDICTED_PAUSE_FACTOR }, signal))
+      return pauseMs;
+    throw new Error(
+      `the files that keep changing cannot be copied within ${formatDuration(maxPauseMs)}, so the tasks were left running. ${pauseAdvice(parts)}`,
+    );
+  }
+
+  /** Locks the volumes once no task starts or stops, and runs `work`, which may pause their containers once. */
+  #locked<T>(
+    parts: readonly StagedVolume[],
+    { maxPauseMs, signal }: CloneRequest,
+    work: (pause: Pause, stop: AbortSignal) => Promise<T>,
+  ) {
+    const volumes = parts.map(({ volume }) => volume);
+    return this.#whenSteady(volumes, signal, () =>
+      this.#options.locks.hold(volumes, 'clone', (cancelled) =>
+        this.#withPause(parts, maxPauseMs, (pause) => work(pause, AbortSignal.any([signal, cancelled]))),
+      ),
+    );
+  }
+
+  async #withPause<T>(parts: readonly StagedVolume[], limitMs: number, work: (pause: Pause) => Promise<T>) {
+    const volumes = parts.map(({ volume }) => volume);
     const ids = this.#options.containersOf(volumes).map(({ id }) => id);
     const cgroups = ids.flatMap((id) => this.#options.cgroupOf(id) ?? []);
     if (cgroups.length < ids.length)
@@ -218,22 +296,37 @@ export class VolumeClones {
     for (const id of ids) this.#copying.set(id, volumes);
     try {
       await writeFile(`${parts[0]?.cloneDir}.frozen`, cgroups.join('\n'));
-      const sizes = await runClone(parts, signal, (copy) => {
+      const result = await work((copy) => {
         paused = ids.length === 0 ? undefined : pause(copy);
         return paused ?? copy();
       });
-      return { sizes, pauseMs };
+      return { result, pauseMs };
     } catch (error) {
       if (!(error instanceof PauseExpiredError)) throw error;
-      const faster = parts.every(({ hasReflinks }) => hasReflinks) ? '' : ', or put the volumes on XFS or Btrfs';
       throw new Error(
-        `the copy did not finish within ${formatDuration(limitMs)}, so the tasks were resumed. Raise "max_pause" (--max-pause)${faster}`,
+        `the copy did not finish within ${formatDuration(limitMs)}, so the tasks were resumed. ${pauseAdvice(parts)}`,
       );
     } finally {
       await paused?.catch(() => undefined);
       for (const id of ids) this.#copying.delete(id);
     }
   }
+}
+
+function pauseAdvice(parts: readonly CloneOptions[]): string {
+  const faster = parts.every(({ hasReflinks }) => hasReflinks) ? '' : ' put the volumes on XFS or Btrfs,';
+  return `Raise "max_pause" (--max-pause),${faster} or give the service a command such as pg_basebackup in the label ${BACKUP_COMMAND_LABEL_PREFIX}PATH (see docs/backups.md)`;
+}
+
+async function removeStaging(directory: string): Promise<void> {
+  await removeCommandOutput(`${directory}/clone`);
+  await removeTree(directory);
+}
+
+/** Deletes a command's output twice, because the command writes until the agent's recovery has killed it. */
+async function removeAbandonedStaging(directory: string): Promise<void> {
+  if (await removeCommandOutput(`${directory}/clone`)) await delay(STEADY_TIMEOUT_MS, undefined, { ref: false });
+  await removeStaging(directory);
 }
 
 /** Polls until `findObstacle` returns undefined, then calls `start` in the same tick. Throws after `timeoutMs`. */

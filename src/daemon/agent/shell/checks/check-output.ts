@@ -26,17 +26,17 @@ export async function saveCheckOutput(
   task: mesos.TaskInfo,
   logs: string | undefined,
 ): Promise<void> {
-  // Masking needs the values of the task's secrets, which may have been lost in an agent restart.
-  const canMask = logs !== undefined && findUnresolvedReference(task) === undefined;
-  const line = canMask ? await findLastLine(logs, task) : undefined;
+  const line = logs === undefined ? undefined : await findLastLine(logs, task);
   const path = join(sandboxDir, CHECK_OUTPUT_FILE);
   // Deletes the file and recreates it exclusively (`wx`), so that a symlink planted by the task is never followed.
   await rm(path, { force: true });
   if (line !== undefined) await writeFile(path, `${line}\n`, { flag: 'wx', mode: 0o644 });
 }
 
-/** Returns the last line of stderr, or of stdout if stderr is empty. */
-async function findLastLine(logs: string, task: mesos.TaskInfo): Promise<string | undefined> {
+/** Returns the last line of stderr, or of stdout if stderr is empty, with the task's secrets masked. */
+export async function findLastLine(logs: string, task: mesos.TaskInfo): Promise<string | undefined> {
+  // Masking needs the values of the task's secrets, which may have been lost in an agent restart.
+  if (findUnresolvedReference(task) !== undefined) return undefined;
   for (const name of ['stderr', 'stdout']) {
     const text = await readTail(join(logs, name)).catch(() => '');
     const line = maskSecrets(text, task).trimEnd().split('\n').at(-1)?.trim();
