@@ -10,6 +10,7 @@ import {
   isSameLineage,
   type Snapshot,
 } from '../../runtime/volumes/backup/restic.js';
+import { keyOfDockerVolume } from '../../services/api/definitions.js';
 import { shortInstanceId } from '../../views/fields/services/app-volumes.js';
 import { instanceReference, type VolumeRow } from '../../views/fields/services/volume-rows.js';
 import type { BackupScope, VolumeOwner } from './backup-scope.js';
@@ -92,6 +93,13 @@ export function isBackupOf(owner: VolumeOwner, one: Snapshot, scope: BackupScope
 /** Returns the mounted volume that the snapshot was made of, or else those of the other kind that have its name. */
 function homesOf(one: Snapshot, { mounted = [] }: BackupScope) {
   const named = mounted.filter(({ name }) => name === one.name);
+  // A Compose volume with `name: shop_data` continues the volume `data`, but a rebuilt cluster creates `shop_data`.
+  if (named.length === 0)
+    return mounted.filter(
+      ({ app, name }) =>
+        keyOfDockerVolume(projectOf(one.app), name) === one.name &&
+        (isShared(one) || isShared({ app }) || withoutProject(app) === withoutProject(one.app)),
+    );
   const exact = named.filter(({ app }) => withoutProject(app) === withoutProject(one.app));
   return exact.length > 0 ? exact : named.filter((volume) => isShared(volume) !== isShared(one));
 }

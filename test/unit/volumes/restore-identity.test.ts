@@ -59,6 +59,13 @@ it.each([
   expect(restore([owner(now), owner(before)], [saved('a1', before)])).toEqual(['a1']);
 });
 
+it("gives a volume with Docker's name the backup of its former key, unless it has a later one", () => {
+  const owners = [owner('shop:shop_data')];
+  expect(restore(owners, [saved('a1', SHARED)])).toEqual(['a1']);
+  expect(restore(owners, [saved('b3', 'shop:shop_data', { since: 2 }), saved('a1', SHARED)])).toEqual(['b3']);
+  expect(restore([...owners, owner(SHARED)], [saved('a1', SHARED)])).toEqual(['a1']);
+});
+
 it("does not also give a volume that has become shared to the app's only other volume", () => {
   expect(restore([owner(SHARED), owner(OWN, {}, { volumeNames: ['cache'] })], [saved('a1', OWN)])).toEqual(['a1']);
 });
