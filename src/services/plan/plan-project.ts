@@ -118,9 +118,7 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
     const step = planService(withPins(unpinned, resolved?.digests[i] ?? own), document, state);
     const [isUnchanged, lacksPorts] = [step.entry.change === 'none', withoutPorts.has(spec.id)];
     if (lacksPorts && resolved !== undefined) step.entry.warnings.push(UNKNOWN_PORTS_WARNING);
-    const transition = describeStartOrStop(unpinned, state, request.isStopped === true);
-    if (transition)
-      step.entry.summary = `${step.entry.summary.replace(/^no changes/, 'same definition')} ${transition}`;
+    step.entry.summary = withStartOrStop(step.entry.summary, unpinned, state, request.isStopped);
     if (unpinned.kind === 'app')
       step.entry.warnings.push(...warnOfOpenPorts(unpinned.spec, step.service, document.services[step.entry.name]));
     // An unchanged service keeps only its own digests, because inheriting another service's digest would restart it.
@@ -173,7 +171,8 @@ export function planRollback({ plan, project, steps }: Release, state: ProjectSt
       service.kind === 'app'
         ? compareApp(definition, restored(service.spec), app)
         : compareJob(definition, service.spec, started.job(id), state.nowMs);
-    return [describeService(withPins(planned, service.imageDigests ?? {}), project, state)];
+    const entry = describeService(withPins(planned, service.imageDigests ?? {}), project, state);
+    return [{ ...entry, summary: withStartOrStop(entry.summary, planned, state, plan.isStopped) }];
   });
   const stored = new Map(state.volumes.map((one) => [one.name, one]));
   return {
@@ -206,17 +205,18 @@ function describeService(
   };
 }
 
-/** Says whether the release starts or stops an existing service. Its summary compares only the started definitions. */
-function describeStartOrStop({ kind, spec }: PlannedObject, state: PlanState, isStopped: boolean): string | undefined {
+/** Adds whether the release starts or stops an existing service. Its summary compares only the started definitions. */
+function withStartOrStop(summary: string, { kind, spec }: PlannedObject, state: PlanState, isStopped = false): string {
   const isActive = (one: AppSpec | JobSpec) =>
     'run' in one
       ? !one.suspended && (one.dependencies !== undefined || one.schedules.some(({ enabled }) => enabled))
       : one.instances > 0;
   const stored = state[kind](spec.id)?.spec;
-  if (stored === undefined || !isActive(spec) || isActive(stored) !== isStopped) return undefined;
-  if (kind === 'job') return `${isStopped ? 'Suspends' : 'Enables'} its triggers.`;
-  if (isStopped) return 'Stops its instances.';
-  return `Starts ${formatCountWithNoun(spec.instances, 'instance')}${spec.allAgents ? ' on each agent' : ''}.`;
+  if (stored === undefined || !isActive(spec) || isActive(stored) !== isStopped) return summary;
+  const words = summary.replace(/^no changes/, 'same definition');
+  if (kind === 'job') return `${words} ${isStopped ? 'Suspends' : 'Enables'} its triggers.`;
+  if (isStopped) return `${words} Stops its instances.`;
+  return `${words} Starts ${formatCountWithNoun(spec.instances, 'instance')}${spec.allAgents ? ' on each agent' : ''}.`;
 }
 
 function planService(planned: PlannedObject, { name: project, services }: ProjectDocument, state: ProjectState) {

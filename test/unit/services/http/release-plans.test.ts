@@ -168,3 +168,12 @@ it('a plan says that an unchanged service starts or stops', async () => {
     'no changes.',
   ]);
 });
+
+it('the plan of a rollback says that it stops a service that runs in a stopped project', async () => {
+  const { act, converge, rollBack } = await start(shop(), shop({ cmd: './next' }));
+  await act('project', 'shop', 'stop');
+  converge();
+  await act('app', 'shop/db', 'scale', { instances: 1 });
+  converge();
+  expect((await rollBack({ dry_run: true })).json.plan.services[0].summary).toContain('Stops its instances.');
+});
