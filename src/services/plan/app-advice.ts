@@ -148,16 +148,23 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   const name = appId.slice(1);
   const referenceTo = ({ instanceId }: { readonly instanceId: string }) => `${name}/${uuidOf(instanceId).slice(0, 8)}`;
   const own = referenceTo(reservation);
-  const importOwn = sh`mesoctl volume import ${own} FILE`;
-  const importElsewhere = `${importOwn} --agent AGENT`;
+  const paths = (place.volumes ?? []).map(({ containerPath }) => `:${containerPath}`);
+  /** Returns the commands that fill each of the volumes, from the copy `source` or else from a backup. */
+  const fill = (flags: string, source?: string) =>
+    (paths.length > 1 ? paths : ['']).flatMap((path, index) => [
+      ...(source === undefined
+        ? []
+        : [`${sh`mesoctl volume export ${source + path} FILE`}${index > 0 ? ' --force' : ''}`]),
+      `${sh`mesoctl volume import ${own + path} FILE`} ${flags}${index > 0 && path === paths.at(-1) ? ' --finish' : ''}`,
+    ]);
   const [copy] = restoreHold?.otherCopies ?? [];
   if (copy !== undefined)
     return {
       text: 'Export the other copy, and import it if it has the newer data of this instance. If it does not, keep the file and delete that copy.',
-      commands: [
-        sh`mesoctl volume export ${referenceTo(copy)} FILE`,
-        `${importOwn} ${isMissing === true || obstacle !== undefined ? sh`--agent ${copy.host}` : '--replace'}`,
-      ],
+      commands: fill(
+        isMissing === true || obstacle !== undefined ? sh`--agent ${copy.host}` : '--replace',
+        referenceTo(copy),
+      ),
     };
   if (hold === 'unverified')
     return {
@@ -165,11 +172,11 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
       commands: ['mesoctl agent list'],
     };
   if (hold === 'missing')
-    return { text: `Import a backup. ${describeRecovery(own, own)}`, commands: [importElsewhere] };
+    return { text: `Import a backup. ${describeRecovery(own, own)}`, commands: fill('--agent AGENT') };
   if (hold === 'outdated')
     return {
-      text: 'Import a backup. To start with the outdated data, export it to a file and import that. Deleting the copy starts the instance with empty volumes.',
-      commands: [sh`mesoctl volume export ${own} FILE`, `${importOwn} --replace`],
+      text: `Import a backup. To start with the outdated data, export it to a file and import that. "${sh`mesoctl volume delete ${own}`}" starts the instance with empty volumes.`,
+      commands: fill('--replace', own),
     };
   if (obstacle === undefined && hold === 'unrestored') {
     const volume = sharedVolumeIn(reservation) ?? `${own}:${reservation.unrestoredVolumes?.[0]}`;
@@ -191,7 +198,7 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   if (obstacle !== 'absent' && obstacle !== 'away') return { text, commands };
   return {
     text: `${text} The instance is not replaced automatically. If its disks are lost, scale the app to 0, import a backup on another agent, and scale it up. ${describeRecovery(own, own)}`,
-    commands: [...commands, sh`mesoctl app scale ${name} 0`, importElsewhere],
+    commands: [...commands, sh`mesoctl app scale ${name} 0`, ...fill('--agent AGENT')],
   };
 }
 

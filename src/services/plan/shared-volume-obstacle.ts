@@ -42,7 +42,9 @@ export function findCreationObstacle({ current, otherCopy, shortage, volume }: S
  * per-instance volumes.
  */
 export function findMountObstacle(volumes: readonly SharedVolumeStatus[], own: readonly ReservationStatus[] = []) {
-  const obstacle = volumes.map((one) => findCreationObstacle(one) ?? findAccessObstacle(one, volumes)).find(Boolean);
+  const obstacle =
+    findLostVolume(volumes, own) ??
+    volumes.map((one) => findCreationObstacle(one) ?? findAccessObstacle(one, volumes)).find(Boolean);
   const [first, ...others] = [...volumes.flatMap(({ current }) => current ?? []), ...own];
   const other = others.find(({ place }) => place.agentId !== first?.place.agentId);
   if (obstacle !== undefined || first === undefined || other === undefined) return obstacle;
@@ -51,6 +53,14 @@ export function findMountObstacle(volumes: readonly SharedVolumeStatus[], own: r
   const cause = `${moved.appId.slice(1)} is on ${moved.place.host}, but ${name} is on ${left.place.host}`;
   const commands = [sh`mesoctl volume export ${name} | mesoctl volume import ${name} --agent ${moved.place.host}`];
   return { code, cause, advice: { text: 'Move all of its volumes to one agent.', commands } } as const;
+}
+
+/** Explains the first volume whose agent has left the cluster. It also keeps the others from being created elsewhere. */
+export function findLostVolume(volumes: readonly SharedVolumeStatus[], own: readonly ReservationStatus[] = []) {
+  const shared = volumes.find(({ current }) => current?.obstacle === 'absent');
+  if (shared !== undefined) return findAccessObstacle(shared, volumes);
+  const lost = own.find(({ state }) => state === 'lost');
+  return lost && ({ code, cause: describeVolumeWait(lost) ?? '', advice: adviseOnReservation(lost) } as const);
 }
 
 function findAccessObstacle({ current, volume }: SharedVolumeStatus, all: readonly SharedVolumeStatus[]) {

@@ -4,7 +4,7 @@
  */
 
 import type { Obstacle } from '../../plan/app-obstacle.js';
-import { findCreationObstacle } from '../../plan/shared-volume-obstacle.js';
+import { findCreationObstacle, findLostVolume } from '../../plan/shared-volume-obstacle.js';
 import type { ProjectSpec } from '../../spec/project-spec.js';
 import type { AppChangeResult } from '../protocol/protocol.js';
 import type { ServicesState } from '../state/services-state.js';
@@ -43,8 +43,11 @@ export function findAwaitedVolume(
   spec: ProjectSpec,
 ): Obstacle | undefined {
   return volumeSetsOf(spec)
-    .flatMap(({ volumes }) => [...volumes])
-    .map(([volume, size]) => findCreationObstacle(view.sharedVolumeOf(volume), size))
+    .map(({ volumes }) => {
+      const all = Array.from(volumes.keys(), (volume) => view.sharedVolumeOf(volume));
+      const obstacle = all.map((one) => findCreationObstacle(one, volumes.get(one.volume))).find(Boolean);
+      return obstacle && (findLostVolume(all) ?? obstacle);
+    })
     .find(Boolean);
 }
 

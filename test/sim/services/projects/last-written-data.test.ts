@@ -145,7 +145,7 @@ describe.each(['shared', 'per-instance'])('a service with %s volumes', (kind) =>
     shop.world.settle();
     shop.scale(1);
     expect([shop.tasks, shop.problem?.cause]).toEqual([[], expect.stringMatching(/yet to fill (shop:)?wal$/)]);
-    expect(shop.obstacleOf('db')?.advice?.commands[1]).toMatch(/volume import \S+:wal FILE --replace/);
+    expect(shop.obstacleOf('db')?.advice?.commands?.[1]).toMatch(/volume import \S+:wal FILE --replace/);
     if (end === 'finished') shop.importInPlace('wal');
     else shop.markRestore(['wal'], false);
     shop.rest();
@@ -190,7 +190,7 @@ describe.each(['shared', 'per-instance'])('a service with %s volumes', (kind) =>
   ] as const)('after an import of %s data has had %i migrations', (which, count) => {
     const shop = new Shop(fileOf(kind));
     const older = dataVersionOf(shop.holderOf('data'));
-    const others = [job('migrate', 'exit 1', { db: 'started' }), app('web', 'serve', { migrate: 'completed' })];
+    const others = [job('migrate', 'exit 1', { db: 'started' }), app('web', 'serve', { migrate: 'succeeded' })];
     shop.deploy(fileOf(kind, ['data'], {}, others));
     const migrated = dataVersionOf(shop.holderOf('data'));
     for (const action of ['restart', 'stop'] as const) shop.release({ action });
@@ -198,6 +198,20 @@ describe.each(['shared', 'per-instance'])('a service with %s volumes', (kind) =>
     for (const action of ['start', 'restart'] as const) shop.release({ action });
     expect(shop.world.started.filter((cmd) => cmd === 'exit 1')).toHaveLength(count);
   });
+});
+
+it('names the lost volume that keeps a deleted one from being created again', () => {
+  const shop = new Shop(fileOf('shared', ['data', 'wal']));
+  shop.loseAgent();
+  shop.wipe(shop.holderOf('data').instanceId);
+  shop.rest();
+  expect(shop.obstacleOf('db')?.advice?.text).toContain('mesoctl volume delete shop:wal');
+});
+
+it('advises an import for each lost volume of an instance', () => {
+  const shop = new Shop(fileOf('per-instance', ['data', 'wal']));
+  shop.loseAgent();
+  expect(shop.obstacleOf('db')?.advice?.commands?.join()).toMatch(/:data FILE --agent AGENT,.*:wal FILE .* --finish$/);
 });
 
 it('frees the reservation without volumes that a gone agent brings back', () => {
