@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { BACKUP_PLAN_VARIABLE } from '../../src/wire/backup-task.js';
 import type { Json } from '../harness/api.mjs';
 import type { Daemon } from '../harness/cluster.mjs';
 import { mesoctlPath, sweep } from '../harness/process.mjs';
@@ -14,6 +15,14 @@ import { copyFixture, fixtureDirectory, readFiles, readMaster, startStoredMaster
 import { findBreaks, type Surface } from '../upgrade/written-surface.js';
 
 let storedKeys: Surface | undefined;
+
+/** Parses the plans of backup jobs, so that they too may have new keys. Adding those gives a job a new version. */
+function withParsedPlans(report: Json): Json {
+  return JSON.parse(JSON.stringify(report), (key, value) => {
+    if (value?.spec?.run?.env?.[BACKUP_PLAN_VARIABLE] !== undefined) return { ...value, version: undefined };
+    return key === BACKUP_PLAN_VARIABLE ? JSON.parse(value) : value;
+  });
+}
 
 describe.each(RELEASES.filter(({ hasServices }) => hasServices).map(({ commit }) => commit))(
   'the state that %s stored',
@@ -52,7 +61,7 @@ describe.each(RELEASES.filter(({ hasServices }) => hasServices).map(({ commit })
       });
 
       test.each(Object.keys(reported))('%s', (part) => {
-        expect({ [part]: today[part] }).toMatchObject({ [part]: reported[part] });
+        expect(withParsedPlans({ [part]: today[part] })).toMatchObject(withParsedPlans({ [part]: reported[part] }));
       });
     });
   },

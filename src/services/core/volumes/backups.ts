@@ -22,9 +22,9 @@ import { putReservation } from './reservations.js';
 
 export function reconcileBackupJobs(context: ServicesContext): void {
   const { jobs, jobsHost, options, outbox, state } = context;
+  recordBackups(context);
   // Wait until the scheduler has connected. Only then are the teams known, which determine a job's network.
   if (options.jobs === undefined || !state.framework.isConnected) return;
-  recordBackups(context);
   const subjects = [...listBackupSubjects(state, jobs)];
   const plans = subjects.map((subject) => planBackups(state, jobs, subject));
   const wanted = new Map(plans.flatMap(({ specs }) => specs).map((spec) => [spec.id, spec]));
