@@ -56,14 +56,13 @@ export function planRestore(
   choice: RestoreChoice,
 ): readonly RestoreStep[] {
   const { agent, from, id } = choice;
+  // The backup of a volume that had never had a file must neither hide an earlier backup nor erase later files.
   const isWanted = (one: Snapshot) =>
-    id === undefined ? from !== undefined || one.role === scope.role : one.backup === id;
+    id === undefined ? !one.isBlank && (from !== undefined || one.role === scope.role) : one.backup === id;
   const wanted = all.filter((one) => one.isComplete && isWanted(one));
   const steps = scope.owners.flatMap((owner) => {
     const own = wanted.filter((one) => isBackupOf(owner, one, scope, from));
-    // The backup of a volume that has never had a file must not hide those of the volume that it replaces.
-    const snapshots = own.every(({ isBlank }) => isBlank) ? own : own.filter(({ isBlank }) => !isBlank);
-    return id !== undefined && own.length === 0 ? [] : assign({ scope, choice, owner, snapshots });
+    return id !== undefined && own.length === 0 ? [] : assign({ scope, choice, owner, snapshots: own });
   });
   // Rejects `--agent` if the volumes span several agents, so that replacing one lost agent cannot roll back the others'
   // data.
@@ -138,10 +137,10 @@ function rejectUnmatched(
   steps: readonly RestoreStep[],
   choice: RestoreChoice,
 ): void {
-  const filled = steps.filter(({ snapshots }) => [...snapshots.values()].some(({ isBlank }) => !isBlank));
+  const filled = steps.filter(({ snapshots }) => snapshots.size > 0);
   const empty = steps.find(({ owner }) => !filled.some((step) => step.owner === owner));
   const unmatched = wanted
-    .filter(({ app, isBlank }) => !isBlank && projectOf(app) === projectOf(sourceOf(scope.name, scope, choice.from)))
+    .filter(({ app }) => projectOf(app) === projectOf(sourceOf(scope.name, scope, choice.from)))
     .filter(
       (one) =>
         homesOf(one, scope).length === 0 && !scope.owners.some((owner) => isBackupOf(owner, one, scope, choice.from)),

@@ -141,7 +141,10 @@ it('needs an ID after a collapse in size', () => {
   expect(restore([owner(SHARED)], all, { id: 'f2' })).toEqual(['f2']);
 });
 
-it('takes the backup of a volume that has never had a file only if there is no other', () => {
+it('takes the backup of a volume that has never had a file only by its ID', () => {
   const blank = saved('f2', SHARED, { isBlank: true });
-  expect([[blank], [blank, saved('a1', OWN)]].flatMap((all) => restore([owner(SHARED)], all))).toEqual(['f2', 'a1']);
+  expect([{ id: 'f2' }, {}].flatMap((choice) => restore([owner(SHARED)], [blank, saved('a1', OWN)], choice))).toEqual([
+    'f2',
+    'a1',
+  ]);
 });
