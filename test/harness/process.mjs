@@ -55,8 +55,9 @@ function pollIntervalAfter(waitedMs, probeMs) {
 export function isAlive(pid) {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    const state = stat.slice(stat.lastIndexOf(')') + 2)[0];
-    return state !== 'Z' && state !== 'X';
+    const { 0: state, 17: threads } = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    // The main thread can be a zombie while other threads still hold the process's sockets and locks.
+    return (state !== 'Z' && state !== 'X') || Number(threads) > 1;
   } catch {
     return false;
   }
