@@ -46,6 +46,11 @@ export class ServiceDetailLoader {
     this.project = new ProjectLoader(clock);
   }
 
+  /** Whether the page's first explanation is still being determined. */
+  get lacksExplanation(): boolean {
+    return this.#request?.result === null;
+  }
+
   async app(
     services: Pick<ServicesClient, 'history'>,
     report: AppReport,

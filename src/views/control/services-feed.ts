@@ -167,6 +167,8 @@ export class ServicesFeed {
     const startMs = clock.unixMs();
     const update = await fetchTopic(this.#options.topic, connection, this.#loader, signal);
     this.#lastFullRefresh = { endMs: clock.unixMs(), durationMs: clock.unixMs() - startMs };
+    // No event announces a late explanation.
+    if (this.#loader.lacksExplanation) this.#delayPolicy = EVENT_DELAY;
     this.#rowCount = 'rows' in update ? update.rows.length : 0;
     if (update.kind === 'apps') this.#projects = new Set(update.rows.flatMap(({ project }) => project?.key ?? []));
     return update;

@@ -32,6 +32,7 @@ class Scheduler {
   readonly news: ServicesUpdate[] = [];
   isThere = true;
   listTakesMs = 0;
+  masterTakesMs = 0;
   failure: Error | undefined;
   streamFailure: Error | undefined;
   openStreams = 0;
@@ -41,10 +42,14 @@ class Scheduler {
   async follow(topic: ServicesTopic): Promise<this> {
     const clock = { unixMs: () => Date.now(), pause };
     const connect = async () => (this.isThere ? this : undefined);
+    const find = async () => {
+      if (this.masterTakesMs > 0) await pause(this.masterTakesMs);
+      return {};
+    };
     void new ServicesFeed({
       topic,
       connect,
-      client: { accessToAgent: vi.fn(), callExtension: vi.fn(async () => ({})), find: vi.fn(), why: vi.fn() },
+      client: { accessToAgent: vi.fn(), callExtension: vi.fn(async () => ({})), find, why: vi.fn() },
       clock,
       onUpdate: (news) => this.news.push(news),
       signal: over.signal,
@@ -218,4 +223,18 @@ test("fetches the whole list after an event of a project's service, which also c
   await (await scheduler.follow({ kind: 'apps' })).askedIn(1_000);
   scheduler.publish({ appId: '/shop/web' });
   expect(await scheduler.askedIn(500)).toEqual(['apps']);
+});
+
+test('shows a late explanation within seconds, although no event announces it', async () => {
+  const scheduler = new Scheduler();
+  const problem = { kind: 'app', id: '/a', code: 'rolled-back', severity: 'waiting', summary: '', since: 0 } as const;
+  const task = { id: 'a.instance-1', appId: '/a', incarnation: 1, taskId: 'a.1', version: APP.version, phaseSince: 0 };
+  const instances = [{ ...task, phase: 'running', health: [], isReady: true } as const];
+  scheduler.app = async () => ({ ...APP, instances, problem });
+  scheduler.masterTakesMs = 1_000;
+  await scheduler.follow({ kind: 'app', id: '/a' });
+  await scheduler.askedIn(500);
+  expect(scheduler.news).toMatchObject([{ found: { explanation: null } }]);
+  await scheduler.askedIn(4_000);
+  expect(scheduler.news.at(-1)).toMatchObject({ found: { explanation: { summary: expect.any(String) } } });
 });
