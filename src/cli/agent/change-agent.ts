@@ -7,6 +7,7 @@
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import type { ServicesClient } from '../../services/api/services-client.js';
 import type * as master from '../../wire/gen/master.js';
 import type { Agent } from '../../wire/gen/mesoctl-api.js';
 import { fetchClusterDisplayName } from '../cluster/cluster-name.js';
@@ -14,7 +15,7 @@ import { AGENT_REFERENCE_KIND, resolveReference } from '../cluster/resolve-refer
 import { sendChange } from '../cluster/send-change.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { confirm, confirmByName } from '../input/confirm.js';
-import { warnAboutDrain } from './drain-warning.js';
+import { warnAboutDrain, warnAboutVolumes } from './drain-warning.js';
 import { type EvacuationOptions, type EvacuationOutcome, planEvacuation } from './evacuation.js';
 
 export type AgentStateChange =
@@ -35,6 +36,8 @@ export interface ChangeAgentOptions {
   readonly noInput: boolean;
   /** Value of `--confirm`: the agent's name, which replaces the prompt. */
   readonly confirm: string | undefined;
+  /** Needed for a change that marks the agent gone. Resolves to undefined if the cluster runs no services. */
+  readonly findScheduler?: () => Promise<Pick<ServicesClient, 'volumes'> | undefined>;
 }
 
 type MessageOptions = ChangeAgentOptions & { readonly movesApps: boolean };
@@ -68,6 +71,7 @@ export async function changeAgentState(
   const { dryRun } = options;
   const verifyCommand = sh`mesoctl agent show ${agent.agent_id.value}`;
   if (change.kind === 'drain') await warnAboutDrain(agent, session);
+  if (isIrreversible(change)) await warnAboutVolumes(agent, options.findScheduler, session);
   const evacuation =
     change.kind === 'drain' && change.evacuation !== undefined
       ? await planEvacuation(agent, change.evacuation, session)
@@ -119,7 +123,7 @@ async function confirmChange(
   const text = `${change.kind === 'gone' ? 'Mark' : 'Drain and mark'} ${nameOf(agent)} on ${cluster} gone?`;
   const items = [
     ...consequences,
-    'the agent can never re-register under this ID; apps replace its persistent volumes with empty ones',
+    'the agent can never re-register under this ID; apps outside projects replace its persistent volumes with empty ones',
   ];
   const name = agent.hostname ?? agent.agent_id.value;
   if (options.yes && options.confirm === undefined)
@@ -170,10 +174,11 @@ function textOf(agent: Agent, change: AgentStateChange, { dryRun, movesApps }: M
         : `Deactivated ${name}: its resources are no longer offered${runOn}\n`;
     case 'reactivate':
       return dryRun ? `would reactivate ${name}\n` : `Reactivated ${name}: its resources are offered again\n`;
-    case 'gone':
-      return dryRun
-        ? `would mark ${name} gone, with ${formatCountWithNoun(tasks, 'task')}\n`
-        : `Marked ${name} gone, with ${formatCountWithNoun(tasks, 'task')}\n`;
+    case 'gone': {
+      // The usage of an unreachable agent does not count its tasks.
+      const lost = agent.state === 'UNREACHABLE' ? 'its unreachable tasks' : formatCountWithNoun(tasks, 'task');
+      return `${dryRun ? 'would mark' : 'Marked'} ${name} gone, with ${lost}\n`;
+    }
   }
 }
 

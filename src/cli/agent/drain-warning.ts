@@ -1,6 +1,10 @@
-/** Warns before a drain kills the tasks of a framework that cannot parse REASON_AGENT_DRAINING. */
+/** Warns of what draining or removing an agent does to frameworks and volumes. */
+
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
+import type { ServicesClient } from '../../services/api/services-client.js';
+import { toVolumeRows } from '../../views/fields/services/volume-rows.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
@@ -12,7 +16,10 @@ import { type ClusterSession, withinTimeout } from '../cluster/session.js';
  */
 const AFFECTED_NAME = /singularity/i;
 
-/** Prints one warning for each affected framework that has tasks on the agent. A failed lookup does not prevent the drain. */
+/**
+ * Prints one warning for each framework with tasks on the agent that cannot parse REASON_AGENT_DRAINING. A failed
+ * lookup does not prevent the drain.
+ */
 export async function warnAboutDrain(agent: api.Agent, session: ClusterSession): Promise<void> {
   if ((agent.usage?.tasks ?? 0) === 0) return;
   try {
@@ -30,6 +37,31 @@ export async function warnAboutDrain(agent: api.Agent, session: ClusterSession):
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
     session.console.printMessage(`mesoctl: warning: cannot check which frameworks the drain affects: ${error.message}`);
+  }
+}
+
+/** Names the volumes that are lost when the agent is marked gone. A failed lookup does not prevent that. */
+export async function warnAboutVolumes(
+  { agent_id: { value: id } }: api.Agent,
+  findScheduler: (() => Promise<Pick<ServicesClient, 'volumes'> | undefined>) | undefined,
+  { console, timeoutMs }: ClusterSession,
+): Promise<void> {
+  try {
+    const report = await withinTimeout(timeoutMs, 'the services scheduler', async (signal) =>
+      (await findScheduler?.())?.volumes(signal),
+    );
+    const names = toVolumeRows(report?.volumes ?? []).flatMap(({ agentId, reference }) =>
+      agentId === id ? reference : [],
+    );
+    if (names.length > 0)
+      console.printMessage(
+        `mesoctl: warning: these volumes are lost with the agent, unless its disk returns: ${names.join(', ')}. A project's service waits until you restore or delete its volume. Other apps start on empty ones.`,
+      );
+  } catch (error) {
+    if (!(error instanceof MesoError)) throw error;
+    console.printMessage(
+      `mesoctl: warning: cannot check the agent for volumes: ${error.message}. See: ${sh`mesoctl volume list --agent ${id}`}`,
+    );
   }
 }
 

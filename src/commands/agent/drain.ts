@@ -56,7 +56,7 @@ export default class AgentDrain extends BaseCommand {
     process.exitCode = await withSession(flags, (session) => {
       const findScheduler = async () => (await findServicesSession(flags, session))?.services;
       const evacuation = flags.now ? undefined : { deadlineMs, maxGraceMs, findScheduler };
-      return changeAgentState({ ...change, evacuation }, options, session);
+      return changeAgentState({ ...change, evacuation }, { ...options, findScheduler }, session);
     });
   }
 }

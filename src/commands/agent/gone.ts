@@ -23,9 +23,13 @@ export default class AgentGone extends BaseCommand {
     const { args, flags } = await this.parse(AgentGone);
     const { withSession } = await import('../../cli/cluster/session.js');
     const { changeAgentState } = await import('../../cli/agent/change-agent.js');
+    const { findServicesSession } = await import('../../cli/services/services-session.js');
     const { confirm, yes = false, json } = flags;
     const common = { noInput: flags['no-input'], dryRun: flags['dry-run'] };
     const options = { reference: args.agent, confirm, yes, json, ...common };
-    process.exitCode = await withSession(flags, (session) => changeAgentState({ kind: 'gone' }, options, session));
+    process.exitCode = await withSession(flags, (session) => {
+      const findScheduler = async () => (await findServicesSession(flags, session))?.services;
+      return changeAgentState({ kind: 'gone' }, { ...options, findScheduler }, session);
+    });
   }
 }

@@ -32,6 +32,28 @@ function setUp(options: FakeConsoleOptions = {}, tasks = 3, things: FakeClusterS
   return { cluster, console, run };
 }
 
+describe('marking an agent gone', () => {
+  const volumeOn = (agentId: string, name: string) => {
+    const ids = { id: name, appId: `/shop:${name}`, instanceId: `${name}.instance-1` };
+    return { ...ids, agentId, name, host: 'node', path: name, role: 'shop', state: 'in-use' } as const;
+  };
+  const volumes = async () => ({ volumes: [volumeOn(ID, 'data'), volumeOn(`${PREFIX}-S2`, 'pages')] });
+
+  it.each([{ kind: 'gone' } as const, { ...DRAIN, markGone: true }])('names its volumes: $kind', async (change) => {
+    const { console, run } = setUp({}, 0);
+    await run(change, { dryRun: true, findScheduler: async () => ({ volumes }) });
+    expect(console.stderr).toContain('unless its disk returns: shop:data. ');
+  });
+
+  it('works without the scheduler, and does not say that an unreachable agent has no tasks', async () => {
+    const { console, run } = setUp({}, 0, { agents: [agentOf(1, { state: 'UNREACHABLE' })] });
+    const findScheduler = () => Promise.reject(new MesoError('TIMEOUT', 'no response'));
+    expect(await run({ kind: 'gone' }, { confirm: 'node-1', findScheduler })).toBe(0);
+    expect(console.stderr).toContain('cannot check the agent for volumes');
+    expect(console.stdout).toBe(`Marked ${NAME} gone, with its unreachable tasks\n`);
+  });
+});
+
 describe('agent drain', () => {
   it('prompts with the number of tasks to kill, then drains', async () => {
     const { cluster, console, run } = setUp({ canPrompt: true, answers: ['y'] });

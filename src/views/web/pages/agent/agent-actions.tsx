@@ -158,7 +158,7 @@ function wordingOf(kind: Exclude<Change, 'drain'>, { id, name, tasks, cluster }:
       return {
         title: `Mark ${name} on ${cluster} gone?`,
         action: 'Mark gone permanently',
-        description: `${killedTasksText(tasks)} The agent can never re-register under this ID, and apps replace its persistent volumes with empty ones.`,
+        description: `${killedTasksText(tasks)} The agent can never re-register under this ID. Projects wait for their volumes on it, and other apps replace theirs with empty ones.`,
         done: `marked ${name} gone, with ${formatCountWithNoun(tasks, 'task')}`,
         call: { type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id } },
       };
