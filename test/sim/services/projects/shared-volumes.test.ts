@@ -58,7 +58,7 @@ describe('a set of shared volumes', () => {
 
   test('avoids an agent before 0.3.0, and one that fails to create volumes', () => {
     const scenario = new VolumeScenario();
-    scenario.world.tellOf('a1', { lacksDockerSemantics: true });
+    scenario.world.tellOf('a1', { lacksContainerSettings: true });
     scenario.world.cluster.broken.add('a2');
     scenario.world.addAgent('a3');
     scenario.deploy(project(PAIR, SIZES));
