@@ -11,6 +11,7 @@ import { printWarnings } from '../app/apply-documents.js';
 import type { AppDeleteFlags, RolloutControlFlags } from '../app/change-apps.js';
 import { withChangeSession } from '../app/change-session.js';
 import { waitForDeletions } from '../app/rollout/wait-for-changes.js';
+import { printTaskWarnings } from '../app/rollout/wait-reports.js';
 import { confirm, confirmByName } from '../input/confirm.js';
 import { type ServicesSession, send } from '../services/services-session.js';
 import { checkHiddenFiles } from './hidden-files.js';
@@ -40,6 +41,13 @@ export function actOnProject(
       isNew: response.new !== false || request.action === 'promote',
       isAborted: request.action === 'abort',
     });
+    // These warnings are optional, so a failure to read an app must not change the exit status.
+    for (const { id, kind } of status === 0 && !flags.detach ? (release?.services ?? []) : []) {
+      const report =
+        kind === 'app' &&
+        (await send(session, (signal) => session.services.app(`/${id}`, signal)).catch(() => undefined));
+      if (report) printTaskWarnings(report, undefined, change);
+    }
     // The stop was accepted, so a failure of this check must not change the exit status.
     if (status === 0 && request.action === 'stop')
       await warnOfActiveRuns(response.name, session).catch((error: unknown) =>

@@ -42,6 +42,7 @@ function explainProblem({ problem, spec, verdict }: AppReport): WhyExplanation |
       });
     case 'backup-missing':
       return toEvidence(summary, { text: 'Back up that data, or exclude it.', commands: ['mesoctl volume list'] });
+    case 'data-left-behind':
     case 'unplaced':
     case 'secret-outdated':
     case 'secret-unavailable':

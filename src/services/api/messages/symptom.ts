@@ -4,6 +4,9 @@ import { sh } from '../../../base/text/shell-word.js';
 import type { Problem, ProblemAdvice, Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import type { ServiceProblem } from '../records/problems.js';
 
+export const HOST_PATH_REMEDY =
+  'To return, pin the service to that host with "node.hostname == HOST" in deploy.placement.constraints, or with "where", and deploy. If all agents share the path, the next release that restarts the service clears this problem.';
+
 export function toSymptom(problem: ServiceProblem): Symptom {
   const { agentId, cause, code, id, kind, severity, since, summary } = problem;
   return {
@@ -45,6 +48,7 @@ function adviseOn({ code, id, kind }: ServiceProblem): ProblemAdvice {
       text: 'The previous release runs again. Deploy a corrected definition.',
       commands: [sh`mesoctl project history ${name}`],
     };
+  if (code === 'data-left-behind') return { text: HOST_PATH_REMEDY, commands: ['mesoctl agent list'] };
   if (code === 'outdated') return { text: 'Finish the deployment.', commands: [sh`mesoctl app resume ${name}`] };
   return { commands: [sh`mesoctl why ${kind} ${name}`] };
 }

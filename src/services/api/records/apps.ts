@@ -149,3 +149,11 @@ export interface ChangeFailure {
   readonly message?: string | undefined;
   readonly isRolledBack?: true | undefined;
 }
+
+/** Where a project's service has written to host paths. */
+export interface HostPathHomes {
+  /** An agent for each instance, oldest first. Those beyond the app's number of instances await a scale-up. */
+  readonly agents: readonly { readonly agentId: string; readonly host: string }[];
+  /** The hosts between which an instance has moved without the operator's request. */
+  readonly move?: { readonly from: string; readonly to: string; readonly at: number } | undefined;
+}

@@ -4,10 +4,10 @@
  * restoring partial state.
  */
 
-import type { App } from '../../api/records/apps.js';
 import { parentGroupId } from '../../spec/app-id.js';
 import { listFiles, mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import type { ArchiveEntry, Group } from '../model/records.js';
+import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 import { ancestorGroupIds } from '../validation/dependencies.js';
 import { MAX_PREVIOUS_VERSIONS } from './history.js';
@@ -23,17 +23,12 @@ export function isArchiveGap({ group, versions }: ArchiveEntry): boolean {
   return group === undefined && versions.length === 0;
 }
 
-/**
- * Archives a deleted app. `history` is newest first and includes the current version. `until` is the version of the
- * delete request.
- */
-export function archiveApp(context: ServicesContext, history: readonly App[], until: string): void {
-  const [last, ...older] = history;
-  if (last === undefined) return;
+/** Archives a deleted app. `until` is the version of the delete request. */
+export function archiveApp(context: ServicesContext, { app: last, homes, older }: AppEntry, until: string): void {
   // Earlier releases did not store the creation time. If the history is not full, its oldest version gives that time.
-  const createdAt = last.createdAt ?? (older.length < MAX_PREVIOUS_VERSIONS ? history.at(-1)?.version : '');
+  const createdAt = last.createdAt ?? (older.length < MAX_PREVIOUS_VERSIONS ? (older.at(-1) ?? last).version : '');
   const versions = [{ ...last, createdAt }, ...older.slice(0, MAX_VERSIONS - 1)];
-  put(context, `${last.spec.id}@app-${until}`, { id: last.spec.id, until, versions });
+  put(context, `${last.spec.id}@app-${until}`, { id: last.spec.id, until, versions, ...(homes && { homes }) });
 }
 
 /** Archives a group's settings. `until` is the version of the request that replaces or deletes them. */

@@ -7,7 +7,7 @@
  * 2026-01-02T10:00:00.000Z.
  */
 
-import type { App, ConfigId } from '../../api/records/apps.js';
+import type { App, ConfigId, HostPathHomes } from '../../api/records/apps.js';
 import type { Instance } from '../../api/records/instances.js';
 
 /**
@@ -34,6 +34,8 @@ export interface ArchiveEntry {
   readonly until: string;
   /** The last versions of a deleted app, newest first. */
   readonly versions: readonly App[];
+  /** The deleted app's home agents, to which a successor returns. */
+  readonly homes?: HostPathHomes | undefined;
   readonly group?: Group | undefined;
 }
 

@@ -5,7 +5,7 @@
 
 import type { Teams } from '../../../security/rules/teams.js';
 import type { Load } from '../../../wire/gen/mesoctl-usage.js';
-import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
+import type { App, AppEvent, HostPathHomes, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../api/records/instances.js';
 import type { Project } from '../../api/records/projects.js';
 import type { LaunchQueueStatus } from '../../api/records/queues.js';
@@ -85,6 +85,7 @@ export interface ServicesView {
   /** Returns the autoscaler's explanation of the instance count. Undefined unless the app autoscales. */
   autoscalingOf(appId: string): string | undefined;
   recentAgentsOf(appId: string): readonly RecentAgent[];
+  hostPathMoveOf(appId: string): HostPathHomes['move'];
   /** Returns the app's reservations, including those without an instance. */
   reservationsOf(appId: string): readonly ReservationStatus[];
   /** Returns the reservations of all apps, including the released ones of deleted apps. */

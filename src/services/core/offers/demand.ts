@@ -21,6 +21,7 @@ import type { AppEntry } from '../state/app-entry.js';
 import type { InstanceStatus, InstancesByStatus } from '../state/instance-index.js';
 import { launchKeyOf } from '../state/launch-failures.js';
 import type { ServicesState } from '../state/services-state.js';
+import { listAwaitedHomes } from '../volumes/host-paths.js';
 import { reservationPlacementsOf } from '../volumes/residents.js';
 import type { OfferDemand } from './role-demand.js';
 
@@ -57,7 +58,7 @@ export function buildAppPlacementDemands(
   { state, monotonicMs, limit, agentIds, spreadOver }: DemandOptions,
 ): readonly PlacementDemand[] {
   const demands = wantedOf(state, appEntry, monotonicMs).map((wanted): PlacementDemand => {
-    const { configId, imageDigests, secretVersions, spec } = wanted;
+    const { configId, homeIds, imageDigests, secretVersions, spec } = wanted;
     const byStatus = appEntry.instanceIndex.of(configId);
     const isPinned = appEntry.slots !== undefined;
     const isCounted = !isPinned && hasCountedConstraints(spec.constraints);
@@ -84,6 +85,7 @@ export function buildAppPlacementDemands(
       delegatesCheck:
         state.probed.isBusy && !appEntry.hasFailedDelegatedCheck && findDelegableCheck(spec) !== undefined,
       enforcesRole: state.groups.get(`/${spec.id.split('/')[1]}`)?.enforceRole === true,
+      ...(homeIds.length > 0 && homeDemandOf(homeIds, byStatus.waiting)),
       ...(isResidentApp(spec) ? residentDemandOf(state, appEntry, byStatus.waiting) : {}),
     };
   });
@@ -146,9 +148,9 @@ export function listAppTaskPriorities({ apps }: ServicesState, claimant: ClaimCa
     .map(({ spec }) => ({ task_id_prefix: formatInstanceId(spec.id, ''), priority: priorityOf(spec) }));
 }
 
-function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, configId }: Wanted) {
+function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, configId, homeIds }: Wanted) {
   const byStatus = appEntry.instanceIndex.of(configId);
-  const isPinned = appEntry.slots !== undefined;
+  const isPinned = appEntry.slots !== undefined || homeIds.length > 0;
   const buildDemand = () => {
     const agentIds = isPinned ? [...byStatus.waiting.values()].flatMap(({ pinnedAgentId }) => pinnedAgentId ?? []) : [];
     const options = { state, monotonicMs: state.monotonicMs, limit: 1, agentIds, spreadOver: undefined };
@@ -196,6 +198,12 @@ function pinnedTasksOf(
   return tasks;
 }
 
+/** Pins one waiting task to each home agent. The other tasks follow once those are placed. */
+function homeDemandOf(homeIds: readonly string[], instances: ReadonlyMap<string, Instance>): Partial<PlacementDemand> {
+  const tasks = waitingOf(instances, homeIds.length);
+  return { waiting: [], pinned: new Map(tasks.map((task, i) => [homeIds[i] ?? '', task])) };
+}
+
 /**
  * Lets only the newest configuration create volumes. Demands in one pass do not see each other's placements, and a
  * volume that violates a constraint cannot be moved.
@@ -234,7 +242,8 @@ export function buildAppOfferDemand(state: ServicesState, appEntry: AppEntry, mo
   const wanted = wantedOf(state, appEntry, monotonicMs);
   const roles = [...new Set(wanted.map(({ spec }) => spec.role))];
   const key = [appEntry.waits, ...wanted.map((one) => keyOf(appEntry, one, monotonicMs))].join(' ');
-  const isBound = appEntry.slots !== undefined || wanted.some(({ spec }) => needsEveryAgent(spec));
+  const isBound =
+    appEntry.slots !== undefined || wanted.some(({ homeIds, spec }) => homeIds.length > 0 || needsEveryAgent(spec));
   const tasks = isBound ? undefined : wanted.reduce((sum, { configId }) => sum + appEntry.countWaiting(configId), 0);
   return { roles, key, tasks };
 }
@@ -254,14 +263,14 @@ function needsEveryAgent(spec: AppSpec): boolean {
  */
 function keyOf(
   { instanceIndex, launchBackoff, slots }: AppEntry,
-  { spec, configId }: Wanted,
+  { spec, configId, homeIds }: Wanted,
   monotonicMs: number,
 ): string {
   // The offers for an instance in backoff were declined while other agents kept the demand alive.
   if (slots !== undefined) return `${configId}/${launchBackoff.leftMs(configId, monotonicMs) > 0}`;
-  if (!hasCountedConstraints(spec.constraints)) return configId;
+  if (homeIds.length === 0 && !hasCountedConstraints(spec.constraints)) return configId;
   const byStatus = instanceIndex.of(configId);
-  return [configId, spec.instances, countOf(byStatus, PLACED), countOf(byStatus, DEPARTING)].join('/');
+  return [configId, spec.instances, countOf(byStatus, PLACED), countOf(byStatus, DEPARTING), ...homeIds].join('/');
 }
 
 interface Wanted {
@@ -269,6 +278,12 @@ interface Wanted {
   readonly spec: AppSpec;
   readonly secretVersions: PlacementDemand['secretVersions'];
   readonly imageDigests: PlacementDemand['imageDigests'];
+  /** The agents to which the next tasks must return, because their host paths have the app's data. */
+  readonly homeIds: readonly string[];
+}
+
+export function listLaunchableConfigIds(state: ServicesState, appEntry: AppEntry): readonly string[] {
+  return wantedOf(state, appEntry, state.monotonicMs).map(({ configId }) => configId);
 }
 
 /** Returns the configurations that have waiting instances and all their secrets, and are neither held nor in backoff. */
@@ -284,6 +299,7 @@ function wantedOf(state: ServicesState, appEntry: AppEntry, monotonicMs: number)
         spec: withDefaultSpread(state, app.spec),
         secretVersions: requestedSecretVersions(secrets, app),
         imageDigests: app.imageDigests,
+        homeIds: listAwaitedHomes(state, appEntry, configId),
       });
   }
   return wanted;

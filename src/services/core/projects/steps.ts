@@ -9,6 +9,7 @@ import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServiceSpec } from '../../spec/project-spec.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import type { ServicesContext } from '../step/context.js';
+import { shareHostPath } from '../volumes/host-paths.js';
 import { appStatusOf, deployService, isReplacedBy } from './services.js';
 
 /** Returns the release with `changes` applied to one step, or the same object if nothing changes. */
@@ -37,7 +38,11 @@ export function awaitPredecessors(
   const isNew = context.state.apps.get(service.spec.id)?.isDeleting !== false;
   const replaced = leaving.filter((id) => {
     const app = context.state.apps.get(id);
-    return app !== undefined && isReplacedBy(app.spec, service, isNew);
+    if (app === undefined) return false;
+    return (
+      isReplacedBy(app.spec, service, isNew) ||
+      (isNew && service.kind === 'app' && shareHostPath(app.spec, service.spec))
+    );
   });
   // Keep an app while any of its agents is unreachable, because its successor could not start there.
   const isReachable = (id: string) =>

@@ -14,7 +14,14 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import type { QuotaConfig } from '../../../wire/gen/quota.js';
 import type { OfferBudget } from '../../../wire/offer-budget.js';
 import type { ArchivedVersion } from '../../../wire/volume-transfer.js';
-import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout } from '../../api/records/apps.js';
+import type {
+  App,
+  AppEvent,
+  ChangeAuthorAndMessage,
+  ConfigId,
+  HostPathHomes,
+  Rollout,
+} from '../../api/records/apps.js';
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import type { EvacuationAction } from '../../api/reports.js';
@@ -49,6 +56,7 @@ export type StoredRecord =
       readonly scopeAddresses?: ScopeAddresses | undefined;
       readonly endedTasks?: readonly EndedTask[] | undefined;
       readonly recentAgents?: readonly RecentAgent[] | undefined;
+      readonly homes?: HostPathHomes | undefined;
       readonly events?: readonly AppEvent[] | undefined;
       readonly lastFailure?: TaskFailure | undefined;
     }

@@ -17,6 +17,7 @@ import type { Verdict } from '../../api/verdict.js';
 import { type AppFacts, findObstacle, RECENT_FAILURE_MS } from '../../plan/app-obstacle.js';
 import { isInCrashLoop } from '../../plan/failure-streak.js';
 import { verdictOf } from '../../plan/verdict.js';
+import { dataHostPathsOf } from '../../spec/app-traits.js';
 import { serviceNameOf } from '../../spec/project-spec.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
 import type { FailingAgent, OrphanedReservation, ServicesView } from '../model/view.js';
@@ -68,6 +69,7 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
   const diagnosis =
     diagnoseCapacity(snapshot) ??
     diagnoseDeployment(snapshot) ??
+    diagnoseHostPathMove(snapshot) ??
     diagnoseRefusedBackup(snapshot) ??
     diagnoseWarnings(snapshot) ??
     diagnoseMissingBackup(view.backupGaps, app);
@@ -177,6 +179,13 @@ function diagnoseMissingBackup(gaps: ServicesView['backupGaps'], { spec, version
   const cause = [...(gaps.get(spec.id) ?? [])].join('; ');
   if (cause === '') return undefined;
   return { code: 'backup-missing', summary: 'has data without a backup', cause, since: Date.parse(version) };
+}
+
+function diagnoseHostPathMove({ spec, view }: AppSnapshot): Diagnosis | undefined {
+  const move = view.hostPathMoveOf(spec.id);
+  if (move === undefined) return undefined;
+  const cause = `${move.from} could not take it, so it started on ${move.to} without what it wrote to ${dataHostPathsOf(spec).join(', ')}`;
+  return { code: 'data-left-behind', summary: `has moved away from its data on ${move.from}`, cause, since: move.at };
 }
 
 function diagnoseWarnings(snapshot: AppSnapshot): Diagnosis | undefined {

@@ -12,10 +12,12 @@ import { reconcileApp } from '../decisions/reconcile-app.js';
 import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { KillReason, ReconcileDecision } from '../model/records.js';
+import { listLaunchableConfigIds } from '../offers/demand.js';
 import { advanceDeployment, removeApp } from '../rollouts/deployments.js';
 import { advanceRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
+import { keepOldestHomes, limitHomeWait, recordHomes, withRoomAtHome } from '../volumes/host-paths.js';
 import { queueResidentInstances, scaleDownByData, syncResidentInstances } from '../volumes/residents.js';
 import { changeVolumeKind } from '../volumes/volume-kinds.js';
 import { withHeldInstances } from './held-instances.js';
@@ -62,13 +64,14 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   }
   if (reconcileSecrets(context, appEntry)) return SECRET_UPDATE_COST;
   applyTimerSettings(context, appEntry);
+  recordHomes(context, appEntry);
   const transition = changeVolumeKind(context, appEntry);
   const isResident = transition === undefined && isResidentApp(appEntry.app.spec);
   if (isResident) syncResidentInstances(context, appEntry);
   const reservations = isResident ? context.state.reservations : undefined;
   const { instanceIndex } = appEntry;
   const app = { ...appEntry.app, spec: withDefaultSpread(context.state, appEntry.app.spec) };
-  const phase = phaseOf(appEntry, context.state.secrets);
+  const phase = withRoomAtHome(appEntry, phaseOf(appEntry, context.state.secrets));
   const { launch, end } =
     transition ??
     (isResident ? scaleDownByData(context, appEntry) : undefined) ??
@@ -77,7 +80,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
           reconcileApp({ app, phase, instanceIndex, heldIds, reservations }, MAX_ACTIONS_PER_APP),
         )
       : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP));
-  for (const { instance, why } of end) {
+  for (const { instance, why } of keepOldestHomes(appEntry, end)) {
     recordInstanceEvent(context, instance, 'stopped', STOP_MESSAGES[why]);
     if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
     else stopInstance(context, appEntry, { ...instance, isRetired: true }, drainMsOf(appEntry));
@@ -90,6 +93,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   if (appEntry.app.isDeleting && appEntry.instances.size === 0) removeApp(context, appId);
   else advanceRollout(context, appEntry);
   if (isResident) context.volumes.resizer.review(context, appEntry);
+  if (appEntry.homes !== undefined) limitHomeWait(context, appEntry, listLaunchableConfigIds(context.state, appEntry));
   const done = end.length + added;
   if (done === 0 && backlog.length === 0) appEntry.losses = 0;
   context.offerManager.appChanged(context, appId);

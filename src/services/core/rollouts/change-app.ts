@@ -76,7 +76,7 @@ function deleteApp(
   { by, keepsVolumes, version }: AppChangeRequest,
 ): AppChangeOutcome {
   if (!appEntry.app.isDeleting) {
-    archiveApp(context, [appEntry.app, ...appEntry.older], version);
+    archiveApp(context, appEntry, version);
     recordInHistory(context, appEntry, { author: by?.principal, text: 'deleted' });
   }
   const app = { ...appEntry.app, isDeleting: true, ...(keepsVolumes === true && { keepsVolumes }) };

@@ -4,7 +4,7 @@
  */
 
 import type { TimerHandle } from '../../../base/timers.js';
-import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
+import type { App, AppEvent, HostPathHomes, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, FailureStreak, Instance, TaskFailure } from '../../api/records/instances.js';
 import { MAX_RECENT_AGENTS, type RecentAgent } from '../../api/records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -38,6 +38,15 @@ interface AutoscalingState {
   readonly recommendations?: readonly { readonly count: number; readonly atMs: number }[];
 }
 
+/** The wait of an app's queued instances for offers from their home agents. It is not stored. */
+interface HomeWait {
+  /** Identifies what is awaited. The timer restarts when it changes. */
+  readonly key?: string;
+  readonly timer?: TimerHandle | undefined;
+  /** The ids of the agents that made no sufficient offer in time. */
+  readonly expired: readonly string[];
+}
+
 export class AppEntry {
   readonly instances = new Map<string, Instance>();
   readonly instanceIndex = new InstanceIndex();
@@ -64,6 +73,11 @@ export class AppEntry {
   slots: AgentSlots | undefined;
   agentUpdate: AgentUpdate | undefined;
   scopeAddresses: ScopeAddresses | undefined;
+  /** Set for a project's service that has had a writable host path (`volumes/host-paths.ts`). */
+  homes: HostPathHomes | undefined;
+  homeWait: HomeWait | undefined;
+  /** The configuration whose tasks do not fit beside their predecessors on their home agents. */
+  stopsFirstFor: string | undefined;
   lastFailure: TaskFailure | undefined;
   /**
    * The consecutive failures and the configuration of the most recently failed instance. Reset by `forgetFailures`, and
@@ -119,8 +133,19 @@ export class AppEntry {
 
   /** Returns the app with all the state that the next scheduler needs after a takeover. */
   toStoredRecord(): StoredRecord {
-    const { agentUpdate, app, endedTasks, events, lastFailure, recentAgents, rollout, scopeAddresses } = this;
-    return { kind: 'app', app, rollout, agentUpdate, endedTasks, events, lastFailure, recentAgents, scopeAddresses };
+    const { agentUpdate, app, endedTasks, events, homes, lastFailure, recentAgents, rollout, scopeAddresses } = this;
+    return {
+      kind: 'app',
+      app,
+      rollout,
+      agentUpdate,
+      endedTasks,
+      events,
+      homes,
+      lastFailure,
+      recentAgents,
+      scopeAddresses,
+    };
   }
 
   /**

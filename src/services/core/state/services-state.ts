@@ -3,7 +3,7 @@
 import type { TimerHandle } from '../../../base/timers.js';
 import { NO_TEAMS } from '../../../security/rules/teams.js';
 import type { Load } from '../../../wire/gen/mesoctl-usage.js';
-import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
+import type { App, AppEvent, HostPathHomes, Rollout } from '../../api/records/apps.js';
 import { appIdFromInstanceId, uuidOf } from '../../api/records/instance-id.js';
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../api/records/instances.js';
 import type { Project } from '../../api/records/projects.js';
@@ -279,6 +279,10 @@ export class ServicesState implements ServicesView {
     if (app?.spec.autoscale === undefined) return undefined;
     const reason = autoscaling?.version === app.version ? autoscaling.reason : 'It awaits the next measurement.';
     return `Autoscales from ${formatAutoscale(app.spec.autoscale)}. ${reason}`;
+  }
+
+  hostPathMoveOf(appId: string): HostPathHomes['move'] {
+    return this.#entries.get(appId)?.homes?.move;
   }
 
   recentAgentsOf(appId: string): readonly RecentAgent[] {

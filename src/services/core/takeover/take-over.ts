@@ -72,6 +72,7 @@ function loadApp(context: ServicesContext, record: Extract<StoredRecord, { reado
   if (app.isUnproven === undefined && app.version > context.newestLegacyVersion)
     context.newestLegacyVersion = app.version;
   appEntry.endedTasks = endedTasks;
+  appEntry.homes = record.homes;
   appEntry.recentAgents = record.recentAgents ?? [];
   appEntry.events = record.events ?? [];
   appEntry.lastFailure = lastFailure;

@@ -13,9 +13,10 @@ import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { declaredSpecOf, type VolumeSet, volumeSetsOf } from '../state/volume-sets.js';
 import type { ServicesContext } from '../step/context.js';
 import { anchorsOf } from '../validation/shared-volume-changes.js';
+import { findHomeOf } from './host-paths.js';
 import { OperationAttempts, retryDelayMs } from './operation-attempts.js';
 import { newReservation, putReservation, requestNewOffers } from './reservations.js';
-import { createSharedVolume, findSetShortage, takeDisk } from './shared-volume-placement.js';
+import { createSharedVolume, findAgentMismatch, findSetShortage, takeDisk } from './shared-volume-placement.js';
 import { ACCEPT_TIMEOUT_MS } from './volume-requests.js';
 
 type Operations = readonly mesos.Offer_Operation[];
@@ -122,7 +123,9 @@ function createMissingVolumes(context: ServicesContext, offer: mesos.Offer, set:
   const missing = missingVolumesOf(context, set);
   const agent = state.agents.get(offer.agent_id.value);
   const [anchor] = anchorsOf(state, set.volumes.keys(), set.apps);
-  if (missing.length === 0 || agent === undefined || (anchor?.place.agentId ?? agent.id) !== agent.id) return [];
+  const home = findHomeOf(state, set.apps);
+  const wantedId = anchor?.place.agentId ?? (home && !findAgentMismatch(state, home, set) ? home : agent)?.id;
+  if (missing.length === 0 || agent === undefined || wantedId !== agent.id) return [];
   const failed = missing.map(([volume]) => awaitRetry(context, volume, agent.id)).find(Boolean);
   const diskMb = missing.reduce((sum, [, size]) => sum + size, 0);
   const shortage = failed

@@ -1,6 +1,6 @@
 /**
- * Places the instances of `instances: all` apps, each of which can run on only one agent. They come before the
- * instances that can run elsewhere.
+ * Places the instances that can each run on only one agent: those of `instances: all` apps, and those that return to
+ * their host paths. They come before the instances that can run elsewhere.
  */
 
 import { constraintFieldsOf } from '../counted-constraints.js';

@@ -10,12 +10,20 @@ import {
 } from '../../../services/api/definitions.js';
 import { forcedKillText } from '../../../services/api/messages/failure-remedy.js';
 import { formatFullAgents } from '../../../services/api/messages/offer-rejections.js';
+import { HOST_PATH_REMEDY } from '../../../services/api/messages/symptom.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { replaceControlChars } from '../../text/width.js';
 import { appDisplayName } from './app-name.js';
 
 interface TaskWarning {
-  readonly code: 'killed-after-grace' | 'unbacked-volume' | 'privileged-port' | 'full-agent' | 'no-agent';
+  readonly code:
+    | 'killed-after-grace'
+    | 'unbacked-volume'
+    | 'privileged-port'
+    | 'full-agent'
+    | 'no-agent'
+    | 'data-left-behind'
+    | 'stop-unconfirmed';
   readonly message: string;
   readonly remedy: string;
   readonly commands: readonly string[];
@@ -27,6 +35,8 @@ interface TaskWarning {
  */
 export function collectTaskWarnings(report: AppReport, since?: number): readonly TaskWarning[] {
   return [
+    hostPathWarning(report),
+    unconfirmedStopWarning(report),
     forcedKillWarning(report, since),
     ...volumeWarnings(report),
     privilegedPortWarning(report, since),
@@ -36,6 +46,24 @@ export function collectTaskWarnings(report: AppReport, since?: number): readonly
 
 export function formatTaskWarning({ message, remedy }: TaskWarning): string {
   return `${message} ${remedy}`;
+}
+
+function hostPathWarning({ problem }: AppReport): TaskWarning | undefined {
+  if (problem?.code !== 'data-left-behind') return undefined;
+  const message = `It ${problem.summary}: ${problem.cause}.`;
+  return { code: problem.code, message, remedy: HOST_PATH_REMEDY, commands: ['mesoctl agent list'] };
+}
+
+/** Warns if a stopped app has volumes on a disconnected agent, where its task may still write. */
+function unconfirmedStopWarning({ reservations = [], wanted }: AppReport): TaskWarning | undefined {
+  const hosts = new Set(reservations.flatMap(({ obstacle, place }) => (obstacle === 'away' ? place.host : [])));
+  if (wanted > 0 || hosts.size === 0) return undefined;
+  return {
+    code: 'stop-unconfirmed',
+    message: `The stop is unconfirmed: a task may still run on ${[...hosts].join(', ')}, whose agent is not connected.`,
+    remedy: 'Make sure that the machine is off before you start the app on another copy of its data.',
+    commands: ['mesoctl agent list'],
+  };
 }
 
 /** Warns if an `instances: all` app is missing from agents, because its deployment succeeds without them. */

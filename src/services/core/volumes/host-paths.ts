@@ -1,0 +1,201 @@
+/**
+ * Keeps a project's service on the agents where it has written to host paths. Each instance has one such home agent.
+ *
+ * Invariant: a task starts elsewhere only if its home cannot take it, and that move is reported. The service does not
+ * wait indefinitely, as it would for a volume, because the path may be a network mount.
+ */
+
+import { groupBy } from '../../../base/group-by.js';
+import type { HostPathHomes } from '../../api/records/apps.js';
+import type { Instance, InstancePlacement } from '../../api/records/instances.js';
+import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
+import { constraintValuesOf } from '../../placement/field-value.js';
+import {
+  agentMeetsProfileConstraints,
+  agentSuitsProfile,
+  resourceProfileOf,
+} from '../../placement/resource-profile.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { dataHostPathsOf, isResidentApp } from '../../spec/app-traits.js';
+import { projectNameOf } from '../../spec/project-spec.js';
+import { storeApp } from '../apps/history.js';
+import type { Phase } from '../decisions/phases.js';
+import type { ReconcileDecision } from '../model/records.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { launchKeyOf } from '../state/launch-failures.js';
+import { agentBlockingReason } from '../state/reservation-index.js';
+import type { ServicesState } from '../state/services-state.js';
+import type { ServicesContext } from '../step/context.js';
+
+type Stops = ReconcileDecision['end'];
+type Home = HostPathHomes['agents'][number];
+
+/** How long a launch waits for a sufficient offer from its home. A full agent sends none, so only a timeout can tell. */
+const HOME_WAIT_MS = 60_000;
+/** How long a launch waits for room beside its predecessor, before that one is stopped first. */
+const OVERLAP_WAIT_MS = 10_000;
+
+/** Updates the app's homes from its running tasks, and records a move. Call it before reconciling the app. */
+export function recordHomes(context: ServicesContext, appEntry: AppEntry): void {
+  const { now, state } = context;
+  const { isDeleting, lastConfigChangeAt, spec } = appEntry.app;
+  const release = state.projects.size === 0 ? undefined : state.projects.get(projectNameOf(spec.id) ?? '')?.[0];
+  if (release?.steps[spec.id] === undefined || isDeleting || spec.allAgents) return;
+  if (dataHostPathsOf(spec).length === 0 && appEntry.homes === undefined) return;
+  const agents = (appEntry.homes?.agents ?? inheritedHomesOf(state, appEntry)).map((home) => locate(state, home));
+  const writers = [...appEntry.instances.values()].filter(({ configId }) => hasHostData(appEntry, configId));
+  const running = writers.filter(({ phase }) => phase === 'running');
+  for (const same of groupBy(running, ({ configId }) => configId).values())
+    agents.push(...subtract(placesOf(same), agents).map(({ agentId, host }) => ({ agentId, host })));
+
+  let move = appEntry.homes?.move;
+  // The operator's next change of the service acknowledges the move. The rollback of the same release does not.
+  if (move && Math.min(release.plan.createdAt, Date.parse(lastConfigChangeAt)) > move.at) move = undefined;
+  const wanted = agents.slice(0, spec.instances);
+  const elsewhere = subtract(placesOf(running), wanted);
+  for (const from of subtract(wanted, placesOf(writers))) {
+    const { agentId } = elsewhere.shift() ?? {};
+    const to = agents.slice(spec.instances).find((home) => home.agentId === agentId);
+    if (to === undefined) continue;
+    agents.splice(agents.indexOf(to), 1);
+    agents[agents.indexOf(from)] = to;
+    const agent = state.agents.get(from.agentId);
+    const isRequested = agent && !agentMeetsProfileConstraints(resourceProfileOf(spec), agent, state.region);
+    if (!isRequested) move = { from: move?.from ?? from.host, to: to.host, at: now.unixMs };
+  }
+  if (JSON.stringify({ agents, move }) === JSON.stringify(appEntry.homes)) return;
+  appEntry.homes = { agents, move };
+  storeApp(context, appEntry);
+}
+
+/** Returns the homes of a deleted service of the project that had one of the app's paths. */
+function inheritedHomesOf(state: ServicesState, { app: { spec } }: AppEntry): readonly Home[] {
+  const project = projectNameOf(spec.id) ?? '';
+  const deleted = [...state.archive.values()]
+    .filter(({ id }) => projectNameOf(id) === project)
+    .sort((a, b) => Number(b.id === spec.id) - Number(a.id === spec.id) || b.until.localeCompare(a.until))
+    .map(({ homes, versions: [app] }) => ({ app, homes }));
+  const predecessor = deleted.find(({ app }) => app?.spec.role === spec.role && shareHostPath(app.spec, spec));
+  return predecessor?.homes?.agents ?? [];
+}
+
+export function shareHostPath(one: AppSpec, other: AppSpec): boolean {
+  return dataHostPathsOf(one).some((path) => dataHostPathsOf(other).includes(path));
+}
+
+/** Follows a machine that has registered under a new agent id. */
+function locate({ agents, hasAgentList }: ServicesState, home: Home): Home {
+  const known = agents.get(home.agentId);
+  if (!hasAgentList || (known !== undefined && known.isUnreachable !== true)) return home;
+  const [same, other] = [...agents.values()].filter(({ host, isAway }) => host === home.host && !isAway);
+  return same === undefined || other !== undefined ? home : { ...home, agentId: same.id };
+}
+
+/** Returns the ids of the agents on which the configuration's next tasks must start. Empty if they may start anywhere. */
+export function listAwaitedHomes(state: ServicesState, appEntry: AppEntry, configId: string): readonly string[] {
+  const { app, homes, homeWait, instances } = appEntry;
+  const spec = homes && appEntry.appOf(configId)?.spec;
+  if (!homes || !spec || spec.allAgents || isResidentApp(spec) || !hasHostData(appEntry, configId)) return [];
+  const live = [...instances.values()].filter(({ phase }) => phase !== 'stopping');
+  const placed = placesOf(live.filter((one) => one.configId === configId));
+  const total = app.spec.instances;
+  const wanted = homes.agents.slice(0, total);
+  const counted = new CountedConstraints(spec.constraints, { placed, total, candidates: () => [] });
+  const avoided = state.launchFailures.avoidedBy(launchKeyOf(spec.id, configId));
+  const isUsable = (id: string) => {
+    const agent = state.agents.get(id);
+    if (homeWait?.expired.includes(id) || avoided?.has(id) || agent?.isUnreachable) return false;
+    // The machine may be restarting.
+    if (agent === undefined || agent.isAway) return true;
+    const values = constraintValuesOf(agent, constraintFieldsOf(spec.constraints));
+    if (agentBlockingReason(agent, state.unixMs) !== undefined || !counted.allow(values)) return false;
+    if (!agentSuitsProfile(resourceProfileOf(spec), agent, agent, state.region)) return false;
+    counted.add(values);
+    return true;
+  };
+  // A task starts beside its predecessor only if it can neither fill a vacant home nor be an additional instance.
+  const vacant = subtract(wanted, placesOf(live));
+  const isOverlap = vacant.length === 0 && subtract(placed, wanted).length >= total - wanted.length;
+  return [...new Set((isOverlap ? subtract(wanted, placed) : vacant).map(({ agentId }) => agentId))].filter(isUsable);
+}
+
+/**
+ * Limits the wait for the homes of the configurations that can launch now. The time does not run while a predecessor
+ * is stopping, or while the scheduler cannot get offers.
+ */
+export function limitHomeWait(context: ServicesContext, appEntry: AppEntry, configIds: readonly string[]): void {
+  const { app, homeWait, instances } = appEntry;
+  const awaited = configIds.flatMap((configId) => listAwaitedHomes(context.state, appEntry, configId));
+  const there = [...instances.values()].filter(({ place }) => place && awaited.includes(place.agentId));
+  const isStopping = there.some(({ phase }) => phase === 'stopping');
+  const hasPredecessor = there.some(({ configId }) => configId !== app.lastConfigChangeAt);
+  const mayStopFirst = hasPredecessor && appEntry.stopsFirstFor !== app.lastConfigChangeAt;
+  const key = JSON.stringify([configIds, awaited, there.length, isStopping, mayStopFirst]);
+  if (configIds.length > 0) context.awaitingAgents.add(app.spec.id);
+  if (homeWait?.key === key) return;
+  context.timers.cancel(homeWait?.timer);
+  const expired = configIds.length === 0 ? [] : (homeWait?.expired ?? []);
+  const waitMs = mayStopFirst ? OVERLAP_WAIT_MS : HOME_WAIT_MS;
+  const expire = () => {
+    const isDue = context.connectedForMs >= waitMs;
+    if (isDue && mayStopFirst) appEntry.stopsFirstFor = app.lastConfigChangeAt;
+    appEntry.homeWait = { expired: isDue && !mayStopFirst ? [...expired, ...awaited] : expired };
+    context.changed.add(app.spec.id);
+  };
+  const timer = awaited.length === 0 || isStopping ? undefined : context.after(waitMs, expire);
+  appEntry.homeWait = { key, expired, timer };
+}
+
+/** Lets an update stop one instance first, once a home has had no room for a second task. */
+export function withRoomAtHome({ stopsFirstFor }: AppEntry, phase: Phase): Phase {
+  if (stopsFirstFor !== phase.current || phase.name !== 'moving' || phase.lacksSecret) return phase;
+  const minReady = Math.min(phase.minReady, Math.max(0, phase.wanted - 1));
+  return { ...phase, minReady, maxRunning: phase.wanted };
+}
+
+/** Makes a scale-down stop the instances that were added last, however recently the others have restarted. */
+export function keepOldestHomes({ app, homes, instances }: AppEntry, stops: Stops): Stops {
+  if (homes === undefined || stops.length === 0 || isResidentApp(app.spec) || dataHostPathsOf(app.spec).length === 0)
+    return stops;
+  const chosen = new Set(stops.map(({ instance }) => instance.id));
+  const staying = [...instances.values()].filter(({ id, phase }) => phase === 'running' && !chosen.has(id));
+  const wanted = homes.agents.slice(0, app.spec.instances);
+  const added = new Set(subtract(placesOf(staying), wanted));
+  return stops.map((stop) => {
+    const { configId, place } = stop.instance;
+    if (stop.why !== 'surplus' || (place && subtract([place], wanted).length > 0)) return stop;
+    const instance = staying.find((one) => one.configId === configId && one.place && added.delete(one.place));
+    return instance === undefined ? stop : { ...stop, instance };
+  });
+}
+
+/** Returns the agent on which the first shared volume of these apps belongs, if one of them has data there. */
+export function findHomeOf(state: ServicesState, apps: readonly AppSpec[]): SchedulerAgent | undefined {
+  return apps
+    .flatMap((spec) => (dataHostPathsOf(spec).length > 0 && state.appEntry(spec.id)?.homes?.agents[0]) || [])
+    .map(({ agentId }) => state.agents.get(agentId))
+    .find(Boolean);
+}
+
+function hasHostData(appEntry: AppEntry, configId: string): boolean {
+  return dataHostPathsOf((appEntry.appOf(configId) ?? appEntry.app).spec).length > 0;
+}
+
+/** Returns the placements of the instances, except those that are being replaced on another agent. */
+function placesOf(instances: readonly Instance[]): readonly InstancePlacement[] {
+  return instances.flatMap(({ isEvacuating, leavingAt, phase, place }) =>
+    place === undefined || phase === 'replaced' || isEvacuating || leavingAt !== undefined ? [] : place,
+  );
+}
+
+/** Removes one item of `all` for each item of `taken` that is on the same agent. */
+function subtract<T extends Home>(all: readonly T[], taken: readonly Home[]): T[] {
+  const counts = new Map<string, number>();
+  for (const { agentId } of taken) counts.set(agentId, (counts.get(agentId) ?? 0) + 1);
+  return all.filter(({ agentId }) => {
+    const count = counts.get(agentId) ?? 0;
+    counts.set(agentId, count - 1);
+    return count <= 0;
+  });
+}

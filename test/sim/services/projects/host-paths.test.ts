@@ -1,0 +1,156 @@
+/** A project's service returns to the agents where it has written to host paths, or its move is a problem. */
+import { describe, expect, test } from 'vitest';
+import { appStatusOf } from '../../../../src/services/core/read/problems.js';
+import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
+import { app } from './project-simulation.js';
+import { project, sharing, VolumeScenario } from './volume-scenario.js';
+
+const STOP_FIRST = { minimumHealthCapacity: 0, maximumOverCapacity: 0 };
+const START_FIRST = { minimumHealthCapacity: 1, maximumOverCapacity: 1 };
+const pinnedTo = (hosts: string) => ({ constraints: [['hostname', 'LIKE', hosts]] }) as const;
+const mounting = (hostPath: string, mode: 'RO' | 'RW' = 'RW') =>
+  ({ container: { type: 'MESOS', volumes: [{ containerPath: '/data', hostPath, mode }] } }) as const;
+const db = (given: Partial<AppSpec> = {}, name = 'db') =>
+  app(name, 'serve', {}, { upgradeStrategy: STOP_FIRST, ...mounting('/srv/pg'), ...given });
+
+/** Starts the service on a2 without pinning it. Placement would otherwise prefer a1. */
+function start(given: Partial<AppSpec> = {}): VolumeScenario {
+  const scenario = new VolumeScenario();
+  scenario.deploy(project([db({ ...given, ...pinnedTo('a2') })]));
+  scenario.deploy(project([db(given)]));
+  return scenario;
+}
+
+function problemOf({ world: { core, unixMs } }: VolumeScenario) {
+  const found = core.view.apps.get('/shop/db');
+  return found && appStatusOf(core.view, found, unixMs).problem;
+}
+
+/** Returns the lowest and the highest number of tasks during a deployment. */
+function countTasksDuring(scenario: VolumeScenario, spec: ReturnType<typeof project>, prune: string[] = []) {
+  const { world } = scenario;
+  const counts: number[] = [];
+  const accept = world.cluster.accept.bind(world.cluster);
+  world.cluster.accept = (...args) => {
+    counts.push(scenario.tasks.length);
+    accept(...args);
+    counts.push(scenario.tasks.length);
+  };
+  scenario.deploy(spec, { prune });
+  return [Math.min(...counts), Math.max(...counts)];
+}
+
+describe('a service with a writable host path', () => {
+  test.each<[string, (scenario: VolumeScenario) => void]>([
+    ['a restart', (scenario) => scenario.release({ action: 'restart' })],
+    ['a crash', ({ world }) => world.cluster.update(world.taskIds[0] ?? '', 'TASK_FAILED')],
+    [
+      'a stop and a takeover',
+      (scenario) => {
+        scenario.release({ action: 'stop' });
+        scenario.world.restart();
+        scenario.release({ action: 'start' });
+      },
+    ],
+    [
+      'the deletion of its project',
+      (scenario) => {
+        scenario.request({ action: 'delete', deletesVolumes: false });
+        scenario.rest();
+        scenario.world.restart();
+        scenario.deploy(project([db()]));
+      },
+    ],
+    [
+      'a scale-up, a crash of the first instance and a scale-down',
+      (scenario) => {
+        const [first = ''] = scenario.world.taskIds;
+        scenario.deploy(project([db({ instances: 2 })]));
+        scenario.world.cluster.update(first, 'TASK_FAILED');
+        scenario.rest();
+        expect(scenario.tasks).toEqual(['db a1', 'db a2']);
+        scenario.deploy(project([db()]));
+      },
+    ],
+    [
+      'the addition of a shared volume',
+      (scenario) => scenario.deploy(project([sharing('db', ['wal'], mounting('/srv/pg'))], { wal: 10 })),
+    ],
+  ])('stays on its agent after %s', (_, act) => {
+    const scenario = start();
+    act(scenario);
+    scenario.rest();
+    expect([scenario.tasks, problemOf(scenario)]).toEqual([['db a2'], undefined]);
+  });
+
+  test.each([mounting('/srv/pg', 'RO'), mounting('/var/run/docker.sock'), mounting('/etc/localtime')])(
+    'differs from one with %j, which may move',
+    (mount) => {
+      const scenario = start(mount);
+      expect([scenario.tasks, problemOf(scenario)]).toEqual([['db a1'], undefined]);
+    },
+  );
+
+  test('keeps each replica on its agent, unless a new constraint forbids that', () => {
+    const scenario = start({ instances: 2 });
+    expect(scenario.tasks).toEqual(['db a2', 'db a2']);
+    scenario.deploy(project([db({ instances: 2, constraints: [['hostname', 'UNIQUE']] })]));
+    expect(scenario.tasks).toEqual(['db a1', 'db a2']);
+  });
+
+  test.each([
+    { cpus: 1, counts: [1, 2] },
+    { cpus: 3, counts: [0, 1] },
+  ])('stops its predecessor first only if both do not fit: $cpus CPUs', ({ counts, cpus }) => {
+    const given = { cpus, upgradeStrategy: START_FIRST };
+    const scenario = start(given);
+    expect(countTasksDuring(scenario, project([db({ ...given, cmd: 'serve 2' })]))).toEqual(counts);
+    expect([scenario.tasks, problemOf(scenario)]).toEqual([['db a2'], undefined]);
+  });
+
+  test('hands the path to its new name, and stops first', () => {
+    const scenario = start();
+    expect(countTasksDuring(scenario, project([db({}, 'pg')]), ['db'])).toEqual([0, 1]);
+    expect(scenario.tasks).toEqual(['pg a2']);
+  });
+
+  test('returns to a machine that has a new agent id', () => {
+    const scenario = start();
+    scenario.world.markGone('a2');
+    scenario.world.run(20);
+    scenario.world.cluster.addAgent('a3', 4);
+    scenario.world.tellOf('a3', { host: 'a2' });
+    scenario.rest();
+    expect([scenario.tasks, problemOf(scenario)]).toEqual([['db a3'], undefined]);
+  });
+
+  test('moves without a problem if the operator pins it elsewhere', () => {
+    const scenario = start();
+    scenario.deploy(project([db(pinnedTo('a1'))]));
+    expect([scenario.tasks, problemOf(scenario)]).toEqual([['db a1'], undefined]);
+  });
+
+  test('moves if its agent is gone, which is a problem until its next release', () => {
+    const scenario = start();
+    scenario.world.markGone('a2');
+    scenario.rest();
+    scenario.world.restart();
+    scenario.deploy(project([db(), app('web', 'serve')]));
+    expect(scenario.tasks).toEqual(['db a1', 'web a1']);
+    expect(problemOf(scenario)).toMatchObject({
+      code: 'data-left-behind',
+      cause: expect.stringMatching(/^a2 .* on a1 .*\/srv\/pg/),
+    });
+    scenario.release({ action: 'restart' });
+    expect(problemOf(scenario)).toBeUndefined();
+  });
+
+  test('moves if its agent has no room, and does not return to the outdated directory', () => {
+    const scenario = start();
+    scenario.world.addAgent('a3', 8);
+    scenario.deploy(project([db({ cpus: 6 })]));
+    expect([scenario.tasks, problemOf(scenario)?.code]).toEqual([['db a3'], 'data-left-behind']);
+    scenario.deploy(project([db()]));
+    expect(scenario.tasks).toEqual(['db a3']);
+  });
+});
