@@ -104,6 +104,7 @@ export const SYSTEM_TIERS = [
       'iproute2',
       'nftables',
       'busybox-static',
+      'git-history',
       'micromamba',
       'podman',
       'postgresql',
