@@ -71,11 +71,11 @@ export async function resolveBackupScope(
   const rowsOf = (name: string | undefined) => all.filter(({ appId }) => appId === `/${name}`);
   const serviceOf = (id: string) =>
     id.startsWith(`/${group}/`) ? project?.services[id.slice(group.length + 2)] : undefined;
-  const jobIds = Object.entries(project?.services ?? {}).flatMap(([name, { kind }]) =>
-    kind === 'job' ? `${group}.${name}` : [],
-  );
-  const jobs = jobIds.length === 0 ? [] : await catalog.callServices((services, signal) => services.jobs(signal));
-  const deployed = [...apps.filter(({ id }) => serviceOf(id)), ...jobs.filter(({ spec }) => jobIds.includes(spec.id))];
+  // Unlike the definition, this list has the services that have left the file and keep running.
+  const members = resource?.services ?? [];
+  const hasJobs = members.some(({ kind }) => kind === 'job');
+  const jobs = hasJobs ? await catalog.callServices((services, signal) => services.jobs(signal)) : [];
+  const deployed = [...apps, ...jobs].filter(({ spec }) => members.some(({ id }) => id === spec.id.replace(/^\//, '')));
   const selected = app ? [app] : deployed;
   const settings = app?.spec.backup ?? project?.backup;
   const mountsOf = (services: typeof deployed) =>

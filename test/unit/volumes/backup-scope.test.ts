@@ -22,6 +22,7 @@ const definition = {
   volumes: { files: {}, unused: {} },
   services: { db: { instances: 2 }, web: {} },
 };
+const members = ['shop/db', 'shop/web'].map((id) => ({ id, kind: 'app' }));
 const sharedVolumes = [{ volume: 'shop:files', containerPath: '/srv' }];
 const services = {
   apps: async () => [
@@ -40,7 +41,7 @@ const services = {
     ],
   }),
   projects: async () => [{ name: 'shop' }],
-  native: { project: async () => ({ definition }) },
+  native: { project: async () => ({ definition, services: members }) },
 };
 const resolve = (reference: string, more = {}) =>
   resolveBackupScope(reference, {
@@ -73,12 +74,18 @@ it.each(['stateless', 'shop:unused', 'shop/db:other', 'shop/db/f'])('%s matches 
   await expect(resolve(reference)).rejects.toThrow(`no persistent volume matches "${reference}"`);
 });
 
-const defining = (keys: object) => ({ native: { project: async () => ({ definition: { ...definition, ...keys } }) } });
+const defining = (keys: object, services = members) => ({
+  native: { project: async () => ({ definition: { ...definition, ...keys }, services }) },
+});
 
 it('selects a volume that an app or job mounts, although the latest release does not declare it', async () => {
-  expect((await resolve('shop', defining({ volumes: {} }))).owners).toMatchObject([FILES, DB, WEB]);
+  expect((await resolve('shop', defining({ volumes: {}, services: { db: { instances: 2 } } }))).owners).toMatchObject([
+    FILES,
+    DB,
+    WEB,
+  ]);
   const jobs = async () => [{ spec: { id: 'shop.seed', run: { sharedVolumes } } }];
-  const ofJob = defining({ volumes: {}, services: { seed: { kind: 'job' } } });
+  const ofJob = defining({ volumes: {}, services: {} }, [{ id: 'shop.seed', kind: 'job' }]);
   expect((await resolve('shop', { ...ofJob, jobs })).owners).toMatchObject([FILES]);
 });
 
