@@ -1,4 +1,5 @@
 /** The copy before a pause, on a real file system. */
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +13,7 @@ import { WAIT } from './postgres.js';
 
 const WRITE_MAPPED = `import mmap
 file = open('mapped', 'r+b'); page = mmap.mmap(file.fileno(), 0)
-page[0] = 49; print(flush=True); input(); page[0] = 50`;
+page[0] = 49; print(flush=True); open('../go').read(); page[0] = 50; open('../done', 'w')`;
 
 function createVolume(names: readonly string[]) {
   const root = fs.mkdtempSync(`${tmpdir()}/mesoctl-pre-copy-`);
@@ -25,13 +26,19 @@ function createVolume(names: readonly string[]) {
 it('copies only the changed files again, however they were changed', { timeout: 300_000 }, async () => {
   const part = createVolume(['same', 'written', 'backdated', 'replaced', 'deleted', 'linked', 'mapped']);
   const cwd = part.directory;
+  await execa('mkfifo', ['../go', '../done'], { cwd });
   const mapper = execa('python3', ['-c', WRITE_MAPPED], { cwd });
   await once(mapper.stdout, 'data');
   await until('the files have settled', () => Date.now() - fs.statSync(`${cwd}/mapped`).ctimeMs > 2_100, WAIT);
-  expect(await preCopyVolumes({ parts: [part], settledAtMs: Date.now(), maxRecopyMs: 0 }, () => undefined)).toBe(true);
-  const copy = `${part.cloneDir}/${copyNameOf(fs.statSync(`${cwd}/same`, { bigint: true }))}`;
+  const copyOf = (name: string) => `${part.cloneDir}/${copyNameOf(fs.statSync(`${cwd}/${name}`, { bigint: true }))}`;
+  // The mapped page is written again right after it has been copied.
+  const onProgress = () => {
+    if (fs.existsSync(copyOf('mapped')) && fs.existsSync(`${cwd}/../go`))
+      execFileSync('sh', ['-ec', 'echo >../go; cat ../done; rm ../go'], { cwd });
+  };
+  expect(await preCopyVolumes({ parts: [part], settledAtMs: Date.now(), maxRecopyMs: 60_000 }, onProgress)).toBe(true);
+  const copy = copyOf('same');
   fs.utimesSync(copy, 0, 0);
-  mapper.stdin.end('\n');
   await mapper;
   const changes = `printf new >written; touch -r backdated time; printf new >backdated; touch -r time backdated
     rm replaced deleted; printf new >replaced; ln linked link`;
