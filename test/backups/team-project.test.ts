@@ -148,6 +148,7 @@ afterAll(async () => {
 step('saves the data and the WAL of a busy database from one moment', async () => {
   const count = isLong ? 5 : 2;
   expect(await run('volume', 'list', 'shop:wal')).toMatch(/ never\n/);
+  expect(await run('why', 'project', 'shop')).toMatch(/has\s+data\s+without\s+a\s+backup/);
   await underPgbench(IP, PORT, async () => {
     for (let i = 0; i < count; i++)
       expect(await run('volume', 'backup', 'db', ...(i === 0 ? ['--init'] : []))).toMatch(

@@ -16,7 +16,7 @@ import { confirm, confirmByName } from '../input/confirm.js';
 import { type ServicesSession, send } from '../services/services-session.js';
 import { checkHiddenFiles } from './hidden-files.js';
 import { printPlan } from './print-plan.js';
-import { fetchProject } from './show-project.js';
+import { fetchApps, fetchProject } from './show-project.js';
 import { awaitRelease } from './wait-for-release.js';
 
 /** Sends a project action, waits for the resulting release, and returns the exit status. */
@@ -41,13 +41,9 @@ export function actOnProject(
       isNew: response.new !== false || request.action === 'promote',
       isAborted: request.action === 'abort',
     });
-    // These warnings are optional, so a failure to read an app must not change the exit status.
-    for (const { id, kind } of status === 0 && !flags.detach ? (release?.services ?? []) : []) {
-      const report =
-        kind === 'app' &&
-        (await send(session, (signal) => session.services.app(`/${id}`, signal)).catch(() => undefined));
-      if (report) printTaskWarnings(report, undefined, change);
-    }
+    if (status === 0 && !flags.detach)
+      for (const report of await fetchApps(release?.services ?? [], session))
+        printTaskWarnings(report, undefined, change);
     // The stop was accepted, so a failure of this check must not change the exit status.
     if (status === 0 && request.action === 'stop')
       await warnOfActiveRuns(response.name, session).catch((error: unknown) =>
@@ -104,13 +100,10 @@ export function deleteProject(name: string, flags: AppDeleteFlags & { readonly v
     const { cluster, console } = session;
     const { definition, role, services } = await fetchProject(name, session);
     // Lists the stored volumes, which include those that are no longer in the project's definition.
-    const stored = (await send(session, (signal) => session.services.volumes(signal))).volumes.filter(
-      (one) =>
-        one.role === role &&
-        one.state !== 'orphaned' &&
-        one.appId.split(/[/:]/, 2)[1] === name &&
-        one.appId !== `/${name}`,
+    const all = (await send(session, (signal) => session.services.volumes(signal))).volumes.filter(
+      (one) => one.role === role && one.appId.split(/[/:]/, 2)[1] === name && one.appId !== `/${name}`,
     );
+    const stored = all.filter(({ state }) => state !== 'orphaned');
     const volumes = [...new Set(stored.map((one) => sharedVolumeIn(one) ?? `${one.appId.slice(1)}:${one.name}`))];
     const secrets = Object.keys(definition.secrets ?? {}).map((key) => `${name}/${key}`);
     const data = [...volumes.map((one) => `volume ${one}`), ...secrets.map((one) => `secret ${one}`)];
@@ -135,6 +128,10 @@ export function deleteProject(name: string, flags: AppDeleteFlags & { readonly v
     const status = await waitForDeletions(change, apps, () => undefined);
     if (status !== 0) return status;
     console.printMessage(`${name} is ${flags.detach ? 'being ' : ''}deleted.`);
+    if (stored.length < all.length)
+      console.printMessage(
+        `warning: ${name} has orphaned volumes, which stay. A new deployment waits until you import or delete them. See: mesoctl volume list --orphaned`,
+      );
     if (!flags.volumes && data.length > 0)
       console.printMessage(
         `Kept for its next deployment: ${data.join(', ')}. To remove one, use "mesoctl volume delete" or "mesoctl secret delete".`,

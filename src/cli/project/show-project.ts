@@ -1,7 +1,9 @@
 /** Implements `project list`, `show` and `history`, and `why project`. */
 import { MesoError } from '../../base/error.js';
+import { toSymptom } from '../../services/api/messages/symptom.js';
 import type { ProjectResource } from '../../services/api/projects.js';
-import { explainVerdict } from '../../views/explain/explanation.js';
+import type { ServiceProblem } from '../../services/api/records/problems.js';
+import { explainVerdict, toEvidence, withEvidence } from '../../views/explain/explanation.js';
 import { projectDetails } from '../../views/fields/details/project.js';
 import { projectRow, releaseRow } from '../../views/fields/services/project-rows.js';
 import { PROJECT_COLUMNS, RELEASE_COLUMNS } from '../../views/fields/services/service-fields.js';
@@ -21,8 +23,18 @@ const ROW_PARTS = {
   empty: { text: 'No projects yet.', hint: 'Try: mesoctl project deploy -f compose.yaml' },
 };
 
+const DATA_PROBLEMS: readonly ServiceProblem['code'][] = ['data-left-behind', 'backup-missing', 'backup-stale'];
+
 export async function fetchProject(name: string, session: ServicesSession): Promise<ProjectResource> {
   return (await send(session, (signal) => session.services.native.project({ name }, signal))) ?? notFound(name);
+}
+
+/** Returns the reports of the apps among `services`, for warnings. It skips those that it cannot read. */
+export async function fetchApps(services: readonly { id: string; kind: string }[], session: ServicesSession) {
+  const reads = services
+    .filter(({ kind }) => kind === 'app')
+    .map(({ id }) => send(session, (signal) => session.services.app(`/${id}`, signal)).catch(() => undefined));
+  return (await Promise.all(reads)).filter((report) => report !== undefined);
 }
 
 function notFound(name: string): never {
@@ -70,10 +82,20 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
   rejectInapplicableTaskFlags('project', flags);
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async (session) => {
-    const { name: id, release, verdict: current } = await fetchProject(reference, session);
+    const { name: id, release, services, verdict: current } = await fetchProject(reference, session);
     // If the services are healthy but the last release has not succeeded, as after a rollback, explains that release.
     const verdict = current.state === 'ok' && release.verdict.state !== 'ok' ? release.verdict : current;
-    const explanation = explainVerdict(verdict);
+    // Services that are ready can still have problems with their data or backups.
+    const apps = verdict.state === 'ok' ? await fetchApps(services, session) : [];
+    const problems = apps.flatMap(({ problem }) =>
+      problem && DATA_PROBLEMS.includes(problem.code) ? toSymptom(problem) : [],
+    );
+    const explanation = withEvidence(
+      explainVerdict(verdict),
+      ...problems.map(({ advice, title }) =>
+        toEvidence(`The ${title}.`, { text: advice?.text ?? 'Check that app.', commands: advice?.commands ?? [] }),
+      ),
+    );
     const json = { ...whyExplanationToJson({ kind: 'project', id, state: release.state }, explanation), verdict };
     if (format === 'json' || format === 'yaml') return session.console.print(await formatJsonOrYaml(format, json));
     return session.console.print(

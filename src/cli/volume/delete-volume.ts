@@ -29,7 +29,11 @@ export function deleteVolume(reference: string, flags: DeleteFlags): Promise<num
     // A task may have started on the volume while the prompt was open.
     if (flags.confirm === undefined) await findDeletable(shown, { agent: first.agentId }, catalog);
     await sendVolumeDeletion(first, catalog);
-    console.printMessage(`${shown} will be deleted from ${first.host}.`);
+    console.printMessage(
+      first.state === 'lost'
+        ? `${shown} is removed from the cluster. If the disk of ${first.host} returns, the volume becomes an orphan.`
+        : `${shown} will be deleted from ${first.host}.`,
+    );
     if (warning !== undefined) console.printMessage(warning);
     if (flags.json) await console.print(`${JSON.stringify(rows.map(volumeToJson))}\n`);
     return 0;

@@ -210,7 +210,7 @@ function findAgentObstacle({ heldInstance, instances, spec }: AppFacts): Obstacl
 function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
   const { instances, lastFailure, reservations = [], rollout, spec, wait } = app;
   if (wait === undefined) return undefined;
-  const { delayLeftMs, fullAgents, offers, quotaLimit } = wait;
+  const { delayLeftMs, fullAgents, homeHosts = [], offers, quotaLimit } = wait;
   if (delayLeftMs > 0) return findRecentFailure(app, now) ?? (lastFailure && toFailureObstacle(app, lastFailure));
   const isUpdating = rollout?.state === 'rolling' && instances.some(({ configId }) => configId !== rollout.to);
   if (quotaLimit !== undefined)
@@ -234,6 +234,15 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
   const starts = waiting.map(({ notBefore = wait.since }) => Math.max(wait.since, notBefore));
   const isOverdue = (starts.length === 0 ? [wait.since] : starts).some((at) => now - at >= UNPLACED_AFTER_MS);
   if (!isOverdue) return findRecentFailure(app, now) ?? { code: 'starting', cause };
+  if (homeHosts.length > 0)
+    return {
+      code: 'unplaced',
+      cause: `it waits up to a minute for ${homeHosts.join(', ')}, where its host path has its data`,
+      advice: {
+        text: 'Reconnect that agent or free resources on it, or the app moves without the data. To make it wait longer, pin it to that host.',
+        commands: ['mesoctl agent list'],
+      },
+    };
   // If a waiting instance has volumes, report their agent as the cause, because the instance can run nowhere else.
   const own = reservations.find(
     ({ instanceId, state }) => state === 'created' && waiting.some(({ id }) => id === instanceId),

@@ -11,6 +11,8 @@ export interface LaunchQueueStatus {
   readonly quotaLimit?: string | undefined;
   /** Sentences about the agents that are avoided because launches failed there. */
   readonly avoidance?: string | undefined;
+  /** The hosts for which the instances wait, because their host paths have the app's data. */
+  readonly homeHosts?: readonly string[] | undefined;
   /** `instances: all` only: the agents that lack the resources for their instance. Undefined if there are none. */
   readonly fullAgents?: FullAgents | undefined;
   readonly offers: {

@@ -42,6 +42,7 @@ interface AutoscalingState {
 interface HomeWait {
   /** Identifies what is awaited. The timer restarts when it changes. */
   readonly key?: string;
+  readonly hosts?: readonly string[] | undefined;
   readonly timer?: TimerHandle | undefined;
   /** The ids of the agents that made no sufficient offer in time. */
   readonly expired: readonly string[];

@@ -394,6 +394,7 @@ export class ServicesState implements ServicesView {
       delayLeftMs,
       quotaLimit,
       avoidance,
+      homeHosts: appEntry.homeWait?.hosts,
       offers: offers.now,
       fullAgents: this.#fullAgentsOf(appEntry),
     };

@@ -10,11 +10,8 @@ import type { HostPathHomes } from '../../api/records/apps.js';
 import type { Instance, InstancePlacement } from '../../api/records/instances.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
-import {
-  agentMeetsProfileConstraints,
-  agentSuitsProfile,
-  resourceProfileOf,
-} from '../../placement/resource-profile.js';
+import { valueMeetsConstraint } from '../../placement/fixed-constraints.js';
+import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { dataHostPathsOf, isResidentApp } from '../../spec/app-traits.js';
@@ -60,8 +57,10 @@ export function recordHomes(context: ServicesContext, appEntry: AppEntry): void 
     if (to === undefined) continue;
     agents.splice(agents.indexOf(to), 1);
     agents[agents.indexOf(from)] = to;
-    const agent = state.agents.get(from.agentId);
-    const isRequested = agent && !agentMeetsProfileConstraints(resourceProfileOf(spec), agent, state.region);
+    // Only a choice of hosts names other data. Another constraint may exclude the home by accident.
+    const isRequested = resourceProfileOf(spec).fixed.some(
+      (one) => ['hostname', '@hostname'].includes(one[0]) && !valueMeetsConstraint(one, from.host),
+    );
     if (!isRequested) move = { from: move?.from ?? from.host, to: to.host, at: now.unixMs };
   }
   if (JSON.stringify({ agents, move }) === JSON.stringify(appEntry.homes)) return;
@@ -125,7 +124,7 @@ export function listAwaitedHomes(state: ServicesState, appEntry: AppEntry, confi
  * is stopping, or while the scheduler cannot get offers.
  */
 export function limitHomeWait(context: ServicesContext, appEntry: AppEntry, configIds: readonly string[]): void {
-  const { app, homeWait, instances } = appEntry;
+  const { app, homes, homeWait, instances } = appEntry;
   const awaited = configIds.flatMap((configId) => listAwaitedHomes(context.state, appEntry, configId));
   const there = [...instances.values()].filter(({ place }) => place && awaited.includes(place.agentId));
   const isStopping = there.some(({ phase }) => phase === 'stopping');
@@ -144,7 +143,8 @@ export function limitHomeWait(context: ServicesContext, appEntry: AppEntry, conf
     context.changed.add(app.spec.id);
   };
   const timer = awaited.length === 0 || isStopping ? undefined : context.after(waitMs, expire);
-  appEntry.homeWait = { key, expired, timer };
+  const hosts = homes?.agents.flatMap(({ agentId, host }) => (awaited.includes(agentId) ? host : []));
+  appEntry.homeWait = { key, expired, hosts: [...new Set(hosts)], timer };
 }
 
 /** Lets an update stop one instance first, once a home has had no room for a second task. */

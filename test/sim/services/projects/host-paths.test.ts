@@ -118,6 +118,7 @@ describe('a service with a writable host path', () => {
     const scenario = start();
     scenario.world.markGone('a2');
     scenario.world.run(20);
+    expect(scenario.obstacleOf('db')?.cause).toContain('for a2, where its host path');
     scenario.world.cluster.addAgent('a3', 4);
     scenario.world.tellOf('a3', { host: 'a2' });
     scenario.rest();
@@ -128,6 +129,12 @@ describe('a service with a writable host path', () => {
     const scenario = start();
     scenario.deploy(project([db(pinnedTo('a1'))]));
     expect([scenario.tasks, problemOf(scenario)]).toEqual([['db a1'], undefined]);
+  });
+
+  test('has a problem if another constraint excludes its agent', () => {
+    const scenario = start();
+    scenario.deploy(project([db({ constraints: [['@agent', 'UNLIKE', 'a2']] })]));
+    expect([scenario.tasks, problemOf(scenario)?.code]).toEqual([['db a1'], 'data-left-behind']);
   });
 
   test('moves if its agent is gone, which is a problem until its next release', () => {
