@@ -94,6 +94,8 @@ export class FakeServices implements ActiveScheduler {
       usage: new Map(),
       backupRefusals: new Map(),
       backupGaps: new Map(),
+      hostPathMoveOf: () => undefined,
+      orphanedCopyOf: () => undefined,
       watchBackends: () => ({ take: () => new Set(this.apps.keys()) }),
       awayRevision: 0,
       awaySinceOf: () => undefined,
