@@ -158,6 +158,11 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
       `${sh`mesoctl volume import ${own + path} FILE`} ${flags}${index > 0 && path === paths.at(-1) ? ' --finish' : ''}`,
     ]);
   const [copy] = restoreHold?.otherCopies ?? [];
+  if (copy?.isAbsent)
+    return {
+      text: `Start an agent with the disks of ${copy.host}, or import a backup. To start with the older data, export it to a file and import that. ${describeRecovery(own, own)}`,
+      commands: fill('--replace', own),
+    };
   if (copy !== undefined)
     return {
       text: 'Export the other copy, and import it if it has the newer data of this instance. If it does not, keep the file and delete that copy.',

@@ -19,7 +19,7 @@ const code = 'volume-unavailable';
  */
 export function findCreationObstacle({ current, otherCopy, shortage, volume }: SharedVolumeStatus, size = 0) {
   if (current === undefined && otherCopy !== undefined) {
-    const text = 'Import that copy or a backup. If you delete the copy instead, the services start on an empty volume.';
+    const text = `Import that copy or a backup. If you run "${sh`mesoctl volume delete ${otherCopy.name}`}" instead, the services start on an empty volume.`;
     const commands = [
       sh`mesoctl volume export ${otherCopy.name} FILE`,
       sh`mesoctl volume import ${volume} FILE --agent AGENT`,

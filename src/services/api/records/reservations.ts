@@ -73,6 +73,10 @@ export interface Reservation {
   readonly lineage?: { readonly id: string; readonly since: number } | undefined;
   /** The cluster's number of snapshot restores when the data was last known to be current. Undefined means 0. */
   readonly restoreCount?: number | undefined;
+  /** Names of the volumes that earlier tasks mounted, but the last did not. The inventory shows whether they still exist. */
+  readonly formerVolumes?: readonly string[] | undefined;
+  /** The copies with possibly newer data that were seen after this snapshot restore. Their agents may have left since. */
+  readonly seenCopies?: { readonly restoreCount: number; readonly copies: readonly SeenCopy[] } | undefined;
   /**
    * True for an orphaned reservation that an operator has deleted. Only the copy on the agent that the operator named
    * is destroyed.
@@ -155,9 +159,15 @@ export function outlivesApp(reservation: Partial<Pick<Reservation, 'appId' | 'is
   return reservation.isKept === true || sharedVolumeIn(reservation) !== undefined;
 }
 
+export interface SeenCopy {
+  readonly instanceId: string;
+  readonly agentId: string;
+  readonly host: string;
+}
+
 export interface RestoreHold {
   /** Other copies of the app's volumes that may have newer data. If empty, the hold waits for agents to reregister. */
-  readonly otherCopies: readonly { readonly instanceId: string; readonly host: string }[];
+  readonly otherCopies: readonly { readonly instanceId: string; readonly host: string; readonly isAbsent?: true }[];
 }
 
 export interface ReservedVolume {

@@ -3,14 +3,18 @@
  * a volume that has not grown yet may still be set to a smaller size. Pure.
  */
 
+import { sh } from '../../../base/text/shell-word.js';
+import { uuidOf } from '../../api/records/instance-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { needsNewTasks } from '../../spec/configuration.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { validateResidentChange } from '../../spec/rules/resident-rules.js';
+import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
 import { SpecErrors } from '../../spec/spec-errors.js';
 import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
-import { isReservationRetained } from '../state/reservation-index.js';
+import { lineageOf } from '../state/backup-jobs.js';
+import { hasCurrentData, isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findMountConflict } from './shared-volume-changes.js';
 
@@ -31,8 +35,10 @@ export function validateResidentAppChange(
   const isSame = before !== undefined && !needsNewTasks(before.spec, spec);
   const unmountable = keepsVolumes === true || isRestored || isSame ? undefined : findMountConflict(state, spec);
   if (unmountable !== undefined) return { type: 'refused', status: 409, message: `${id}: ${unmountable}` };
-  if (before === undefined) return undefined;
   const isService = keepsVolumes === true || state.projects.has(projectNameOf(id) ?? '');
+  const hidden = isService ? findVolumeLeftBehind(state, spec, before?.spec) : undefined;
+  if (hidden !== undefined) return { type: 'refused', status: 409, message: `${id}: ${hidden}` };
+  if (before === undefined) return undefined;
   const [error] = validateResidentChange(spec, before.spec, isService);
   const conflict =
     error === undefined
@@ -59,6 +65,40 @@ function findInstanceWithoutVolumes(state: ServicesState, spec: AppSpec, before:
   if (hasPersistentVolumes(before) || !hasPersistentVolumes(spec) || state.instancesOf(spec.id).size === 0)
     return undefined;
   return 'the first persistent volume cannot be added while instances are still stopping: wait until they have exited';
+}
+
+/** An instance moves without the volumes that it does not mount at that time. Mounting one again would create it empty. */
+function findVolumeLeftBehind({ inventory, reservations }: ServicesState, spec: AppSpec, before: AppSpec | undefined) {
+  const copies = [...reservations.of(spec.id), ...reservations.keptFor(spec.id)].filter(
+    (one) => one.role === spec.role && !needsUnreserve(one),
+  );
+  const namesOf = (app: AppSpec) => [
+    ...persistentVolumesOf(app).map(({ containerPath }) => containerPath),
+    ...sharedVolumesOf(app).flatMap((one) => (reservations.currentCopyOf(one) ? [] : splitSharedVolume(one).name)),
+  ];
+  for (const name of namesOf(spec)) {
+    const isNamed = ({ containerPath }: { readonly containerPath: string }) => containerPath === name;
+    if (before !== undefined && namesOf(before).includes(name)) continue;
+    const holders = copies.filter(
+      (one) =>
+        !one.releasedVolumes?.includes(name) &&
+        (inventory.of(one)?.contents.volumes.has(name) ??
+          (one.formerVolumes?.includes(name) || one.place.volumes?.some(isNamed))),
+    );
+    const lacking = copies.filter((one) => hasCurrentData(one) && !holders.includes(one));
+    const old = holders.find(
+      (one) => one.isOutdated && lacking.some(({ lineage }) => lineage?.id === lineageOf(one).id),
+    );
+    if (old === undefined) continue;
+    const instance = `${spec.id.slice(1)}/${uuidOf(old.instanceId).slice(0, 8)}`;
+    const cause = `the volume "${name}" would be empty, because its data stayed on ${old.place.host} when the instance moved`;
+    if (inventory.of(old) === undefined)
+      return `${cause}. Start an agent with those disks, or give the data up with "${sh`mesoctl volume delete ${instance}`}"`;
+    const reference = `${instance}:${name}`;
+    const commands = sh`mesoctl volume export ${reference} FILE && mesoctl volume delete ${reference}`;
+    return `${cause}. Run "${commands}", deploy with --no-start, and import that file`;
+  }
+  return undefined;
 }
 
 function findVolumeBeingDeleted({ reservations }: ServicesState, spec: AppSpec): string | undefined {

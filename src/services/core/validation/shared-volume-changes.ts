@@ -101,8 +101,16 @@ function findAgentConflict(state: ServicesState, volumes: readonly string[], app
   const other = others.find(({ place }) => place.agentId !== first?.place.agentId);
   if (first === undefined || other === undefined) return undefined;
   const name = referenceTo(other);
+  const cause = `${referenceTo(first)} is on ${first.place.host} and ${name} is on ${other.place.host}, but services connect them, so they need one agent`;
+  const [lost, target] = first.state === 'lost' ? [first, other] : [other, first];
+  if (lost.state === 'lost') {
+    const agent = target.state === 'lost' ? 'AGENT' : target.place.host;
+    const restore = sh`mesoctl volume restore ${referenceTo(lost)} --agent ${agent}`;
+    const deletion = sh`mesoctl volume delete ${`${lost.appId.slice(1)}/${uuidOf(lost.instanceId).slice(0, 8)}`}`;
+    return `${cause}, and ${lost.place.host} is gone. Import a backup, or run "${restore}". As a last resort, "${deletion}" lets them start with an empty volume`;
+  }
   const command = sh`mesoctl volume export ${name} | mesoctl volume import ${name} --agent ${first.place.host}`;
-  return `${referenceTo(first)} is on ${first.place.host} and ${name} is on ${other.place.host}, but services connect them, so they need one agent. Stop their services, and move one: ${command}`;
+  return `${cause}. Stop their services, and move one: ${command}`;
 }
 
 function referenceTo({ appId, instanceId }: Reservation): string {

@@ -108,7 +108,12 @@ export function recordReservation(
   const { restoreCount } = context.state;
   const placed = { ...(known ?? first), cpus: pod && cpus, incarnation, place, restoreCount };
   const data = holdsData(placed) ? nextVersionOf(context, placed) : undefined;
-  putReservation(context, { ...placed, data, unrestoredVolumes: undefined });
+  const former = [
+    ...(known?.formerVolumes ?? []),
+    ...(known?.place.volumes ?? []).map((one) => one.containerPath),
+  ].filter((name) => !place.volumes?.some(({ containerPath }) => containerPath === name));
+  const formerVolumes = former.length > 0 ? former : undefined;
+  putReservation(context, { ...placed, data, formerVolumes, unrestoredVolumes: undefined });
   if (known === undefined) context.volumes.scheduleReconciliation(context);
 }
 

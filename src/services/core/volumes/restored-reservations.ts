@@ -6,8 +6,9 @@
  * volumes of the app that may be newer.
  */
 
-import type { Reservation, RestoreHold } from '../../api/records/reservations.js';
+import { outlivesApp, type Reservation, type RestoreHold, type SeenCopy } from '../../api/records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
+import { isProjectService } from '../read/projects.js';
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
 import { deleteReservationRecord, putReservation, releaseReservation, requestNewOffers } from './reservations.js';
@@ -52,7 +53,7 @@ export function reviewRestoredReservations(context: ServicesContext): void {
     // Include imports that the snapshot shows as unfinished, because they may have finished since.
     ...unverified
       .filter((one) => one.isImporting === true && state.inventory.of(one) !== undefined && isReservationRetained(one))
-      .map((one) => ({ ...one, host: one.place.host })),
+      .map((one) => ({ ...one, agentId: one.place.agentId, host: one.place.host })),
   ];
   const areAgentsReturning =
     !state.hasAgentList ||
@@ -60,12 +61,10 @@ export function reviewRestoredReservations(context: ServicesContext): void {
     [...state.agents.values()].some(({ isRecovered }) => isRecovered);
   const before = state.restoreHolds;
   const holds = new Map<string, RestoreHold>();
-  for (const { appId, instanceId, role } of unverified.filter(
-    (one) => isReservationRetained(one) && hasCurrentData(one),
-  )) {
-    const otherCopies = copies
-      .filter((copy) => copy.appId === appId && copy.role === role)
-      .map((copy) => ({ instanceId: copy.instanceId, host: copy.host }));
+  for (const reservation of unverified.filter((one) => isReservationRetained(one) && hasCurrentData(one))) {
+    const { appId, instanceId, role } = reservation;
+    const present = copies.filter((copy) => copy.appId === appId && copy.role === role);
+    const otherCopies = trackOtherCopies(context, reservation, present);
     if (areAgentsReturning || otherCopies.length > 0) holds.set(instanceId, { otherCopies });
   }
   state.restoreHolds = holds;
@@ -75,6 +74,30 @@ export function reviewRestoredReservations(context: ServicesContext): void {
     state.haveBackupInputsChanged = true;
     requestNewOffers(context, appId);
   }
+}
+
+/**
+ * Stores and returns the copies that compete with the reservation. One that has left with its agent still counts, or
+ * `agent gone` would start the service on the older data.
+ */
+function trackOtherCopies(context: ServicesContext, reservation: Reservation, present: readonly SeenCopy[]) {
+  const { agents, reservations, restoreCount = 0 } = context.state;
+  const before = reservation.seenCopies?.restoreCount === restoreCount ? reservation.seenCopies.copies : [];
+  const absent = before.filter(
+    ({ agentId, instanceId }) =>
+      (!agents.has(agentId) || agents.get(agentId)?.isAway) &&
+      !present.some((one) => one.instanceId === instanceId) &&
+      reservations.get(instanceId)?.state !== 'released',
+  );
+  const copies = [...present.map(({ agentId, host, instanceId }) => ({ agentId, host, instanceId })), ...absent];
+  const isService = isProjectService(context.state, context.jobs, reservation.appId) || outlivesApp(reservation);
+  if (isService && !isDeepEqual(copies, before))
+    putReservation(context, { ...reservation, seenCopies: { restoreCount, copies } });
+  return copies.map(({ host, instanceId }, i) => ({
+    instanceId,
+    host,
+    ...(i >= present.length && { isAbsent: true as const }),
+  }));
 }
 
 function isUnwanted({ isOutdated, isSpare, state }: Reservation): boolean {
