@@ -25,14 +25,20 @@ export interface PlantedSources {
   remove(): void;
 }
 
-export function plantIn(...changes: readonly SourceChange[]): PlantedSources {
+/** Returns the new text of each changed file, by its path relative to src/. */
+export function applyChanges(changes: readonly SourceChange[]): ReadonlyMap<string, string> {
   const changed = new Map<string, string>();
-  const read = (file: string) => changed.get(join(file)) ?? readFileSync(join(SOURCES, file), 'utf8');
   for (const { file, from, to } of changes) {
-    if (read(file).split(from).length !== 2) throw new Error(`${file} must contain this text exactly once: ${from}`);
-    changed.set(join(file), read(file).replace(from, to));
+    const text = changed.get(join(file)) ?? readFileSync(join(SOURCES, file), 'utf8');
+    if (text.split(from).length !== 2) throw new Error(`${file} must contain this text exactly once: ${from}`);
+    changed.set(join(file), text.replace(from, to));
   }
+  return changed;
+}
 
+export function plantIn(...changes: readonly SourceChange[]): PlantedSources {
+  const changed = applyChanges(changes);
+  const read = (file: string) => changed.get(join(file)) ?? readFileSync(join(SOURCES, file), 'utf8');
   const target = mkdtempSync(join(tmpdir(), 'mesoctl-planted-'));
   writeFileSync(join(target, 'package.json'), '{"type":"commonjs"}');
   symlinkSync(join(SOURCES, '..', 'node_modules'), join(target, 'node_modules'));

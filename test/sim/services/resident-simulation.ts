@@ -76,7 +76,7 @@ export class ResidentSimulation extends ServicesSimulation {
   isStreamStalled = false;
 
   constructor(options: ServicesSimulationOptions = {}) {
-    super({ ...options, cluster: new ReservingCluster(), core: { match: matchOffersInTimeSlices } });
+    super({ ...options, cluster: new ReservingCluster(), core: { match: matchOffersInTimeSlices, ...options.core } });
     this.cluster.onAllocated = () => this.#reportChangedReservations();
   }
 

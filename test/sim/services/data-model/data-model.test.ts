@@ -1,0 +1,96 @@
+/** A sample of the data model's seeds, and the sequences in which it has found faults. */
+import { beforeAll, expect, it } from 'vitest';
+import { checkSeed } from './check-seed.js';
+import { loadModel, type Play } from './load-model.js';
+import type { ProjectFile } from './project-file.js';
+import type { Step } from './scenario.js';
+
+let play: Play;
+beforeAll(async () => {
+  play = await loadModel();
+});
+
+const deploy = (edit: Partial<ProjectFile> = {}): Step => ({ do: 'project deploy', edit });
+const MOVE = ['project stop shop', 'volume export $VOLUME $FILE', 'volume import $VOLUME $FILE --agent $AGENT'];
+
+const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
+  'backs up the own volume of a service that has left the file': [
+    { do: 'app deploy', edit: { hasWiki: true } },
+    deploy(),
+    'schedule',
+    deploy({ hasWiki: false }),
+    'volume backup shop',
+  ],
+  'does not recreate a volume that a move has left behind': [
+    deploy({ isPerInstance: true, hasWal: true }),
+    deploy({ hasWal: false }),
+    ...MOVE,
+    deploy({ hasWal: true }),
+  ],
+  'does not hide such a volume behind a new shared one': [
+    { do: 'app deploy', edit: { hasWal: true } },
+    deploy({ hasWal: false }),
+    ...MOVE,
+    deploy({ hasWal: true }),
+  ],
+  'does not recreate an unmounted volume that was lost with its agent': [
+    deploy({ isPerInstance: true, hasWal: true }),
+    deploy({ hasWal: false }),
+    'schedule',
+    'gone',
+    'volume restore shop --agent $AGENT',
+    deploy({ hasWal: true }),
+  ],
+  'leads on if the only data is an orphan with two volumes': [
+    deploy({ isPerInstance: true, hasWal: true }),
+    'gone',
+    'app wipe $INSTANCE',
+    'return',
+    'project delete shop --volumes',
+  ],
+  'leads on after the loss of two shared volumes': [deploy({ hasWal: true }), 'gone'],
+  'leads on if a file connects a lost volume with one on another agent': [
+    deploy(),
+    'gone',
+    'app delete shop/db',
+    deploy({ hasWal: true }),
+  ],
+  'waits after a snapshot restore, even if the agent of the newer copy is gone': [
+    deploy(),
+    'snapshot',
+    ...MOVE,
+    'project start shop',
+    'snapshot restore',
+    { do: 'gone', pick: 1 },
+    'takeover',
+  ],
+};
+
+it.for(Object.entries(SEQUENCES))('%s', async ([, sequence]) => {
+  const steps = sequence.map((step) => (typeof step === 'string' ? { do: step } : step));
+  const { error, transcript } = await play({ seed: 1, steps });
+  expect(error, transcript.join('\n')).toBeUndefined();
+});
+
+/** Everything that has to succeed in some seed, so that the model cannot pass by being refused. */
+const EXERCISED = [
+  ...['app deploy', 'project deploy --prune', 'project deploy --no-start', 'project deploy --force'],
+  ...['project rollback', 'project rollback --accept-data-risk', 'app rollback', 'app rollback --accept-data-risk'],
+  ...['project stop', 'project start', 'project restart', 'project delete', 'project delete --volumes'],
+  ...['app scale', 'app restart', 'app delete', 'app wipe', 'task kill', 'volume delete', 'volume export'],
+  ...['volume import --agent', 'volume import --replace', 'volume import --finish', 'interrupted volume import'],
+  ...['volume restore --agent', 'volume restore --replace', 'volume restore ID', 'interrupted volume restore'],
+  ...['volume backup', 'schedule', 'retention', 'erase', 'agent drain', 'agent gone', 'power loss', 'partition'],
+  ...['return of drained machine', 'return of unreachable machine', 'return of gone machine'],
+  ...['takeover', 'snapshot restore', 'rebuild', 'advised volume restore', 'advised volume delete'],
+];
+/** A few seeds that cover that list. If the scenarios change, further seeds fill the gaps. */
+const SAMPLE = [1253, 1277, 1288, 1290, 1305, 1308, 1444, 1471, 1554];
+const MAX_EXTRA_SEEDS = 300;
+
+it('keeps both invariants in seeds that exercise every command', { timeout: 600_000 }, async () => {
+  const missing = new Set(EXERCISED);
+  for (const seed of [...SAMPLE, ...Array(MAX_EXTRA_SEEDS).keys()])
+    if (missing.size > 0) for (const name of await checkSeed(play, seed)) missing.delete(name);
+  expect([...missing]).toEqual([]);
+});

@@ -1,0 +1,247 @@
+/** Runs command lines through the product's own command code, and reports the consent in each of them to the oracle. */
+import { parseArgs } from 'node:util';
+import { MesoError } from '../../../../src/base/error.js';
+import { deleteApps, restartApp, rollBackApp, scaleApp } from '../../../../src/cli/app/change-apps.js';
+import { wipeInstance } from '../../../../src/cli/app/wipe-instance.js';
+import { backUpVolumes } from '../../../../src/cli/volume/backup-volume.js';
+import { deleteVolume } from '../../../../src/cli/volume/delete-volume.js';
+import { exportVolume } from '../../../../src/cli/volume/export-volume.js';
+import { importVolume } from '../../../../src/cli/volume/import-volume.js';
+import { restoreVolumes } from '../../../../src/cli/volume/restore-volume.js';
+import { matchVolumes } from '../../../../src/cli/volume/volume-reference.js';
+import type { ActionRequest } from '../../../../src/services/api/changes.js';
+import { uuidOf } from '../../../../src/services/api/records/instance-id.js';
+import { ServicesClient } from '../../../../src/services/api/services-client.js';
+import { toVolumeRows, type VolumeRow } from '../../../../src/views/fields/services/volume-rows.js';
+import { ADDRESS, Boundary, NO_TIMEOUT } from './boundary.js';
+import { type Import, Oracle } from './oracle.js';
+import { type ProjectFile, toEarlierDocuments, toProjectDocument } from './project-file.js';
+import { Repository } from './repository.js';
+import type { Directory } from './rows.js';
+import { World } from './world.js';
+
+const FLAG = { type: 'boolean', default: false } as const;
+const TEXT = { type: 'string' } as const;
+const OPTIONS = {
+  ...{ agent: TEXT, confirm: TEXT, from: TEXT, replace: FLAG, finish: FLAG, force: FLAG, prune: FLAG },
+  ...{ volumes: FLAG, 'no-start': FLAG, 'accept-data-risk': FLAG },
+};
+const COMMON_FLAGS = {
+  services: '127.0.0.1:1',
+  timeout: '30s',
+  detach: true,
+  json: false,
+  yes: true,
+  'no-input': true,
+};
+
+function parse(line: string) {
+  const { positionals, values } = parseArgs({ args: line.split(' '), options: OPTIONS, allowPositionals: true });
+  const [topic, verb, name = '', argument] = positionals;
+  return { command: `${topic} ${verb}`, name, argument, flags: { ...COMMON_FLAGS, ...values } };
+}
+
+type CommandLine = ReturnType<typeof parse>;
+
+export class Operator {
+  /** The commands, each followed by its indented output and effects. */
+  readonly transcript: string[] = [];
+  /** The commands that have succeeded, each alone and with each of its flags. */
+  readonly covered = new Set<string>();
+  readonly repository = new Repository();
+  readonly oracle = new Oracle(this.repository);
+  readonly services = new ServicesClient({ address: ADDRESS });
+  readonly boundary: Boundary;
+  /** The file of the last deployment that was not refused. */
+  acceptedFile: ProjectFile;
+  readonly #imports: Import[] = [];
+  readonly #print = (line: string) => void this.transcript.push(`    ${line}`);
+
+  constructor(
+    private seed: number,
+    public file: ProjectFile,
+  ) {
+    this.acceptedFile = file;
+    this.boundary = new Boundary(this.#createWorld(), this.repository, this.#print, (one) => this.#imports.push(one));
+  }
+
+  get world(): World {
+    return this.boundary.world;
+  }
+
+  /** Loses every machine, and starts a new cluster. Only the repository and the operator's files remain. */
+  rebuildCluster(): void {
+    const { elapsedMs } = this.world;
+    this.oracle.clusterLost();
+    this.boundary.world = this.#createWorld();
+    this.world.skip(elapsedMs + 60_000);
+  }
+
+  async listVolumes(): Promise<readonly VolumeRow[]> {
+    return toVolumeRows((await this.services.volumes(NO_TIMEOUT)).volumes);
+  }
+
+  /** Records an event that is no command. */
+  note(event: string, object = ''): void {
+    this.transcript.push(`# ${event} ${object}`);
+    this.covered.add(event);
+  }
+
+  /** Lets the cluster settle, checks the invariants, and then lets every task write a row. */
+  async rest(): Promise<void> {
+    const { oracle, services, world } = this;
+    await world.rest();
+    oracle.check();
+    const listProblems = async () => (await services.problems(NO_TIMEOUT))?.problems ?? [];
+    await oracle.checkAtRest(world.reachableWriters, world.deployed, listProblems);
+    for (const writer of world.writers) oracle.write(writer);
+  }
+
+  /** Runs a command without waiting for its effects. Returns its error, if any. */
+  async run(line: string, changesLeft = Number.POSITIVE_INFINITY): Promise<MesoError | undefined> {
+    const note = Number.isFinite(changesLeft) ? `  # interrupted after ${changesLeft} changes` : '';
+    this.transcript.push(`mesoctl ${line}${line.includes(' deploy') ? `  # ${describeFile(this.file)}` : note}`);
+    const parsed = parse(line);
+    this.boundary.changesLeft = changesLeft;
+    try {
+      await this.#dispatch(parsed);
+      for (const flag of ['', ...(line.match(/ --\S+/g) ?? [])]) this.covered.add(parsed.command + flag);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof MesoError) || error.code === 'INTERNAL') throw error;
+      this.#print([`Error: ${error.message}`, ...error.suggestions].join(' | Try: '));
+      return error;
+    } finally {
+      this.boundary.changesLeft = Number.POSITIVE_INFINITY;
+    }
+  }
+
+  #createWorld(): World {
+    const hosts = this.seed % 3 === 0 ? ['m1', 'm2', 'm3'] : ['m1', 'm2'];
+    return new World(this.seed++, hosts, this.oracle, this.#print);
+  }
+
+  async #dispatch(line: CommandLine): Promise<unknown> {
+    const { argument, command, flags, name } = line;
+    const { file, oracle, services, world } = this;
+    const { force, prune } = flags;
+    switch (command) {
+      case 'app deploy':
+        await services.native.apply({ documents: toEarlierDocuments(file) }, NO_TIMEOUT);
+        this.acceptedFile = file;
+        return oracle.fileAccepted({ ...file, hasBackup: false });
+      case 'project deploy': {
+        const options = { force, prune, no_start: flags['no-start'], allow_missing_secrets: true };
+        await services.native.apply({ documents: [toProjectDocument(file)], ...options }, NO_TIMEOUT);
+        this.acceptedFile = file;
+        return oracle.fileAccepted(file);
+      }
+      case 'project rollback':
+        return this.#rollBack(line);
+      case 'project stop':
+      case 'project start':
+      case 'project restart':
+      case 'project abort': {
+        const request = { kind: 'project', name, action: command.split(' ')[1], ...(force && { force }) };
+        return services.native.act(request as ActionRequest, NO_TIMEOUT);
+      }
+      case 'project delete': {
+        const all = world.machines.flatMap(({ directories }) => [...directories.values()]);
+        await services.native.delete({ kind: 'project', name, volumes: flags.volumes }, NO_TIMEOUT);
+        return flags.volumes && oracle.deletionAccepted(all);
+      }
+      case 'app scale':
+        return scaleApp(name, Number(argument), flags);
+      case 'app restart':
+        return restartApp(name, flags);
+      case 'app rollback':
+        await rollBackApp(name, argument, flags);
+        return flags['accept-data-risk'] && oracle.programsNamed(world.deployed);
+      case 'app delete':
+        return this.#delete(name, () => deleteApps([name], flags), `/${name}`);
+      case 'app wipe':
+        return this.#delete(name, (confirm) => wipeInstance(name, { ...flags, confirm }));
+      case 'volume delete':
+        return this.#delete(name, (confirm) => deleteVolume(name, { ...flags, confirm }));
+      case 'volume export':
+        return exportVolume(name, argument ?? '', flags);
+      case 'volume import':
+        return this.#transfer(line, () => importVolume(name, argument ?? '', flags));
+      case 'volume restore':
+        return this.#transfer(line, () => restoreVolumes(name, argument, flags));
+      case 'volume backup':
+        return backUpVolumes(name, flags);
+      case 'task kill':
+        return world.cluster.kill(name);
+      case 'agent drain':
+        return world.setState(world.machineOf(name), 'drained');
+      case 'agent reactivate':
+        return world.setState(world.machineOf(name), 'up');
+      case 'agent gone':
+        return world.setState(world.machineOf(name), 'gone');
+      default:
+        throw new Error(`the model does not implement "mesoctl ${command}"`);
+    }
+  }
+
+  async #rollBack({ argument, flags, name }: CommandLine): Promise<void> {
+    const options = { release: argument ? Number(argument) : undefined, accept_data_risk: flags['accept-data-risk'] };
+    await this.services.native.act({ kind: 'project', name, action: 'rollback', ...options }, NO_TIMEOUT);
+    if (!options.accept_data_risk) return;
+    const targets = Object.values(this.world.core.view.projects.get(name)?.[0].plan.spec.services ?? {});
+    this.oracle.programsNamed(
+      targets.flatMap(({ kind, spec }) => (kind === 'app' ? JSON.parse(`${spec.env.PROGRAM}`) : [])),
+    );
+  }
+
+  /** The consent covers what `volume list` shows under the name. With `owner`, it omits shared volumes. */
+  async #delete(name: string, send: (confirm: string) => Promise<number>, owner?: string): Promise<void> {
+    const rows = matchVolumes(await this.listVolumes(), name).filter(({ appId }) => appId === (owner ?? appId));
+    // An instance's volumes are deleted together, including those that it no longer mounts.
+    const directories = rows.flatMap(({ host, id, instanceId = '', isPartial }) =>
+      [...this.world.machineOf(host).directories].flatMap(([other, directory]) =>
+        other === id || (!isPartial && other.includes(uuidOf(instanceId))) ? directory : [],
+      ),
+    );
+    await send(rows[0]?.appId?.slice(1) ?? name);
+    this.oracle.deletionAccepted(directories);
+  }
+
+  async #transfer({ argument, command, flags, name }: CommandLine, send: () => Promise<number>): Promise<void> {
+    const named = matchVolumes(await this.listVolumes(), name).flatMap((row) => this.#directoryOf(row) ?? []);
+    const outputAt = this.transcript.length;
+    this.repository.lastDumped = undefined;
+    let hasSucceeded = false;
+    try {
+      hasSucceeded = (await send()) === 0;
+    } finally {
+      const output = this.transcript.slice(outputAt).join();
+      const rows = this.#imports.length === 0 ? [] : await this.listVolumes();
+      const imports = this.#imports.splice(0).flatMap((one) => {
+        const row = rows.find((listed) => this.#directoryOf(listed) === one.directory);
+        return row === undefined ? [] : { ...one, volume: row.name, isShared: row.appId === `/shop:${row.name}` };
+      });
+      if (imports.length > 0 && !hasSucceeded) this.covered.add(`interrupted ${command}`);
+      if (hasSucceeded && command === 'volume restore' && argument) this.covered.add('volume restore ID');
+      this.oracle.transferred({
+        imports,
+        named,
+        hasId: argument !== undefined || flags.from !== undefined,
+        replaces: flags.replace,
+        hasWarned: output.includes('Warning:'),
+        isFinished: hasSucceeded && !output.includes('is not finished'),
+        scope: name === 'shop' ? this.world.deployed.flatMap(({ mounts }) => Object.values(mounts)) : [],
+      });
+    }
+  }
+
+  #directoryOf({ host, id }: VolumeRow): Directory | undefined {
+    return this.world.machineOf(host).directories.get(id);
+  }
+}
+
+function describeFile(file: ProjectFile): string {
+  return Object.entries(file)
+    .flatMap(([key, value]) => (value === true ? key : value ? `${key}=${value}` : []))
+    .join(' ');
+}

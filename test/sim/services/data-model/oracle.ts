@@ -1,0 +1,364 @@
+/**
+ * Judges a sequence by the rows that tasks have written and by the commands that the operator has typed. It reads none
+ * of the product's identities, states or backup tags.
+ */
+import type { ServiceProblem } from '../../../../src/services/api/records/problems.js';
+import { HOST_PATH, isDataVolume, type Program, type ProjectFile, programsOf } from './project-file.js';
+import type { Repository, StoredSnapshot } from './repository.js';
+import { areEqual, type Directory, type Rows } from './rows.js';
+
+export type Invariant =
+  | 'starts on its data'
+  | 'starts on its volume'
+  | 'starts its image'
+  | 'starts on one backup'
+  | 'keeps the first instance'
+  | 'stays with its host path'
+  | 'keeps the newest copy'
+  | 'restores the newest backup'
+  | 'restores every volume'
+  | 'backs up every mount'
+  | 'retains good backups'
+  | 'no dead end';
+
+export class Violation extends Error {
+  constructor(
+    readonly invariant: Invariant,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+interface Mount {
+  readonly path: string;
+  readonly volume: string;
+  readonly directory: Directory;
+}
+
+export interface Writer {
+  readonly taskId: string;
+  readonly host: string;
+  readonly program: Program;
+  readonly mounts: readonly Mount[];
+}
+
+export interface DeployedService extends Program {
+  readonly instances: number;
+}
+
+export interface Import {
+  readonly directory: Directory;
+  readonly rows: Rows;
+  /** The source of a restore. */
+  readonly snapshot: StoredSnapshot | undefined;
+}
+
+/** An import or restore as the operator has seen it. */
+export interface Transfer {
+  readonly imports: readonly (Import & { readonly volume: string; readonly isShared: boolean })[];
+  /** The directories that the command's argument matches in `volume list`. */
+  readonly named: readonly Directory[];
+  readonly hasId: boolean;
+  readonly replaces: boolean;
+  readonly hasWarned: boolean;
+  readonly isFinished: boolean;
+  /** The volumes that a restore of the whole project has to fill. Empty for other commands. */
+  readonly scope: readonly string[];
+}
+
+/** The newest copy of the data that one instance, or all instances together, have in a volume. */
+interface Dataset {
+  readonly volume: string;
+  directory: Directory;
+  rows: Rows;
+  /** True if the service has run on it as its only instance. */
+  isFirst?: boolean;
+}
+
+interface Start extends Writer {
+  readonly mounts: readonly (Mount & { readonly found: Rows })[];
+  readonly row: number;
+  /** True during a rolling update, in which the replicas of both definitions run and restart side by side. */
+  readonly isOldReplica: boolean;
+  readonly instances: number;
+}
+
+export class Oracle {
+  /** Whether the last accepted file has `backup`. */
+  hasBackup = false;
+  #lastRow = 0;
+  #datasets: Dataset[] = [];
+  /** Starts are judged after the command during which they happen, because a refused command gives no consent. */
+  readonly #starts: Start[] = [];
+  /** For each image and mount of a service: the value in use, followed by those that the operator has named since. */
+  readonly #choices = new Map<string, readonly (number | string)[]>();
+  readonly #imageOfRow = new Map<number | undefined, number>();
+  /** The volumes of which an instance may start empty, because the operator has deleted its data. */
+  readonly #deleted = new Set<string>();
+  readonly #everScaled = new Set<string>();
+  /** Imports that may or may not have taken the place of a dataset. */
+  readonly #unfinished = new Map<Directory, { readonly rows: Rows; readonly replaced: Dataset | undefined }>();
+  /** The directories that an interrupted restore has filled, each with all snapshots of its backup. */
+  readonly #partlyRestored = new Map<Directory, readonly StoredSnapshot[]>();
+  /** The first rows written after an accident had deleted the others. */
+  readonly #erasures = new Set<number | undefined>();
+  /** The last backups before such accidents. */
+  #lastGood: readonly StoredSnapshot[] = [];
+  #home: { readonly host: string; mayLeave: boolean } | undefined;
+  #unreportedMove: string | undefined;
+
+  constructor(private readonly repository: Repository) {}
+
+  /** The size of a volume. Like a database, it is large from the start. */
+  sizeOf(rows: Rows): number {
+    return rows.length * 32 + (rows.length === 0 || this.#erasures.has(rows[1]) ? 0 : 8_000_000);
+  }
+
+  taskStarted(writer: Writer, deployed: DeployedService | undefined): void {
+    const { instances = 1, ...wanted } = deployed ?? {};
+    const isOldReplica = instances > 1 && JSON.stringify(wanted) !== JSON.stringify(writer.program);
+    const mounts = writer.mounts.map((mount) => ({ ...mount, found: mount.directory.rows }));
+    this.#starts.push({ ...writer, mounts, instances, isOldReplica, row: this.#append(writer) });
+  }
+
+  /** Lets a running task write a row. */
+  write(writer: Writer): void {
+    this.#append(writer);
+    for (const dataset of this.#datasetsOf(writer)) dataset.rows = dataset.directory.rows;
+  }
+
+  /** Deletes nearly all files of a running task. */
+  erase(writer: Writer): void {
+    for (const { directory, rows, volume } of this.#datasetsOf(writer)) {
+      const last = this.#backupsOf(volume, rows).at(-1);
+      if (last !== undefined && !this.#erasures.has(last.rows[1])) this.#lastGood = [...this.#lastGood, last];
+      directory.rows = rows.slice(0, 1);
+    }
+    this.write(writer);
+    this.#erasures.add(this.#lastRow);
+  }
+
+  machineLeft(host: string): void {
+    if (this.#home?.host === host) this.#home.mayLeave = true;
+  }
+
+  fileAccepted(file: ProjectFile): void {
+    this.hasBackup = file.hasBackup;
+    this.programsNamed(programsOf(file));
+  }
+
+  /** The operator has named these images and volumes, in a file or with `--accept-data-risk`. */
+  programsNamed(programs: readonly Program[]): void {
+    for (const { image, mounts, service } of programs)
+      for (const [key, value] of Object.entries({ ...mounts, image }))
+        this.#choices.set(`${service} ${key}`, [...(this.#choices.get(`${service} ${key}`) ?? []), value]);
+  }
+
+  deletionAccepted(directories: readonly Directory[]): void {
+    const deleted = this.#datasets.filter(({ directory }) => directories.includes(directory));
+    for (const { volume } of deleted) this.#deleted.add(volume);
+    this.#datasets = this.#datasets.filter((one) => !deleted.includes(one));
+    if (deleted.length > 0) this.#partlyRestored.clear();
+  }
+
+  clusterLost(): void {
+    this.#datasets = [];
+    this.#home = undefined;
+  }
+
+  transferred(transfer: Transfer): void {
+    const { hasId, hasWarned, imports, isFinished, named, replaces, scope } = transfer;
+    if (isFinished && !hasId) for (const volume of scope) this.#checkRestored(volume, transfer);
+    for (const { directory, isShared, rows, snapshot, volume } of imports) {
+      const all = this.#datasetsIn(volume);
+      const candidates = all.filter((one) => isShared || named.includes(one.directory));
+      const replaced =
+        all.find((one) => one.directory === directory) ??
+        this.#unfinished.get(directory)?.replaced ??
+        candidates.find((one) => one.rows[0] === rows[0]) ??
+        candidates[0];
+      if (snapshot !== undefined && !hasId) this.#checkNewest(snapshot, volume, replaced);
+      const isStale =
+        replaced !== undefined && replaced.rows[0] === rows[0] && (replaced.rows.at(-1) ?? 0) > (rows.at(-1) ?? 0);
+      if (snapshot === undefined && isStale && isFinished && !replaces && !hasWarned)
+        throw new Violation('keeps the newest copy', `[${rows}] has silently replaced ${volume}=[${replaced.rows}]`);
+      // After an exact copy into another instance, either may be the first.
+      for (const one of all) if (one !== replaced && areEqual(rows, one.rows)) one.isFirst = false;
+      this.#unfinished.set(directory, { rows, replaced });
+      if (isFinished || replaced?.directory === directory) this.#finishImport(volume, directory);
+      this.#lastGood = this.#lastGood.filter((one) => one.volume !== volume);
+      for (const [filled, backup] of this.#partlyRestored)
+        if (isFinished && backup.some((one) => one.volume === volume)) this.#partlyRestored.delete(filled);
+      if (!isFinished && scope.length > 0) this.#partlyRestored.set(directory, this.#wholeBackupOf(snapshot));
+    }
+  }
+
+  /** Checks the starts since the last call, and that no data has vanished. */
+  check(): void {
+    for (const start of this.#starts.splice(0)) this.#checkStart(start);
+    for (const { directory, rows, volume } of this.#datasets)
+      if (rows.length > 0 && (directory.isDestroyed || !areEqual(rows, directory.rows)))
+        throw new Violation('keeps the newest copy', `${volume}=[${rows}] on ${directory.host} was destroyed`);
+    const newest = this.#datasets.flatMap(
+      ({ rows, volume }) => this.#backupsOf(volume, rows, this.repository.everSaved).at(-1) ?? [],
+    );
+    for (const snapshot of [...this.#lastGood, ...newest])
+      if (!this.repository.snapshots.includes(snapshot))
+        throw new Violation('retains good backups', `the backup ${snapshot.volume}=[${snapshot.rows}] was removed`);
+  }
+
+  /** `writers` are the tasks on reachable machines. */
+  async checkAtRest(
+    writers: readonly Writer[],
+    deployed: readonly DeployedService[],
+    listProblems: () => Promise<readonly ServiceProblem[]>,
+  ): Promise<void> {
+    for (const { instances, service } of deployed) {
+      const [only, second] = writers.filter(({ program }) => program.service === service);
+      if (instances !== 1 || only === undefined || second !== undefined) continue;
+      for (const dataset of this.#datasetsOf(only)) {
+        const first = this.#datasetsIn(dataset.volume).find(({ isFirst }) => isFirst) ?? dataset;
+        if (first !== dataset)
+          throw new Violation('keeps the first instance', `${service} runs on [${dataset.rows}], not [${first.rows}]`);
+        dataset.isFirst = true;
+      }
+    }
+    const user = writers.find(({ mounts }) => mounts.some(({ volume }) => volume === HOST_PATH));
+    const left = this.#unreportedMove;
+    this.#unreportedMove = undefined;
+    if (user === undefined || left === undefined) return;
+    if (!(await listProblems()).some(({ code }) => code === 'data-left-behind'))
+      throw new Violation('stays with its host path', `no problem says that the data is on ${left}`);
+  }
+
+  /**
+   * Checks that the volumes of each task have a backup with their present rows. `isReported` says whether the
+   * operator has learnt that a volume has none.
+   */
+  async checkBackups(
+    writers: readonly Writer[],
+    isReported: (service: string, volume: string) => Promise<boolean>,
+  ): Promise<void> {
+    for (const { mounts, program } of this.hasBackup ? writers : [])
+      for (const { directory, volume } of mounts) {
+        const isSaved = this.#backupsOf(volume, directory.rows).some(({ rows }) => areEqual(rows, directory.rows));
+        if (!isSaved && !(await isReported(program.service, volume)))
+          throw new Violation('backs up every mount', `${volume}=[${directory.rows}] has no backup and no problem`);
+      }
+  }
+
+  #append({ mounts, program }: Writer): number {
+    this.#imageOfRow.set(++this.#lastRow, program.image);
+    for (const { directory } of mounts) directory.rows = [...directory.rows, this.#lastRow];
+    return this.#lastRow;
+  }
+
+  #datasetsIn(volume: string): readonly Dataset[] {
+    return this.#datasets.filter((one) => one.volume === volume);
+  }
+
+  #datasetsOf({ mounts }: Writer): readonly Dataset[] {
+    return this.#datasets.filter(({ directory }) => mounts.some((one) => one.directory === directory));
+  }
+
+  /** Returns the backups of the data that began with the same row, oldest first. Without rows, returns all. */
+  #backupsOf(volume: string, rows: Rows = [], all = this.repository.snapshots): readonly StoredSnapshot[] {
+    return all.filter((one) => one.volume === volume && (rows.length === 0 || one.rows[0] === rows[0]));
+  }
+
+  #wholeBackupOf(snapshot: StoredSnapshot | undefined): readonly StoredSnapshot[] {
+    return this.repository.snapshots.filter(({ time }) => time === snapshot?.time);
+  }
+
+  #finishImport(volume: string, directory: Directory): void {
+    const { replaced, rows } = this.#unfinished.get(directory) ?? {};
+    if (rows === undefined) return;
+    this.#unfinished.delete(directory);
+    this.#deleted.delete(volume);
+    if (replaced !== undefined && this.#datasets.includes(replaced)) Object.assign(replaced, { directory, rows });
+    else {
+      // The operator has named this data as an instance of its own, which may take the first place.
+      for (const other of this.#datasetsIn(volume)) {
+        other.isFirst = false;
+        this.#everScaled.add(volume);
+      }
+      this.#datasets.push({ volume, directory, rows });
+    }
+  }
+
+  #checkRestored(volume: string, { imports }: Transfer): void {
+    const backup = this.#backupsOf(volume, this.#datasetsIn(volume)[0]?.rows).findLast(({ rows }) => rows.length > 0);
+    if (backup !== undefined && !imports.some((one) => one.volume === volume))
+      throw new Violation('restores every volume', `the restore has succeeded without ${volume}=[${backup.rows}]`);
+  }
+
+  /** Without an ID, the operator has asked for the newest backup of the volume's own data, if that has any. */
+  #checkNewest(snapshot: StoredSnapshot, volume: string, replaced: Dataset | undefined): void {
+    const own = replaced?.rows.length ? this.#backupsOf(volume, replaced.rows).at(-1) : undefined;
+    // A volume without any backup may get that of its predecessor at the same path.
+    const isRenamed = this.#backupsOf(volume).length === 0 && [volume, snapshot.volume].every(isDataVolume);
+    const source = isRenamed ? snapshot.volume : volume;
+    const wanted = own ?? this.#backupsOf(source, this.#everScaled.has(source) ? snapshot.rows : []).at(-1);
+    if (snapshot.volume !== source || !areEqual(snapshot.rows, wanted?.rows))
+      throw new Violation(
+        'restores the newest backup',
+        `${volume} got ${snapshot.volume}=[${snapshot.rows}] instead of [${wanted?.rows}]`,
+      );
+  }
+
+  /** Uses up the operator's choice of a value, and all earlier choices. Returns false if there is none. */
+  #choose(key: string, value: number | string): boolean {
+    const choices = this.#choices.get(key) ?? [];
+    const index = choices.indexOf(value);
+    this.#choices.set(key, index < 0 ? [value, ...choices.slice(1)] : choices.slice(index));
+    return index >= 0;
+  }
+
+  #checkStart(start: Start): void {
+    const { image, service } = start.program;
+    const isImageChosen = start.isOldReplica || this.#choose(`${service} image`, image);
+    for (const mount of start.mounts) {
+      const { directory, found, path, volume } = mount;
+      if (!start.isOldReplica && !this.#choose(`${service} ${path}`, volume))
+        throw new Violation('starts on its volume', `${service} has returned to ${volume}=[${found}] unasked`);
+      if (!isImageChosen && (this.#imageOfRow.get(found.at(-1)) ?? 0) > image)
+        throw new Violation('starts its image', `${service}:${image} has started on the data of a later image`);
+      for (const { rows, volume: other } of this.#partlyRestored.get(directory) ?? [])
+        if (start.mounts.some((one) => one.volume === other && !areEqual(rows, one.found)))
+          throw new Violation(
+            'starts on one backup',
+            `${service} has started with ${volume} restored, but not ${other}`,
+          );
+      this.#partlyRestored.delete(directory);
+      if (volume === HOST_PATH) this.#checkHost(start);
+      else Object.assign(this.#findDataset(start, mount), { directory, rows: [...found, start.row] });
+    }
+  }
+
+  #findDataset({ instances, program }: Start, { directory, found, volume }: Start['mounts'][number]): Dataset {
+    this.#finishImport(volume, directory);
+    const all = this.#datasetsIn(volume);
+    const equal = all.filter(({ rows }) => areEqual(rows, found));
+    const known = equal.find((one) => one.directory === directory) ?? equal[0];
+    if (known !== undefined) return known;
+    if (found.length > 0 || !(this.#deleted.delete(volume) || all.length < instances))
+      throw new Violation(
+        'starts on its data',
+        `${program.service} has started on ${volume}=[${found}], but last wrote [${all.map(({ rows }) => rows).join('] and [')}]`,
+      );
+    if (all.length > 0) this.#everScaled.add(volume);
+    const created = { volume, directory, rows: found };
+    this.#datasets.push(created);
+    return created;
+  }
+
+  #checkHost({ host, program }: Start): void {
+    const home = this.#home;
+    this.#home = { host, mayLeave: false };
+    if (home === undefined || home.host === host) return;
+    if (!home.mayLeave)
+      throw new Violation('stays with its host path', `${program.service} has left ${home.host}, which is available`);
+    this.#unreportedMove = home.host;
+  }
+}

@@ -1,0 +1,102 @@
+/** Faults that 0.3.0 had. Each entry removes one fix by replacing an expression. */
+import type { SourceChange } from '../../../harness/planted.js';
+import type { Invariant } from './oracle.js';
+
+interface DataBug extends SourceChange {
+  readonly name: string;
+  readonly invariant: Invariant;
+  /** A seed that has found the bug. The search starts there, which saves time while the scenarios stay the same. */
+  readonly seed: number;
+}
+
+export const DATA_BUGS: readonly DataBug[] = [
+  {
+    name: 'a service that has left the file is no longer backed up',
+    file: 'services/core/state/backup-jobs.ts',
+    from: 'Object.keys(steps)',
+    to: '[]',
+    invariant: 'backs up every mount',
+    seed: 20_720,
+  },
+  {
+    name: 'a service that is scaled up in a stopped project has no scheduled backups',
+    file: 'services/core/state/backup-jobs.ts',
+    from: 'buildJob(view, subject, unit, isIdle)',
+    to: `buildJob(view, view.projects.get(name)?.[0].plan.isStopped
+      ? { ...subject, settings: { ...settings, cron: undefined } } : subject, unit, isIdle)`,
+    invariant: 'backs up every mount',
+    seed: 233,
+  },
+  {
+    name: 'a host path is left out of the backups without a problem',
+    file: 'services/core/state/backup-jobs.ts',
+    from: 'warnOfUncoveredMounts(spec, settings)',
+    to: '[]',
+    invariant: 'backs up every mount',
+    seed: 3,
+  },
+  {
+    name: 'an empty volume replaces one whose agent is gone',
+    file: 'services/core/volumes/operation-updates.ts',
+    from: 'isAwaited || undefined',
+    to: 'undefined',
+    invariant: 'starts on its data',
+    seed: 61,
+  },
+  {
+    name: 'retention removes the last backup before the data was erased',
+    file: 'runtime/volumes/backup/run-backup.ts',
+    from: 'before.bytes < COLLAPSE.minBytes',
+    to: 'true',
+    invariant: 'retains good backups',
+    seed: 3,
+  },
+  {
+    name: 'a rollback returns to an abandoned volume',
+    file: 'services/core/projects/data-risk.ts',
+    from: 'switched !== undefined',
+    to: 'false',
+    invariant: 'starts on its volume',
+    seed: 720,
+  },
+  {
+    name: 'a scale-down keeps the oldest task instead of the oldest data',
+    file: 'services/core/reconcile/reconcile-loop.ts',
+    from: 'scaleDownByData(context, appEntry)',
+    to: 'undefined',
+    invariant: 'keeps the first instance',
+    seed: 82,
+  },
+  {
+    name: 'a service starts after an interrupted restore',
+    file: 'cli/volume/unfinished-restore.ts',
+    from: 'targets.length < 2',
+    to: 'true',
+    invariant: 'starts on one backup',
+    seed: 1123,
+  },
+  {
+    name: 'the rollback of an app starts an old image on upgraded data',
+    file: 'services/core/changes/changes.ts',
+    from: 'dataRiskOf(context, app)',
+    to: 'undefined',
+    invariant: 'starts its image',
+    seed: 1530,
+  },
+  {
+    name: 'an import abandons the writes since the export without a warning',
+    file: 'cli/volume/import-volume.ts',
+    from: 'old?.hasNewerWrites',
+    to: 'false',
+    invariant: 'keeps the newest copy',
+    seed: 1102,
+  },
+  {
+    name: 'an update moves a service away from its host path',
+    file: 'services/core/offers/demand.ts',
+    from: 'listAwaitedHomes(state, appEntry, configId)',
+    to: '[]',
+    invariant: 'stays with its host path',
+    seed: 3,
+  },
+];
