@@ -140,13 +140,12 @@ step('the page restores both volumes, although the same file now creates a share
   expect(await run('current', commandsOf('4.'))).toContain('Saved shop:data');
 });
 
-step('a wiped volume fails its backup until that is accepted, and 0.3.0 restores the backup before it', async () => {
-  const failed = await run(
+step('the backup of a wiped volume warns, and 0.3.0 restores the backup before it', async () => {
+  const output = await run(
     'current',
     `mesoctl app exec shop/db -- sh -c 'echo 1 >/data/rows'; mesoctl volume backup shop:data`,
-    1,
   );
-  const [, restore, accept] = /has shrunk .* run "(.*)", or run "(.*)"/.exec(failed) ?? expect.unreachable(failed);
+  const [, restore, accept] = /has shrunk .* run "(.*)", or run "(.*)"/.exec(output) ?? expect.unreachable(output);
   await run('current', `${accept}; mesoctl project stop shop`);
   await run('0.3.0', `${restore} --env-file backup.env; mesoctl volume export shop:data | tar -xO | grep -x 50000`);
 });

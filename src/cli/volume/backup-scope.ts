@@ -54,6 +54,7 @@ export interface BackupScope {
 export async function resolveBackupScope(
   reference: string,
   catalog: Pick<VolumeCatalog, 'callServices'>,
+  { includesExcluded = false } = {},
 ): Promise<BackupScope> {
   const { path, target } = splitVolumeReference(reference);
   const apps = await catalog.callServices((services, signal) => services.apps(signal));
@@ -83,7 +84,9 @@ export async function resolveBackupScope(
       .flatMap(({ spec }) => backupMountsOf(spec, settings))
       .flatMap(({ app, ...mount }) => (app === undefined ? [] : { app, ...mount }));
   // An excluded volume can still be named, to restore an earlier backup.
-  const mounts = mountsOf(selected).filter((one) => (path === undefined ? !one.isExcluded : hasPath(one, path)));
+  const mounts = mountsOf(selected).filter((one) =>
+    path === undefined ? includesExcluded || !one.isExcluded : hasPath(one, path),
+  );
   // A project also has the volume that is named, and those that only the instances of an unfinished update still mount.
   const others = all.filter(
     (row) => !app && row.appId === `/${group}:${row.name}` && (path ? row.name === path : row.backup),

@@ -37,10 +37,19 @@ export function backUpVolumes(
         { suggestions: ['mesoctl volume list'] },
       );
     if (rows.some((row) => row.isUnrestored && isCurrent(row)))
-      throw new MesoError('REFUSED', `cannot back up ${scope.name}: its restore is unfinished`, {
-        suggestions: [sh`mesoctl volume restore ${reference} --replace`],
-      });
+      throw new MesoError(
+        'REFUSED',
+        `cannot back up ${scope.name}: its restore is unfinished. Repeat it, with the same backup ID if it had one`,
+        {
+          suggestions: [sh`mesoctl volume restore ${reference} --replace`],
+        },
+      );
     const jobs = new Set(rows.flatMap(({ backup }) => backup?.jobId ?? []));
+    const lost = rows.find(({ state }) => state === 'lost');
+    if (jobs.size === 0 && lost !== undefined)
+      throw new MesoError('NOT_FOUND', `cannot back up ${lost.reference}: it was lost with the agent ${lost.host}`, {
+        suggestions: ['mesoctl volume list', sh`mesoctl volume backups ${reference}`],
+      });
     if (jobs.size === 0)
       throw new MesoError('NOT_FOUND', `${scope.name} has no volume with data to back up`, {
         suggestions: ['mesoctl volume list'],
@@ -88,7 +97,7 @@ export async function listBackups(
         textColumn('volume', 2, ({ name }) => name),
         textColumn('size', 3, ({ bytes }) => formatBytes(bytes)),
         textColumn('role', 4, ({ role }) => role),
-        textColumn('cluster', 4, ({ cluster }) => cluster?.slice(0, 8) ?? '-'),
+        textColumn('cluster', 4, ({ cluster }) => cluster?.slice(-12) ?? '-'),
       ],
       nameOf: ({ backup }) => backup,
       recordOf: backupToJson,
@@ -108,7 +117,7 @@ export async function listBackups(
     );
   }
   await withVolumeCatalog(flags, async (catalog) => {
-    const scope = await resolveBackupScope(reference, catalog);
+    const scope = await resolveBackupScope(reference, catalog, { includesExcluded: true });
     const all = await (await openWithSecret(scope, catalog)).snapshots();
     await print(
       rowsOf(all, (one) => one.role === scope.role && scope.owners.some((owner) => isBackupOf(owner, one, scope))),

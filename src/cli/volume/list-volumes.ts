@@ -57,6 +57,10 @@ export function showVolume(reference: string, flags: VolumeFlags & Pick<Services
       return console.print(await formatJsonOrYaml(format, record));
     }
     await console.print(formatVolume(row, usage));
+    if (row.state === 'outdated' && row.hasNewerWrites)
+      console.hint(
+        `\nThis copy may have writes that its replacement lacks. Next: ${sh`mesoctl volume export ${row.reference} FILE`}`,
+      );
     if (row.state === 'orphaned')
       console.hint(
         `\nNo app uses this volume. Next: ${sh`mesoctl volume export ${row.reference} FILE`} · ${sh`mesoctl volume delete ${row.reference}`}`,

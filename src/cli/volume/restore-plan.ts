@@ -295,7 +295,6 @@ function rejectDoubtful(
       rival?.backup,
       `competes with those of another ${differ(rival?.cluster, chosen.cluster) ? 'cluster' : 'copy'}, whose last is`,
     ],
-    [chosen.shrunkFrom, 'has lost most of the data of backup'],
   ];
   const [other, doubt] = doubts.find(([backup]) => backup !== undefined) ?? [];
   if (other === undefined) return;

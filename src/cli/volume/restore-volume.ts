@@ -1,7 +1,8 @@
 /** Implements `volume restore`, which pipes `restic dump` into imports. */
 import { MesoError } from '../../base/error.js';
-import { formatLocalDateTime } from '../../base/text/format.js';
+import { formatBytes, formatLocalDateTime } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { differ, type Snapshot } from '../../runtime/volumes/backup/restic.js';
 import { instanceReference, type VolumeRow, volumeToJson } from '../../views/fields/services/volume-rows.js';
 import { volumeInUseError } from '../../views/operations/volumes.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -76,11 +77,39 @@ export function restoreVolumes(reference: string, id: string | undefined, flags:
           }
       });
       return {
-        messages: Array.from(listOmissions(scope, steps, id), (text) => `Warning: ${text}`),
+        messages: [...listOmissions(scope, steps, id), ...listCaveats(steps, all, id)].map(
+          (text) => `Warning: ${text}`,
+        ),
         json: flags.json ? restored : undefined,
       };
     });
   });
+}
+
+/** Describes why the restored backups may not be the wanted ones. `all` must be newest first. */
+function* listCaveats(
+  steps: readonly RestoreStep[],
+  all: readonly Snapshot[],
+  id: string | undefined,
+): Iterable<string> {
+  const restored = steps.flatMap(({ snapshots }) => [...snapshots.values()]);
+  const nameOf = ({ app, name }: Snapshot) => (app.includes(':') ? app : `${app}:${name}`);
+  for (const one of all)
+    if (!restored.includes(one) && restored.some(({ backup }) => backup === one.backup))
+      yield `backup ${one.backup} also has ${nameOf(one)}. Unless that volume is restored from the same ID, the volumes are from different times.`;
+  for (const one of id === undefined ? restored : []) {
+    const others = all.filter((other) => other.isComplete && other.role === one.role && nameOf(other) === nameOf(one));
+    const earlier =
+      others.find(({ backup }) => backup === one.shrunkFrom) ??
+      others.find(
+        (other) =>
+          differ(other.data?.id, one.data?.id) &&
+          other.timeMs < (one.since ?? 0) &&
+          !restored.some(({ data }) => data?.id === other.data?.id),
+      );
+    if (earlier !== undefined && earlier.bytes > one.bytes)
+      yield `${nameOf(one)} has ${formatBytes(one.bytes)} in backup ${one.backup}, but had ${formatBytes(earlier.bytes)} in backup ${earlier.backup}. If data is missing, restore that ID with --replace.`;
+  }
 }
 
 /** Describes what the restore leaves out. */

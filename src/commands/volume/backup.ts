@@ -11,7 +11,7 @@ export default class VolumeBackup extends BaseCommand {
   static override examples = ['mesoctl volume backup shop', 'mesoctl volume backup db/7f3a --detach'];
   static override helpExtras = {
     next: 'mesoctl volume backups APP',
-    exits: '1 a backup failed, or a volume has shrunk · 3 no such volume · 6 no key "backup"',
+    exits: '1 a backup failed · 3 no such volume · 6 no key "backup"',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

@@ -149,6 +149,8 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   const referenceTo = ({ instanceId }: { readonly instanceId: string }) => `${name}/${uuidOf(instanceId).slice(0, 8)}`;
   const own = referenceTo(reservation);
   const paths = (place.volumes ?? []).map(({ containerPath }) => `:${containerPath}`);
+  // A lost copy cannot be exported or overwritten.
+  const isLost = reservation.state === 'lost';
   /** Returns the commands that fill each of the volumes, from the copy `source` or else from a backup. */
   const fill = (flags: string, source?: string) =>
     (paths.length > 1 ? paths : ['']).flatMap((path, index) => [
@@ -158,6 +160,11 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
       `${sh`mesoctl volume import ${own + path} FILE`} ${flags}${index > 0 && path === paths.at(-1) ? ' --finish' : ''}`,
     ]);
   const [copy] = restoreHold?.otherCopies ?? [];
+  if (isLost && (copy?.isAbsent || hold === 'outdated'))
+    return {
+      text: `Start an agent with the disks of ${(copy ?? place).host}, or import a backup. ${describeRecovery(own, own)}`,
+      commands: fill('--agent AGENT'),
+    };
   if (copy?.isAbsent)
     return {
       text: `Start an agent with the disks of ${copy.host}, or import a backup. To start with the older data, export it to a file and import that. ${describeRecovery(own, own)}`,
@@ -186,7 +193,7 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   if (obstacle === undefined && hold === 'unrestored') {
     const volume = sharedVolumeIn(reservation) ?? `${own}:${reservation.unrestoredVolumes?.[0]}`;
     return {
-      text: `Wait for the restore, or repeat it, as in "${sh`mesoctl volume restore ${name.split(':')[0] ?? name} --replace`}". To start on volumes from different times instead, export this one and import that file.`,
+      text: `Wait for the restore, or repeat it with the same backup ID. Only if it had none, run "${sh`mesoctl volume restore ${name.split(':')[0] ?? name} --replace`}". To start on volumes from different times instead, export this one and import that file.`,
       commands: [sh`mesoctl volume export ${volume} FILE`, sh`mesoctl volume import ${volume} FILE --replace`],
     };
   }

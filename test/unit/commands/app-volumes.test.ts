@@ -4,12 +4,13 @@ import { formatAppSpecDiff } from '../../../src/services/api/messages/describe-c
 import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { withAppVerdict } from '../../../src/services/compat/add-verdicts.js';
+import { adviseOnReservation } from '../../../src/services/plan/app-advice.js';
 import { describeObject } from '../../../src/services/plan/describe-plan.js';
 import { compareApp } from '../../../src/services/plan/plan-app.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { appRow } from '../../../src/views/fields/services/app-rows.js';
-import { unmountedVolumeWarnings } from '../../../src/views/fields/services/app-volumes.js';
+import { unmountedVolumeWarnings, volumeSection } from '../../../src/views/fields/services/app-volumes.js';
 import { appChangePrompt } from '../../../src/views/fields/services/change-prompts.js';
 import { residentSpec } from '../../sim/services/resident-simulation.js';
 import { specOfAppRun, specOfAppSet } from '../apps/flag-specs.js';
@@ -185,4 +186,14 @@ it.each([
     summary: expect.stringMatching(/on node-1 .* c01d0000 on node-2/),
     commands: ['mesoctl volume export db/c01d0000 FILE', `mesoctl volume import db/7f3a0000 FILE ${target}`],
   });
+});
+
+it('suggests no export of an outdated copy that is lost', () => {
+  const [lost = expect.unreachable()] = reportOf({ isOutdated: true, state: 'lost' }).reservations ?? [];
+  expect(adviseOnReservation(lost).commands).toEqual(['mesoctl volume import db/7f3a0000 FILE --agent AGENT']);
+});
+
+it.each([true, undefined] as const)('shows whether an outdated copy has writes of its own: %s', (hasNewerWrites) => {
+  const section = JSON.stringify(volumeSection(reportOf({ isOutdated: true, hasNewerWrites })));
+  expect(section.includes('replacement lacks')).toBe(hasNewerWrites === true);
 });

@@ -13,7 +13,7 @@ import { Resources } from '../../../src/offers/resources/resources.js';
 import { requestClone } from '../../../src/runtime/volumes/backup/clone-socket.js';
 import { RESTIC_STATUS, Restic, type Snapshot } from '../../../src/runtime/volumes/backup/restic.js';
 import { readResticSettings, redact } from '../../../src/runtime/volumes/backup/restic-settings.js';
-import { type BackupRun, runBackup } from '../../../src/runtime/volumes/backup/run-backup.js';
+import { type BackupRun, describeFailure, runBackup } from '../../../src/runtime/volumes/backup/run-backup.js';
 import { needsOfTask } from '../../../src/security/rules/team-policy.js';
 import { backupSchema } from '../../../src/services/spec/schemas/backup-schema.js';
 import type { VolumeRow } from '../../../src/views/fields/services/volume-rows.js';
@@ -238,7 +238,7 @@ describe('a run with an earlier backup', () => {
         ...restic,
       },
       ...more,
-    }).catch((error: Error) => lines.push(error.message));
+    }).catch((error: Error) => lines.push(describeFailure(error).replace('The backup failed: ', '')));
     return lines.join('\n');
   }
 
@@ -280,21 +280,34 @@ describe('a run with an earlier backup', () => {
   const version = (id: string) => ({ data: { id, generation: 1 } });
   const holding = (id: string) => ({ volumes: [{ id: 'v', app: 'db', instance: 'a', name: 'data', ...version(id) }] });
 
-  it('saves a volume whose size has collapsed, but fails and removes nothing', async () => {
+  it('saves a volume whose size has collapsed, warns, and retains the backup before it', async () => {
     const earlier = { bytes: 3 * MB, ...version('x') };
-    expect(await backUp({ bytes: 32, earlier }, holding('x'))).toMatch(
-      /^backup .*shrunkFrom=b\n.* shrunk .*restore db b --replace.*backup db --accept-shrink"$/,
+    const logged: string[] = [];
+    const log = (line: string) => void logged.push(line);
+    expect(await backUp({ bytes: 32, earlier }, { ...holding('x'), log })).toMatch(
+      /^backup .*shrunkFrom=b\nprune\nforget .*--keep-tag=backup=b$/,
     );
-    expect(await backUp({ bytes: MB, earlier }, holding('x'))).toContain('\nforget');
-    expect(await backUp({ bytes: 32, earlier }, holding('other'))).toContain('\nforget');
+    expect(logged.join()).toMatch(/shrunk .*restore db b --replace.*backup db --accept-shrink/);
+    expect(await backUp({ bytes: MB, earlier }, holding('x'))).toMatch(/\nforget .*1d$/);
+    expect(await backUp({ bytes: 32, earlier }, holding('other'))).toMatch(/^backup (?!.*shrunkFrom).*\nprune/);
   });
 
-  it('keeps failing after a collapse, until the data is back or the size is accepted', async () => {
+  it('fails a scheduled run after a collapse, and removes nothing', async () => {
+    const earlier = { bytes: 3 * MB };
+    expect(await backUp({ bytes: 32, earlier }, { isScheduled: true })).toMatch(
+      /^backup .*\nThe backup was saved, but .* shrunk.*$/,
+    );
+    expect(await backUp({ bytes: MB, earlier }, { isScheduled: true })).toContain('\nforget');
+  });
+
+  it('retains the backup before a collapse, until the data is back or the size is accepted', async () => {
     const collapsed = {
       earlier: { bytes: 32, shrunkFrom: 'a1' },
       older: [snapshot('a1', { instance: 'a', bytes: 3 * MB })],
     };
-    expect(await backUp({ ...collapsed, bytes: MB })).toMatch(/^backup .*shrunkFrom=a1\n.* shrunk .*$/);
+    expect(await backUp({ ...collapsed, bytes: MB })).toMatch(
+      /^backup .*shrunkFrom=a1\nprune\nforget .*--keep-tag=backup=a1$/,
+    );
     const resolved = /^backup (?!.*shrunkFrom).*\nprune\nforget/;
     expect(await backUp({ ...collapsed, bytes: 2 * MB })).toMatch(resolved);
     expect(await backUp({ ...collapsed, bytes: 32 }, { acceptsShrink: true })).toMatch(resolved);

@@ -135,10 +135,10 @@ it.each([SHARED, OWN])('recovers %s without an ID only if the clusters succeeded
   ]);
 });
 
-it('needs an ID after a collapse in size', () => {
+it('takes the newest backup after a collapse in size, unless an ID is given', () => {
   const all = [saved('f2', SHARED, { shrunkFrom: 'f1' }), saved('f1', SHARED)];
-  expect(restore([owner(SHARED)], all)).toEqual(['AMBIGUOUS', 'restore shop f1', 'restore shop f2']);
-  expect(restore([owner(SHARED)], all, { id: 'f2' })).toEqual(['f2']);
+  expect(restore([owner(SHARED)], all)).toEqual(['f2']);
+  expect(restore([owner(SHARED)], all, { id: 'f1' })).toEqual(['f1']);
 });
 
 it('takes the backup of a volume that has never had a file only by its ID', () => {

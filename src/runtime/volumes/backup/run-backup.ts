@@ -1,5 +1,6 @@
 /** The steps of a backup task: open the repository, save a clone, and apply the retention policy. See DESIGN.md. */
 import { randomBytes, randomInt } from 'node:crypto';
+import { getErrorMessage } from '../../../base/error.js';
 import { formatBytes, formatElapsedMs } from '../../../base/text/format.js';
 import { type BackupPlan, type BackupVolume, KEEP_PERIODS } from '../../../wire/backup-task.js';
 import type { RemoteClone } from './clone-socket.js';
@@ -19,6 +20,7 @@ export interface BackupRun extends BackupPlan {
   readonly role: string;
   readonly createsRepository: boolean;
   readonly acceptsShrink?: boolean;
+  readonly isScheduled?: boolean;
   readonly restic: Pick<Restic, 'list' | 'run' | 'save' | 'snapshots'>;
   clone(): Promise<RemoteClone>;
   sleep(ms: number): Promise<void>;
@@ -35,6 +37,11 @@ const OPEN_ADVICE =
   'Check the server and the secret. Only if this repository has never existed, create it with "mesoctl volume backup APP --init".';
 
 class LockedError extends Error {}
+class CollapseError extends Error {}
+
+export function describeFailure(error: unknown): string {
+  return `${error instanceof CollapseError ? 'The backup was saved, but' : 'The backup failed:'} ${getErrorMessage(error)}`;
+}
 
 export async function runBackup(run: BackupRun): Promise<void> {
   const { cluster, log, restic, role, uncovered = [], volumes } = run;
@@ -64,18 +71,21 @@ export async function runBackup(run: BackupRun): Promise<void> {
   } finally {
     clone.close();
   }
-  const before = collapses.find(Boolean);
-  if (before !== undefined)
-    throw new Error(
-      `the volume "${before.name}" has shrunk from ${formatBytes(before.bytes)}, so no earlier backup was removed. Stop its services and run "mesoctl volume restore ${before.app.split(':')[0]} ${before.backup} --replace", or run "mesoctl volume backup ${before.app} --accept-shrink"`,
+  const pinned = collapses.flatMap((before) => before ?? []);
+  for (const before of pinned)
+    log(
+      `Warning: the volume "${before.name}" has shrunk from ${formatBytes(before.bytes)}, so backup ${before.backup} is retained. Stop its services and run "mesoctl volume restore ${before.app.split(':')[0]} ${before.backup} --replace", or run "mesoctl volume backup ${before.app} --accept-shrink"`,
     );
+  // The warnings of a scheduled run go unread, so it fails to raise a problem.
+  if (run.isScheduled && pinned.length > 0)
+    throw new CollapseError('a volume has shrunk. Follow the warning in this log');
   // Skip retention if a snapshot is unreadable, because its backup would look incomplete and be removed.
   if (unreadable.length > 0)
     throw new Error(
       `cannot read the earlier snapshots ${unreadable.join(', ')}, so none was removed: run "restic check"`,
     );
   if (isEmpty && !isBlank) return log('Warning: the volumes are empty, so no earlier backup was removed.');
-  await applyRetention(run, earlier, complete).catch((error: unknown) => {
+  await applyRetention(run, earlier, complete, pinned).catch((error: unknown) => {
     if (!(error instanceof LockedError)) throw error;
     log(`Warning: old backups stay until the next run, because ${error.message}`);
   });
@@ -169,12 +179,14 @@ async function applyRetention(
   run: BackupRun,
   earlier: readonly Snapshot[],
   complete: readonly Snapshot[],
+  pinned: readonly Snapshot[],
 ): Promise<void> {
   const { keep, log, restic, role, volumes } = run;
   const policy = KEEP_PERIODS.flatMap((period) => (keep?.[period] ? `--keep-${period}=${keep[period]}` : []));
   if (policy.length === 0 || earlier.length === 0) return;
   // Keep everything from the last day, or a backup taken after data loss would replace that day's good one.
   if (KEEP_PERIODS.some((period) => period !== 'last' && keep?.[period])) policy.push('--keep-within=1d');
+  policy.push(...pinned.map(({ backup }) => `--keep-tag=backup=${backup}`));
   // Keep the last backup of data that this run has not saved: an import has replaced it, or its volume has left the set.
   const backups = new Set(earlier.map(({ backup }) => backup));
   for (const one of complete.filter(({ backup }) => backups.has(backup)))

@@ -50,7 +50,8 @@ export function volumeSection({ reservations = [] }: AppReport): DetailSection {
       const { obstacle, place, reason, resize } = reservation;
       const note =
         reason ??
-        (reservation.isOutdated && 'the outdated copy of a move') ??
+        (reservation.isOutdated &&
+          `the outdated copy of a move${reservation.hasNewerWrites ? ', which may have writes that its replacement lacks' : ''}`) ??
         (reservation.state === 'lost' ? undefined : dataHoldOf(reservation) && describeVolumeWait(reservation)) ??
         (resize && describeResize(reservation, resize)) ??
         (obstacle === undefined ? '' : `the agent ${describeAgentObstacle(obstacle, reservation.full)}`);

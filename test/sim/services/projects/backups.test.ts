@@ -7,9 +7,10 @@ import { appStatusOf, findJobProblem } from '../../../../src/services/core/read/
 import { isBackupJob, listBackupPlans } from '../../../../src/services/core/state/backup-jobs.js';
 import type { ApiRequest } from '../../../../src/services/http/api-request.js';
 import { collectVolumes } from '../../../../src/services/http/extension/volumes.js';
+import { buildRunPlacementDemand } from '../../../../src/services/jobs/run-demand.js';
 import type { AppSpec, HealthCheck } from '../../../../src/services/spec/app-spec.js';
 import type { BackupSettings } from '../../../../src/services/spec/common-spec.js';
-import { BACKUP_INIT_VARIABLE } from '../../../../src/wire/backup-task.js';
+import { BACKUP_INIT_VARIABLE, BACKUP_SCHEDULED_VARIABLE } from '../../../../src/wire/backup-task.js';
 import { runSpec } from '../job-simulation.js';
 import { residentSpec } from '../resident-simulation.js';
 import { app } from './project-simulation.js';
@@ -380,4 +381,14 @@ it('reports the copy that a stopped service would not start on', async () => {
   expect((await volumes()).filter(({ state }) => state === 'spare')).toMatchObject([{ id: surplus[0]?.id }]);
   for (const instances of [2, 0]) scale(instances);
   expect((await volumes()).map((one) => one.surplus)).toEqual([undefined, undefined]);
+});
+
+it('marks the task of a scheduled backup, but not that of a requested one', () => {
+  const { backUp, jobs, world } = start({ ...spec, backup: { ...backup, cron: '*/10 * * * *' } });
+  backUp();
+  world.advance(600_000);
+  const marks = world.core.jobs
+    .runsOf(jobs()[0]?.spec.id ?? '')
+    .map((run) => buildRunPlacementDemand(run, '', []).waiting[0]?.extraEnv?.[BACKUP_SCHEDULED_VARIABLE]);
+  expect(new Set(marks)).toEqual(new Set(['true', undefined]));
 });

@@ -146,6 +146,7 @@ describe.each(['shared', 'per-instance'])('a service with %s volumes', (kind) =>
     shop.scale(1);
     expect([shop.tasks, shop.problem?.cause]).toEqual([[], expect.stringMatching(/yet to fill (shop:)?wal$/)]);
     expect(shop.obstacleOf('db')?.advice?.commands?.[1]).toMatch(/volume import \S+:wal FILE --replace/);
+    expect(shop.obstacleOf('db')?.advice?.text).toContain('with the same backup ID');
     if (end === 'finished') shop.importInPlace('wal');
     else shop.markRestore(['wal'], false);
     shop.rest();
@@ -309,4 +310,21 @@ describe('a service whose new image has run on its data', () => {
     shop.world.run(90);
     expect([shop.db.spec.cmd, shop.world.core.view.rolloutOf(DB)?.state]).toEqual(['fail 6', 'failed']);
   });
+});
+
+it.each([
+  ['data', 'cache'],
+  ['cache', 'data'],
+])('advises no export if %s is recovered and %s is still lost', (recovered, lost) => {
+  const spec = fileOf('shared', ['data', 'cache']);
+  const shop = new Shop(spec);
+  shop.loseAgent();
+  shop.release({ action: 'stop' });
+  shop.importElsewhere(shop.holderOf(recovered));
+  expect(shop.request({ action: 'deploy', spec, prune: [], isStopped: false })).toMatchObject({
+    message: expect.stringMatching(`^(?!.*export).*restore shop:${lost} --agent a3.*volume delete shop:${lost}/`),
+  });
+  shop.wipe(shop.holderOf(lost).instanceId);
+  shop.deploy(spec);
+  expect(shop.tasks).toEqual(['db a3']);
 });

@@ -1,0 +1,129 @@
+/** What the backup commands request and print, with a scripted scheduler, repository and import. */
+import { beforeEach, expect, it, vi } from 'vitest';
+import { backUpVolumes, listBackups } from '../../../src/cli/volume/backup-volume.js';
+import { restoreVolumes } from '../../../src/cli/volume/restore-volume.js';
+import { toVolumeRows } from '../../../src/views/fields/services/volume-rows.js';
+
+type Work = (context: object) => Promise<{ messages: string[] }>;
+const NAMES = ['data', 'wal'];
+const data = { id: 'x', generation: 1 };
+const backupOf = (backup: string, more = {}) =>
+  NAMES.map((name) => ({
+    app: `shop:${name}`,
+    name,
+    backup,
+    role: 'shop',
+    instance: 'a0000000',
+    isComplete: true,
+    bytes: 64,
+    timeMs: 9,
+    since: 5,
+    data,
+    ...more,
+  }));
+const initial = () => ({ lines: [] as string[], snapshots: backupOf('new'), exclude: [] as string[], state: 'spare' });
+let world = initial();
+const record = (...lines: string[]) => world.lines.push(...lines);
+const volumes = () =>
+  NAMES.map((name) => ({
+    id: name,
+    name,
+    path: name,
+    appId: `/shop:${name}`,
+    host: 'a1',
+    state: world.state,
+    data,
+    instanceId: 'x.instance-a0000000-0000-0000-0000-000000000000',
+  }));
+const rowsOf = (appId: string) => toVolumeRows(volumes() as never).filter((row) => row.appId === appId);
+const sharedVolumes = NAMES.map((name) => ({ volume: `shop:${name}`, containerPath: `/${name}` }));
+const services = {
+  apps: async () => [{ id: '/shop/db', spec: { id: '/shop/db', sharedVolumes } }],
+  volumes: async () => ({ volumes: volumes() }),
+  projects: async () => [{ name: 'shop' }],
+  markRestore: async (ids: string[], isUnrestored: boolean) => record(`mark ${ids} ${isUnrestored}`),
+  native: {
+    project: async () => ({
+      definition: { role: 'shop', backup: { secret: 's', exclude: world.exclude }, services: {} },
+      services: [{ id: 'shop/db' }],
+    }),
+  },
+};
+
+vi.mock('../../../src/cli/services/services-session.js', () => ({
+  withServicesSession: (_: object, work: Work) => work({ services }),
+  send: (_: object, work: Work) => work({}),
+}));
+vi.mock('../../../src/cli/volume/volume-catalog.js', () => ({
+  withVolumeCatalog: (_: object, work: Work) => work({ callServices: (call: Work) => call(services), ofApp: rowsOf }),
+}));
+vi.mock('../../../src/cli/services/print-list.js', () => ({
+  createListPrinter:
+    ({ columns }: { columns: ((row: object) => string)[] }) =>
+    (rows: object[]) =>
+      record(...rows.map((row) => columns.map((textOf) => textOf(row)).join(' '))),
+}));
+vi.mock('../../../src/views/fields/field.js', async (original) => ({
+  ...(await original<object>()),
+  textColumn: (_name: string, _priority: number, textOf: unknown) => textOf,
+}));
+vi.mock('../../../src/cli/volume/backup-scope.js', async (original) => ({
+  ...(await original<object>()),
+  openWithSecret: () => ({ snapshots: () => world.snapshots, stream: () => [] }),
+}));
+vi.mock('../../../src/cli/volume/run-transfer.js', () => ({
+  runTransfer: async (_title: string, _cluster: object, work: Work) =>
+    record(...(await work({ report: record, count: () => [] })).messages),
+}));
+vi.mock('../../../src/cli/volume/import-volume.js', () => ({
+  importArchive: (volume: string) => ({
+    messages: [],
+    summary: [`import ${volume}`],
+    row: rowsOf(volume.replace('/a0000000', ''))[0],
+  }),
+}));
+
+beforeEach(() => {
+  world = initial();
+});
+
+async function restore(reference: string, id?: string, replace = true) {
+  world.lines = [];
+  await restoreVolumes(reference, id, { replace } as never);
+  return world.lines.filter((line) => !line.startsWith('Restoring')).join('; ');
+}
+
+it('marks all targets of a restore before the first import', async () => {
+  expect(await restore('shop')).toBe('mark data,wal true; import /shop:data/a0000000; import /shop:wal/a0000000');
+});
+
+it('warns of overwritten writes if the backup has no version', async () => {
+  world.snapshots = backupOf('new', { data: undefined });
+  expect(await restore('shop')).toMatch(/any writes to shop:data.*any writes to shop:wal/);
+  expect(await restore('shop', undefined, false)).not.toContain('Warning');
+});
+
+it('warns if a restore takes only part of a backup', async () => {
+  expect(await restore('shop:wal')).toContain('backup new also has shop:data');
+});
+
+it.each([
+  ['shrunk', { shrunkFrom: 'old' }, {}],
+  ['recreated', {}, { data: { ...data, id: 'y' } }],
+])('restores the newest backup of a %s volume, and names the larger one', async (_, after, before) => {
+  world.snapshots = [...backupOf('new', after), ...backupOf('old', { bytes: 1e6, timeMs: 1, ...before })];
+  expect(await restore('shop')).toMatch(/in backup new, but had .* in backup old/);
+  expect(await restore('shop', 'new')).not.toContain('Warning');
+});
+
+it('lists the backups of an excluded volume, with the part of the id that differs between clusters', async () => {
+  world.exclude = ['wal'];
+  world.snapshots = backupOf('new', { cluster: 'services-db97ce8aa674' });
+  await listBackups('shop', {} as never);
+  expect(world.lines[1]).toMatch(/shop:wal .* db97ce8aa674$/);
+});
+
+it('names the lost volume that cannot be backed up', async () => {
+  world.state = 'lost';
+  await expect(backUpVolumes('shop', {} as never)).rejects.toThrow(/shop:data.*lost with the agent a1/);
+});
