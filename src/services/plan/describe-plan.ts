@@ -7,7 +7,7 @@ import { toNativeDocument } from '../spec/native/print-document.js';
 import { keepServicePorts } from '../spec/network/service-ports.js';
 import { listFiles } from '../spec/secrets/file-map.js';
 import type { SpecWarning } from '../spec/warnings.js';
-import { warnOfMountChanges } from './mount-changes.js';
+import { warnOfBackupCommands, warnOfMountChanges } from './mount-changes.js';
 import type { PlannedObject } from './plan-state.js';
 import { nameOf } from './planner.js';
 
@@ -21,7 +21,7 @@ const MAX_DIFF_EDITS = 2_000;
  */
 export function describeObject(planned: PlannedObject): Omit<ApplyResponse['changes'][number], 'version'> {
   const { change, kind, restarts, spec, summary } = planned;
-  const warnings = [...planned.warnings, ...warnOfMountChanges(planned)];
+  const warnings = [...planned.warnings, ...warnOfMountChanges(planned), ...warnOfBackupCommands(planned)];
   const keys = change === 'none' ? [] : changedKeysOf(planned);
   return { kind, name: nameOf(spec.id), change, keys, restarts, summary, warnings };
 }

@@ -1,7 +1,12 @@
 /** Compares the data that an app or job has at each container path before and after a change. Pure. */
+
+import { BACKUP_COMMAND_LABEL_PREFIX } from '../../wire/backup-task.js';
+import { isAgentOnlyConstraint, valueMeetsConstraint } from '../placement/fixed-constraints.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { dataHostPathsOf, persistentVolumesOf } from '../spec/app-traits.js';
-import type { PlannedObject } from './plan-state.js';
+import { isDeepEqual } from '../spec/configuration.js';
+import type { JobSpec } from '../spec/job-spec.js';
+import type { PlannedApp, PlannedObject } from './plan-state.js';
 import { nameOf } from './planner.js';
 
 interface Mount {
@@ -14,10 +19,53 @@ interface Mount {
   readonly holdsData: boolean;
 }
 
+/**
+ * Whether an added service is a removed one under another name: both write to the same data, or run the same program
+ * with data at the same path. Plans and the rollback guard share this rule.
+ */
+export function isRenamed(removed: AppSpec | JobSpec, added: AppSpec | JobSpec): boolean {
+  const traitsOf = (spec: AppSpec | JobSpec) => {
+    const task = 'run' in spec ? spec.run : spec;
+    const program = task.container?.docker?.image.replace(/(:[^/@]*)?(@.*)?$/, '') ?? task.cmd;
+    const sharedVolumes = task.sharedVolumes?.filter(({ mode }) => mode === 'RW') ?? [];
+    return listMounts(nameOf(spec.id), { ...task, sharedVolumes }).flatMap(({ holdsData, path, source }) =>
+      holdsData ? [source, JSON.stringify([program, path])] : [],
+    );
+  };
+  const traits = new Set(traitsOf(removed));
+  return 'run' in removed === 'run' in added && traitsOf(added).some((trait) => traits.has(trait));
+}
+
+/** Warns of each backup command whose label names no volume. */
+export function* warnOfBackupCommands({ kind, spec }: PlannedObject): Iterable<string> {
+  if (kind !== 'app' || spec.pod !== undefined) return;
+  for (const key of Object.keys(spec.labels).filter((one) => one.startsWith(BACKUP_COMMAND_LABEL_PREFIX))) {
+    const path = key.slice(BACKUP_COMMAND_LABEL_PREFIX.length).replace(/\/$/, '');
+    const paths = listMounts('', spec).flatMap((mount) => (mount.kind === 'volume' ? mount.path : []));
+    if (!paths.includes(path) && !persistentVolumesOf(spec).some(({ containerPath }) => containerPath === path))
+      yield `the label ${key} matches no volume's path, so backups cannot run its command. ${paths.length > 0 ? `End it with ${paths.join(' or ')}` : 'Mount a volume there, or remove the label'}`;
+  }
+}
+
+/** Warns if a new choice of hosts takes an app away from the data in its host paths. */
+function* warnOfHostChange({ before, spec }: PlannedApp, old: AppSpec): Iterable<string> {
+  const choiceOf = (one: AppSpec) =>
+    one.constraints.filter(([field]) => ['hostname', '@hostname'].includes(field)).filter(isAgentOnlyConstraint);
+  const choice = choiceOf(spec);
+  const paths = dataHostPathsOf(old).filter((path) => dataHostPathsOf(spec).includes(path));
+  if (paths.length === 0 || choice.length === 0 || isDeepEqual(choice, choiceOf(old))) return;
+  const hosts = [...new Set(before?.hosts)];
+  const left = hosts.filter((host) => !choice.every((one) => valueMeetsConstraint(one, host)));
+  if (left.length > 0 || hosts.length === 0)
+    yield `the new choice of hosts ${left.length > 0 ? 'starts' : 'may start'} it on other data in ${paths.join(', ')}. Its data stays on ${left.join(', ') || 'the agent where it last ran'}. Unless that is a network mount, copy it first`;
+}
+
 /** Warns of each path that will start empty, on other data, or without its data. */
 export function* warnOfMountChanges(planned: PlannedObject): Iterable<string> {
-  if (planned.before === undefined) return;
-  const [before = [], after = []] = [planned.before.spec, planned.spec].map((spec) =>
+  const previous = planned.before?.spec ?? planned.renamedFrom;
+  if (previous === undefined) return;
+  if (planned.kind === 'app' && !('run' in previous)) yield* warnOfHostChange(planned, previous);
+  const [before = [], after = []] = [previous, planned.spec].map((spec) =>
     listMounts(nameOf(spec.id), 'run' in spec ? spec.run : spec),
   );
   for (const path of new Set([...before, ...after].map((mount) => mount.path))) {
@@ -34,7 +82,7 @@ export function* warnOfMountChanges(planned: PlannedObject): Iterable<string> {
     const copy = old.kind === 'volume' ? 'with "mesoctl volume export"' : 'on the agent';
     yield `${path} ${effect}. Its data stays in the ${old.kind} ${old.source}${moved ? `, which is mounted at ${moved.path}` : ''}. To keep using it there, leave the mounts as they were, or copy it ${copy}`;
   }
-  for (const path of planned.kind === 'app' && planned.restarts ? (planned.before.unbackedVolumes ?? []) : []) {
+  for (const path of planned.kind === 'app' && planned.restarts ? (planned.before?.unbackedVolumes ?? []) : []) {
     const inner = before.filter((mount) => mount.path.startsWith(`${path}/`)).map((mount) => mount.path);
     yield `${path} loses its data${inner.length > 0 ? ` outside ${inner.join(', ')}` : ''}, because the running tasks have no volume at this VOLUME of the image. To keep the data, first copy it out with "mesoctl app exec", and import it into a volume`;
   }

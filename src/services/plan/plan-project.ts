@@ -24,6 +24,7 @@ import type { FieldError, FieldPath } from '../spec/spec-errors.js';
 import { prefixWarningPaths } from '../spec/warnings.js';
 import { isDeferred } from './adoption.js';
 import { describePlannedObject } from './describe-plan.js';
+import { isRenamed } from './mount-changes.js';
 import { compareApp } from './plan-app.js';
 import { compareJob } from './plan-job.js';
 import type { PlannedObject, PlanState } from './plan-state.js';
@@ -152,7 +153,7 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
 }
 
 /** Describes the release that the core has prepared for a rollback, in the form of a deployment's plan. */
-export function planRollback({ plan, project, steps }: Release, state: ProjectState) {
+export function planRollback({ plan, steps }: Release, state: ProjectState) {
   const existing = new Map(Object.values(state.current?.services ?? {}).map((one) => [one.spec.id, one]));
   const started = asIfStarted(state, existing);
   const services = Object.entries(steps).flatMap(([id, { change, keptBecause }]): ProjectPlan['services'] => {
@@ -171,7 +172,7 @@ export function planRollback({ plan, project, steps }: Release, state: ProjectSt
       service.kind === 'app'
         ? compareApp(definition, restored(service.spec), app)
         : compareJob(definition, service.spec, started.job(id), state.nowMs);
-    const entry = describeService(withPins(planned, service.imageDigests ?? {}), project, state);
+    const entry = describeService(withPins(planned, service.imageDigests ?? {}), plan.spec, state);
     return [{ ...entry, summary: withStartOrStop(entry.summary, planned, state, plan.isStopped) }];
   });
   const stored = new Map(state.volumes.map((one) => [one.name, one]));
@@ -184,13 +185,17 @@ export function planRollback({ plan, project, steps }: Release, state: ProjectSt
 
 function describeService(
   planned: PlannedObject,
-  project: string,
+  { name: project, services }: ProjectDocument | ProjectSpec,
   state: ProjectState,
 ): ProjectPlan['services'][number] {
   const storedVolumes = new Set(state.volumes.map((one) => volumeReferenceOf(project, one)));
+  const renamedFrom = Object.entries(state.current?.services ?? {}).find(
+    ([name, { spec }]) => !planned.before && !Object.hasOwn(services, name) && isRenamed(spec, planned.spec),
+  )?.[1].spec;
   const { change, files, keys, kind, restarts, summary, warnings } = describePlannedObject({
     ...planned,
     storedVolumes,
+    renamedFrom,
   });
   return {
     kind,
@@ -219,11 +224,11 @@ function withStartOrStop(summary: string, { kind, spec }: PlannedObject, state: 
   return `${words} Starts ${formatCountWithNoun(spec.instances, 'instance')}${spec.allAgents ? ' on each agent' : ''}.`;
 }
 
-function planService(planned: PlannedObject, { name: project, services }: ProjectDocument, state: ProjectState) {
+function planService(planned: PlannedObject, project: ProjectDocument, state: ProjectState) {
   const entry = describeService(planned, project, state);
   const { keys, kind, name } = entry;
   const { irreversible, needs = {} }: Pick<ServiceDocument, 'needs'> & { irreversible?: boolean | undefined } =
-    services[name] ?? {};
+    project.services[name] ?? {};
   const { imageDigests, spec } = planned;
   const service = { kind, spec, imageDigests, needs, ...(irreversible && { isIrreversible: true }) } as ServiceSpec;
   if (keys.length === 0 || !isDeferred(name, planned, state.releases)) return { service, entry };

@@ -8,8 +8,8 @@ import type { ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { Definition } from './read-documents.js';
 
-/** An app's report, with the image's VOLUME paths at which its tasks have no volume. */
-type CurrentApp = AppReport & { readonly unbackedVolumes?: readonly string[] };
+/** An app's report, with its tasks' hosts and the image's VOLUME paths at which they have no volume. */
+type CurrentApp = AppReport & { readonly hosts?: readonly string[]; readonly unbackedVolumes?: readonly string[] };
 
 /** What the caller may see of the cluster. */
 export interface PlanState {
@@ -36,6 +36,8 @@ interface Planned extends Pick<PlanResponse['changes'][number], 'change' | 'rest
   readonly isRepinned?: true | undefined;
   /** The existing volumes of a service's project, such as `shop:data` and `shop/db:data`. */
   readonly storedVolumes?: ReadonlySet<string>;
+  /** The service that this new service replaces under another name. */
+  readonly renamedFrom?: AppSpec | JobSpec | undefined;
 }
 
 export interface PlannedApp extends Planned {

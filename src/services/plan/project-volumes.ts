@@ -86,13 +86,16 @@ export function volumeReferenceOf(project: string, { name, service }: ExistingVo
   return `${project}${service === undefined ? '' : `/${service}`}:${name}`;
 }
 
-/** Warns of each new volume that has the name of one of `others`, as it does when a project is renamed. */
+/** Warns of each new volume that has the Docker name of one of `others`, or its key if that project may be renamed. */
 export function warnOfRenamedProject(
   changes: ProjectChangeResponse['volumes'],
   others: readonly (ExistingVolume & { readonly project: string })[],
+  mayBeRenamed: (project: string) => boolean,
 ): readonly FieldError[] {
   return changes.flatMap(({ change, name }) => {
-    const namesakes = others.filter((one) => [name, keyOfDockerVolume(one.project, name)].includes(one.name));
+    const namesakes = others.filter((one) =>
+      one.name === name ? mayBeRenamed(one.project) : one.name === keyOfDockerVolume(one.project, name),
+    );
     const references = [...new Set(namesakes.map((one) => volumeReferenceOf(one.project, one)))];
     const why = `this volume starts empty, because each project has its own. If you have renamed the project, its data stays in ${references.slice(0, 3).join(' or ')}: deploy under that project's name, or copy it with "mesoctl volume export"`;
     return change === 'create' && references.length > 0 ? { at: ['volumes', name], why } : [];

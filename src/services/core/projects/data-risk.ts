@@ -3,11 +3,12 @@
 import { sh } from '../../../base/text/shell-word.js';
 import type { App } from '../../api/records/apps.js';
 import type { Release, VolumeWriter } from '../../api/records/projects.js';
-import { volumeMountPathOf } from '../../spec/app-traits.js';
+import { isRenamed } from '../../plan/mount-changes.js';
+import { persistentVolumesOf, volumeMountPathOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import { type ProjectSpec, projectNameOf, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { findService, hasImages, imagesOfService, isDeployedAs, needsOf, targetOf } from '../model/releases.js';
-import { deployedServiceOf } from '../read/projects.js';
+import { deployedServiceOf, findProject } from '../read/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { appStatusOf, shareVolume } from './services.js';
 
@@ -22,6 +23,7 @@ interface Rollback {
 
 /**
  * Returns the release's `writers` and `writtenMounts`, updated with the apps whose status has the `evidence` flag set.
+ * A job counts once it has started as a migration, or its release has succeeded, because runs leave no lasting record.
  */
 export function observeWriters(
   context: ServicesContext,
@@ -34,7 +36,11 @@ export function observeWriters(
     const app = deployedServiceOf(state, jobs, id);
     if (app === undefined) continue;
     const mounts = writableMountsOf(app);
-    if (mounts.some(([path, volume]) => writtenMounts?.[id]?.[path] !== volume) && appStatusOf(context, id)?.[evidence])
+    const hasWritten = () =>
+      app.kind === 'job'
+        ? release.state === 'succeeded' || release.steps[id]?.hasStarted
+        : appStatusOf(context, id)?.[evidence];
+    if (mounts.some(([path, volume]) => writtenMounts?.[id]?.[path] !== volume) && hasWritten())
       writtenMounts = { ...writtenMounts, [id]: Object.fromEntries(mounts) };
     for (const volume of writableVolumesOf(app, release.plan.spec)) {
       const writer = { id, volume, images: imagesOfService(app) };
@@ -57,10 +63,9 @@ export function findKeptServices(
 ): ReadonlyMap<string, string> {
   const deployedOf = (id: string) => deployedServiceOf(context.state, context.jobs, id);
   const { writers = [], writtenMounts } = observeWriters(context, latest, 'mayHaveRun');
-  const added = Object.keys(restored).filter((id) => restored[id] === null);
-  // Detect renames: an added service is the successor of an undeployed service with which it shares a volume.
+  const added = Object.keys(restored).flatMap((id) => (restored[id] === null && deployedOf(id)?.spec) || []);
   const successorsOf = (old: ServiceSpec) =>
-    deployedOf(old.spec.id) ? [] : added.filter((id) => shareVolume(old, deployedOf(id)));
+    deployedOf(old.spec.id) ? [] : added.filter((one) => isRenamed(old.spec, one)).map(({ id }) => id);
   const isLeaving = ({ id }: VolumeWriter) => (id in restored ? !restored[id] : !deployedOf(id));
   const kept = new Map<string, string>();
   const returning = Object.values(restored).filter((old) => old !== null);
@@ -68,8 +73,10 @@ export function findKeptServices(
     const { id } = old.spec;
     const deployed = deployedOf(id);
     const isRemounted = deployed === undefined || !isDeepEqual(writableMountsOf(old), writableMountsOf(deployed));
-    const switched = isRemounted ? describeVolumeSwitch(old, writtenMounts?.[id]) : undefined;
-    if (switched !== undefined) kept.set(id, switched);
+    for (const writer of isRemounted ? [...successorsOf(old), id] : []) {
+      const switched = describeVolumeSwitch(old, writer, writtenMounts?.[writer]);
+      if (switched !== undefined) kept.set(writer, switched);
+    }
     if (deployed !== undefined && hasImages(old, imagesOfService(deployed))) continue;
     const upgrade = writableVolumesOf(old, spec)
       .flatMap((volume) => {
@@ -89,14 +96,27 @@ export function findKeptServices(
     for (const [needed] of needsOf(spec, id)) if (!kept.has(needed)) kept.set(needed, `${serviceNameOf(id)} needs it`);
   for (const old of returning) {
     const successor = successorsOf(old).find((id) => kept.has(id));
-    if (successor !== undefined) kept.set(old.spec.id, `${serviceNameOf(successor)} has taken over its volume`);
+    if (successor === undefined) continue;
+    const effect = shareVolume(old, deployedOf(successor)) ? 'taken over its volume' : 'replaced it';
+    kept.set(old.spec.id, `${serviceNameOf(successor)} has ${effect}`);
   }
   return new Map([...kept].filter(([id]) => id in restored));
 }
 
-/** Returns a clause if `old` would mount another volume in place of one that the service last wrote. */
-function describeVolumeSwitch(old: ServiceSpec, written: Readonly<Record<string, string>> = {}): string | undefined {
-  const mounts = writableMountsOf(old);
+/** Returns a clause if `old` would mount another volume in place of one that the service `writer` last wrote. */
+function describeVolumeSwitch(
+  old: ServiceSpec,
+  writer: string,
+  written: Readonly<Record<string, string>> = {},
+): string | undefined {
+  // The per-instance volumes of two services differ even if their names are equal.
+  const own = old.kind === 'app' && writer !== old.spec.id ? persistentVolumesOf(old.spec) : [];
+  const mounts = writableMountsOf(old).map(
+    ([path, volume]): Mount => [
+      path,
+      own.some((one) => one.containerPath === volume) ? `${old.spec.id.slice(1)}:${volume}` : volume,
+    ],
+  );
   const left = Object.values(written).find((volume) => !mounts.some(([, one]) => one === volume));
   for (const [path, volume] of mounts) {
     const last = written[path] ?? (Object.values(written).includes(volume) ? volume : left);
@@ -112,7 +132,7 @@ export function findRollbackRisk(
   { imageDigests = {}, spec }: Pick<App, 'imageDigests' | 'spec'>,
 ): string | undefined {
   const { id } = spec;
-  const project = context.state.projects.get(projectNameOf(id) ?? '');
+  const project = findProject(context.state, context.jobs, projectNameOf(id) ?? '');
   if (project?.[0].steps[id] === undefined) return undefined;
   const old: ServiceSpec = { kind: 'app', spec, imageDigests, needs: {} };
   const isOld = (one: ServiceSpec | undefined) =>
@@ -158,6 +178,7 @@ function* findIrreversibleNeeds({ jobs, state }: ServicesContext, { restored, sp
 
 /** Names the volumes to which an app writes, without those that have `rollback: allow`. */
 export function writableVolumesOf(service: ServiceSpec, { name, volumes }: ProjectSpec): readonly string[] {
+  if (service.kind !== 'app') return [];
   const allowed = Object.entries(volumes).flatMap(([key, { allowsRollback }]) =>
     allowsRollback ? [`${name}:${key}`, key] : [],
   );
@@ -166,8 +187,8 @@ export function writableVolumesOf(service: ServiceSpec, { name, volumes }: Proje
 
 type Mount = readonly [path: string, volume: string];
 
-function writableMountsOf({ kind, spec }: ServiceSpec): readonly Mount[] {
-  if (kind !== 'app') return [];
+function writableMountsOf(service: ServiceSpec): readonly Mount[] {
+  const spec = service.kind === 'app' ? service.spec : service.spec.run;
   return [...(spec.sharedVolumes ?? []), ...(spec.container?.volumes ?? [])].flatMap((one): readonly Mount[] => {
     if (!('mode' in one) || one.mode !== 'RW') return [];
     const path = one.containerPath;

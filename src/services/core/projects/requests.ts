@@ -261,8 +261,7 @@ function validateRelease(
       ? []
       : changeOf(context, id, targetOf(plan, id) ?? null, { isRollback: plan.action !== 'deploy' }),
   );
-  const refusal =
-    plan.action === 'stop' ? undefined : validateProjectVolumes(context.state, plan.spec, plan.action !== 'deploy');
+  const refusal = plan.action === 'stop' ? undefined : validateProjectVolumes(context.state, plan.spec, plan.action);
   const [apps, jobs] = [changes.flatMap((one) => one.apps), changes.flatMap((one) => one.jobs)];
   const result =
     refusal ??

@@ -3,6 +3,7 @@
  * "/shop:pgdata". The volumes to create are derived from the project's stored releases, and are not stored separately.
  */
 
+import type { ReleasePlan } from '../../api/records/projects.js';
 import type { Obstacle } from '../../plan/app-obstacle.js';
 import { findCreationObstacle, findLostVolume } from '../../plan/shared-volume-obstacle.js';
 import type { ProjectSpec } from '../../spec/project-spec.js';
@@ -20,13 +21,18 @@ import { releaseReservation } from './reservations.js';
 export function validateProjectVolumes(
   state: ServicesState,
   spec: ProjectSpec,
-  isRollback = false,
+  action: ReleasePlan['action'],
 ): Extract<AppChangeResult, { readonly type: 'refused' }> | undefined {
   const why =
-    [...findReleaseConflicts(state, spec)].find(Boolean) ?? (isRollback ? undefined : findShrunkVolume(state, spec));
+    [...findReleaseConflicts(state, spec)].find(Boolean) ??
+    (action === 'deploy' ? findShrunkVolume(state, spec) : undefined);
   return why === undefined
     ? undefined
-    : { type: 'refused', status: 409, message: `cannot deploy ${spec.name}: ${why}` };
+    : {
+        type: 'refused',
+        status: 409,
+        message: `cannot ${action === 'rollback' ? 'roll back' : action} ${spec.name}: ${why}`,
+      };
 }
 
 /** Starts to create and enlarge the volumes of the latest releases. Call it in the step in which a release begins or ends. */

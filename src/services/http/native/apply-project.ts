@@ -71,7 +71,12 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
   const ofRole = project
     ? []
     : storedVolumesOf(request).filter((one) => one.role === spec.role && one.project !== name);
-  const renamed = prefixWarningPaths(at, warnOfRenamedProject(volumes, ofRole));
+  // A renamed project keeps its services. Those of a deleted project are unknown.
+  const mayBeRenamed = (other: string) =>
+    Object.keys(findVisibleProject(request, other)?.[0].plan.spec.services ?? {}).every((one) =>
+      Object.hasOwn(spec.services, one),
+    );
+  const renamed = prefixWarningPaths(at, warnOfRenamedProject(volumes, ofRole, mayBeRenamed));
   // `apply` omits the file diffs, because its response must fit into the stored idempotency receipt.
   const services = isPlan ? plan.services : plan.services.map((service) => ({ ...service, files: [] }));
   return {

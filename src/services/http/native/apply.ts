@@ -96,7 +96,8 @@ export function planStateOf({ permissions, services: { jobs, view } }: ApiReques
       const app = view.apps.get(id);
       if (app === undefined || !permissions.maySee(app.spec)) return undefined;
       const paths = [...view.instancesOf(id).values()].flatMap(({ place }) => place?.unbackedVolumes ?? []);
-      return { ...buildAppReport(view, app), spec: app.spec, unbackedVolumes: [...new Set(paths)] };
+      const hosts = [...view.instancesOf(id).values()].flatMap(({ place }) => place?.host ?? []);
+      return { ...buildAppReport(view, app), spec: app.spec, hosts, unbackedVolumes: [...new Set(paths)] };
     },
     job(id) {
       const job = jobs.jobs.get(id);

@@ -328,3 +328,46 @@ it.each([
   shop.deploy(spec);
   expect(shop.tasks).toEqual(['db a3']);
 });
+
+describe('a project that 0.2.0 deployed, and that has no release', () => {
+  function adopted() {
+    const shop = new VolumeScenario();
+    const put = (hostPath: string, more: Partial<AppChange> = {}) => {
+      const own = owning('db', { data: 10 }, { labels: { 'mesoctl.compose.project': 'shop' } }).spec as AppSpec;
+      const volumes = [...(own.container?.volumes ?? []), { hostPath, containerPath: '/files', mode: 'RW' }];
+      const spec = { ...own, container: { ...own.container, volumes } } as AppSpec;
+      const basedOn = shop.world.core.view.apps.get(DB)?.version ?? null;
+      const answer = shop.ask({ type: 'apps', apps: [{ id: DB, spec, basedOn, ...more }], force: true });
+      shop.rest();
+      return answer;
+    };
+    put('/srv/a');
+    return { put, shop };
+  }
+
+  it('waits for a lost volume', () => {
+    const { shop } = adopted();
+    const { agentId } = shop.world.core.view.reservationsOf(DB)[0]?.place ?? expect.unreachable();
+    shop.world.markGone(agentId);
+    shop.rest();
+    expect(shop.tasks).toEqual([]);
+    shop.world.moveDisk(agentId, 'a3');
+    shop.rest();
+    expect(shop.tasks).toEqual(['db a3']);
+  });
+
+  it('refuses a rollback to other data', () => {
+    const { put } = adopted();
+    put('/srv/b');
+    expect(put('/srv/a', { isRollback: true })).toMatchObject(AT_RISK);
+  });
+});
+
+it('names the rollback that a move to a shared volume prevents', () => {
+  const volumes = { data: { size: 10, isFilled: true, allowsRollback: true, perInstance: { type: 'root' } } } as const;
+  const shop = new Shop({ ...fileOf('per-instance'), volumes });
+  shop.deploy(fileOf('shared'));
+  expect(shop.request({ action: 'rollback', acceptsDataRisk: true })).toMatchObject({
+    message: expect.stringMatching(/^cannot roll back shop: its data has moved/),
+  });
+});

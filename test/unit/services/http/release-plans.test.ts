@@ -125,6 +125,61 @@ describe('the data at a path', () => {
     expect((await planOf(mounting(after, { b: '16M' }))).project.services[0].warnings.join()).toMatch(warning);
   });
 
+  it.each([
+    ['db', 'b', true],
+    ['db:2', 'b', true],
+    ['db', 'a', false],
+    ['cache', 'b', false],
+  ])(
+    'is guarded if a service with the image %s and the volume %s replaces its own: %s',
+    async (image, volume, isGuarded) => {
+      const { apply, converge, planOf, rollBack } = await start(mounting({ '/d': 'a' }));
+      const pg = { ...DB, image, network: 'host', volumes: { '/d': volume } };
+      const renamed = { ...mounting({}, { b: '16M' }), services: { pg } };
+      const [{ warnings }] = (await planOf(renamed, { prune: true })).project.services;
+      await apply([renamed], { prune: true });
+      converge();
+      expect([/starts empty.* stays in the volume shop:a/.test(warnings), (await rollBack({})).status]).toEqual([
+        isGuarded,
+        isGuarded ? 409 : 200,
+      ]);
+    },
+  );
+
+  it.each(['host path', 'job'])('of a %s is not switched by a rollback', async (kind) => {
+    const using = (name: string) =>
+      kind === 'job'
+        ? shop({ kind, volumes: { d: name } }, { volumes: { a: '16M', b: '16M' } })
+        : mounting({ '/d': { host: `/srv/${name}` } });
+    const { rollBack } = await start(using('a'), using('b'));
+    expect((await rollBack({})).text).toContain('it last wrote to');
+  });
+
+  it.each([
+    ['LIKE', true],
+    ['UNLIKE', false],
+  ])('of a host path is left behind by hostname %s elsewhere: %s', async (operator, warns) => {
+    const db = { image: 'db', network: 'host', volumes: { '/d': { host: '/srv' } } };
+    const { planOf } = await start(shop(db));
+    const plan = await planOf(shop({ ...db, marathon: { constraints: [['hostname', operator, 'elsewhere']] } }));
+    expect(/starts it on other data in \/srv/.test(plan.project.services[0].warnings)).toBe(warns);
+  });
+
+  it.each([
+    ['d', /^$/],
+    ['typo', /matches no volume.* End it with d$/],
+  ])('is matched with the backup command for %s', async (path, warning) => {
+    const { planOf } = await start();
+    const db = { volumes: { d: 'a' }, labels: { [`mesoctl.backup-command:${path}`]: 'dump' } };
+    expect((await planOf(shop(db, { volumes: { a: '16M' } }))).project.services[0].warnings.join()).toMatch(warning);
+  });
+
+  it('is not traced to a project with other services', async () => {
+    const { planOf } = await start(mounting({ '/d': 'a' }));
+    const blog = { ...mounting({}), name: 'blog', services: { web: { ...DB, volumes: { d: 'a' } } } };
+    expect(JSON.stringify(await planOf(blog))).not.toContain('shop:a');
+  });
+
   it('is compared in a rollback too', async () => {
     const { rollBack } = await start(mounting({ '/d': 'a' }), mounting({ '/d': 'b' }, { b: '16M' }));
     const { plan } = (await rollBack({ dry_run: true, accept_data_risk: true })).json;
