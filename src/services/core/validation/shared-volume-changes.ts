@@ -97,17 +97,10 @@ export function anchorsOf(
 }
 
 function findAgentConflict(state: ServicesState, volumes: readonly string[], apps: VolumeSet['apps']) {
-  const anchors = volumes.length === 0 ? [] : anchorsOf(state, volumes, apps);
-  const isLost = (one: Reservation) => one.state === 'lost';
-  const [first, ...others] = [...anchors.filter((one) => !isLost(one)), ...anchors.filter(isLost)];
+  const [first, ...others] = volumes.length === 0 ? [] : anchorsOf(state, volumes, apps);
   const other = others.find(({ place }) => place.agentId !== first?.place.agentId);
   if (first === undefined || other === undefined) return undefined;
   const name = referenceTo(other);
-  if (isLost(other)) {
-    const restore = sh`mesoctl volume restore ${name} --agent ${isLost(first) ? 'AGENT' : first.place.host}`;
-    const copy = `${other.appId.slice(1)}/${uuidOf(other.instanceId).slice(0, 8)}`;
-    return `${name} was lost on ${other.place.host}, and its services need it on the agent of ${referenceTo(first)}. Run "${restore}". If it has no backup, "${sh`mesoctl volume delete ${copy}`}" lets them start with an empty volume`;
-  }
   const cause = `${referenceTo(first)} is on ${first.place.host} and ${name} is on ${other.place.host}, but services connect them, so they need one agent`;
   const [lost, target] = first.state === 'lost' ? [first, other] : [other, first];
   if (lost.state === 'lost') {
