@@ -153,7 +153,7 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   const isLost = reservation.state === 'lost';
   /** Returns the commands that fill each of the volumes, from the copy `source` or else from a backup. */
   const fill = (flags: string, source?: string) =>
-    (paths.length > 1 ? paths : ['']).flatMap((path, index) => [
+    (paths.length > 1 || reservation.formerVolumes ? paths : ['']).flatMap((path, index) => [
       ...(source === undefined
         ? []
         : [`${sh`mesoctl volume export ${source + path} FILE`}${index > 0 ? ' --force' : ''}`]),

@@ -48,6 +48,12 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     'return',
     'project delete shop --volumes',
   ],
+  'leads on if an outdated copy also has an unmounted volume': [
+    deploy({ isPerInstance: true }),
+    deploy({ volume: 'other' }),
+    ...MOVE,
+    'app scale shop/db 2',
+  ],
   'leads on after the loss of two shared volumes': [deploy({ hasWal: true }), 'gone'],
   'leads on if a file connects a lost volume with one on another agent': [
     deploy(),

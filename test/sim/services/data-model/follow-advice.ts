@@ -33,7 +33,9 @@ export async function followAdvice(operator: Operator): Promise<void> {
   let isDeployed = false;
   const advised: string[] = [];
   for (let round = 0; round < MAX_ROUNDS && findStopped() !== undefined; round++) {
-    const isWanted = world.deployed.some(({ instances, service }) => service === findStopped() && instances > 0);
+    const isWanted = world.deployed.some(
+      ({ crashes, instances, service }) => service === findStopped() && instances > 0 && !crashes,
+    );
     if (!isDeployed || !isWanted) isDeployed = await follow(operator, 'project deploy --prune');
     const service = findStopped();
     if (service === undefined) return;
