@@ -17,7 +17,10 @@ const code = 'volume-unavailable';
  * Returns why the volume has not yet been created or grown to `size` MB, or undefined if there is nothing to wait for.
  * Pending growth is ignored while the volume's agent is unavailable (`current.obstacle`).
  */
-export function findCreationObstacle({ current, otherCopy, shortage, volume }: SharedVolumeStatus, size = 0) {
+export function findCreationObstacle(
+  { current, isUndeclared, otherCopy, shortage, volume }: SharedVolumeStatus,
+  size = 0,
+) {
   if (current === undefined && otherCopy !== undefined) {
     const text = `Import that copy or a backup. If you run "${sh`mesoctl volume delete ${otherCopy.name}`}" instead, the services start on an empty volume.`;
     const commands = [
@@ -26,6 +29,17 @@ export function findCreationObstacle({ current, otherCopy, shortage, volume }: S
     ];
     const cause = `the only data of volume ${volume} is the outdated or orphaned copy on ${otherCopy.host}`;
     return { code, cause, advice: { text, commands } } as const;
+  }
+  if (isUndeclared) {
+    const advice = {
+      text: "Deploy the project's file, which creates its volumes.",
+      commands: ['mesoctl project deploy'],
+    };
+    return {
+      code,
+      cause: `volume ${volume} does not exist, and the current release does not declare it`,
+      advice,
+    } as const;
   }
   const isNew = current === undefined || current.state === 'creating';
   if (!isNew && ((current.size ?? 0) >= size || current.obstacle !== undefined)) return undefined;

@@ -126,6 +126,8 @@ export interface SharedVolumeStatus {
   readonly current?: ReservationStatus | undefined;
   /** Another copy that may have data, set if there is no current copy. `name` is how commands refer to it. */
   readonly otherCopy?: { readonly name: string; readonly host: string } | undefined;
+  /** True if there is no current copy, and the release in effect does not ask for one. */
+  readonly isUndeclared?: boolean | undefined;
   /** Why the volume could not be created or grown with the last offer, as a clause. */
   readonly shortage?: string | undefined;
 }

@@ -25,6 +25,7 @@ import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits
 import { RouteOwners } from '../../spec/network/route-owners.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { formatAutoscale } from '../../spec/rules/autoscale-rules.js';
+import { splitSharedVolume } from '../../spec/shared-volumes.js';
 import type { ArchiveEntry, Deployment, Group } from '../model/records.js';
 import { ScopeIndex } from '../model/scope-index.js';
 import { SecretCatalog } from '../model/secret-catalog.js';
@@ -45,6 +46,7 @@ import {
 } from './reservation-index.js';
 import { isInventoryConfirmed, ReservationInventory } from './reservation-inventory.js';
 import { ServicePorts } from './service-ports.js';
+import { findVolumeSet } from './volume-sets.js';
 
 const NO_INSTANCES: ReadonlyMap<string, Instance> = new Map();
 const MAX_NAMED_AGENTS = 10;
@@ -320,7 +322,8 @@ export class ServicesState implements ServicesView {
     const copy =
       known.map(({ instanceId, place }) => ({ instanceId, host: place.host }))[0] ??
       this.orphans().find(({ appId, volumes }) => appId === `/${volume}` && volumes.length > 0);
-    return { volume, otherCopy: copy && nameCopy(volume, copy), shortage };
+    const isUndeclared = findVolumeSet(this.projects.get(splitSharedVolume(volume).project), volume) === undefined;
+    return { volume, otherCopy: copy && nameCopy(volume, copy), shortage, isUndeclared };
   }
 
   orphanedCopyOf(spec: AppSpec): SharedVolumeStatus['otherCopy'] {

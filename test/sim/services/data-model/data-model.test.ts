@@ -54,6 +54,11 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     ...MOVE,
     'app scale shop/db 2',
   ],
+  'leads on if a service mounts a deleted volume that no release creates': [
+    deploy({ hasWal: true }),
+    'gone',
+    deploy({ volume: 'other' }),
+  ],
   'leads on after the loss of two shared volumes': [deploy({ hasWal: true }), 'gone'],
   'leads on if a file connects a lost volume with one on another agent': [
     deploy(),
