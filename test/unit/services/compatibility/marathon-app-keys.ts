@@ -241,6 +241,7 @@ export const APP_KEYS: readonly KeyRow[] = [
       cron: extension('0 4 * * *'),
       timezone: extension('Europe/Berlin'),
       max_pause: extension('1m'),
+      exclude: extension(['data']),
     },
     'backup',
   ),

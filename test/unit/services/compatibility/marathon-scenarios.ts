@@ -7,7 +7,7 @@ import { vi } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import type { ProbeResult, ProbeTarget } from '../../../../src/services/core/protocol/protocol.js';
 import { buildScope } from '../../../../src/services/core/read/build-scope.js';
-import { buildBackupJobs } from '../../../../src/services/core/state/backup-jobs.js';
+import { listBackupSubjects, planBackups } from '../../../../src/services/core/state/backup-jobs.js';
 import { DEFAULT_STABILITY_PERIOD_MS } from '../../../../src/services/plan/failure-streak.js';
 import { Prober } from '../../../../src/services/shell/prober.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
@@ -149,7 +149,8 @@ export const SCENARIOS: Readonly<Record<string, (spec: AppSpec) => unknown>> = {
     world.advance(10_000);
     for (const id of [...world.cluster.tasks.keys()]) world.cluster.update(id, 'TASK_RUNNING');
     world.advance(1_000);
-    return buildBackupJobs(world.core.view);
+    const { jobs, view } = world.core;
+    return [...listBackupSubjects(view, jobs)].flatMap((subject) => planBackups(view, jobs, subject).specs);
   },
   load: (spec) => {
     const timeline = new Timeline().deploy([spec]).run(6 + DEFAULT_STABILITY_PERIOD_MS / 1_000);
