@@ -152,6 +152,11 @@ async function handOverToApp(
     messages.push(
       `Warning: ${replaced.host} is not connected, so a task may still run on the old copy. Make sure that the machine is off.`,
     );
+  // The other copy is an orphan, whose export has no version.
+  if ((replaced ?? row).mayBeOutdated && data !== undefined)
+    messages.push(
+      'Warning: another copy may have newer data than this archive, because a snapshot was restored. See: mesoctl volume list --orphaned',
+    );
   const old = (await catalog.ofApp(appId)).find(({ id }) => id === replaced?.id);
   if (old?.hasNewerWrites && old.state !== 'lost')
     messages.push(

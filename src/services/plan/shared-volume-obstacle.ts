@@ -32,7 +32,7 @@ export function findCreationObstacle(
   }
   if (isUndeclared) {
     const advice = {
-      text: "Deploy the project's file, which creates its volumes.",
+      text: `Deploy the project's file, which creates its volumes. If the service has left the file, remove it with "mesoctl project deploy --prune".`,
       commands: ['mesoctl project deploy'],
     };
     return {

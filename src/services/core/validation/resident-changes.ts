@@ -5,6 +5,7 @@
 
 import { sh } from '../../../base/text/shell-word.js';
 import { uuidOf } from '../../api/records/instance-id.js';
+import { dataVersionOf, type Reservation } from '../../api/records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { needsNewTasks } from '../../spec/configuration.js';
@@ -14,7 +15,12 @@ import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js
 import { SpecErrors } from '../../spec/spec-errors.js';
 import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
 import { lineageOf } from '../state/backup-jobs.js';
-import { hasCurrentData, isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
+import {
+  compareByPreference,
+  hasCurrentData,
+  isReservationRetained,
+  needsUnreserve,
+} from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findMountConflict } from './shared-volume-changes.js';
 
@@ -86,9 +92,7 @@ function findVolumeLeftBehind({ inventory, reservations }: ServicesState, spec: 
           (one.formerVolumes?.includes(name) || one.place.volumes?.some(isNamed))),
     );
     const lacking = copies.filter((one) => hasCurrentData(one) && !holders.includes(one));
-    const old = holders.find(
-      (one) => one.isOutdated && lacking.some(({ lineage }) => lineage?.id === lineageOf(one).id),
-    );
+    const old = holders.find((one) => lacking.some((other) => hasSucceeded(other, one)));
     if (old === undefined) continue;
     const instance = `${spec.id.slice(1)}/${uuidOf(old.instanceId).slice(0, 8)}`;
     const cause = `the volume "${name}" would be empty, because its data stayed on ${old.place.host} when the instance moved`;
@@ -99,6 +103,13 @@ function findVolumeLeftBehind({ inventory, reservations }: ServicesState, spec: 
     return `${cause}. Run "${commands}", deploy with --no-start, and import that file`;
   }
   return undefined;
+}
+
+/** Whether `copy` was imported from the data of `source`, and is used instead of it. */
+function hasSucceeded(copy: Reservation, source: Reservation): boolean {
+  const isSameData = copy.lineage?.id === lineageOf(source).id || dataVersionOf(copy).id === dataVersionOf(source).id;
+  const isPreferred = source.isSpare === true && (copy.isSpare !== true || compareByPreference(copy, source) < 0);
+  return isSameData && (source.isOutdated ?? isPreferred);
 }
 
 function findVolumeBeingDeleted({ reservations }: ServicesState, spec: AppSpec): string | undefined {

@@ -6,12 +6,24 @@
  * volumes of the app that may be newer.
  */
 
-import { outlivesApp, type Reservation, type RestoreHold, type SeenCopy } from '../../api/records/reservations.js';
+import {
+  dataVersionOf,
+  outlivesApp,
+  type Reservation,
+  type RestoreHold,
+  type SeenCopy,
+} from '../../api/records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { isProjectService } from '../read/projects.js';
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
-import { deleteReservationRecord, putReservation, releaseReservation, requestNewOffers } from './reservations.js';
+import {
+  deleteReservationRecord,
+  putReservation,
+  raiseGeneration,
+  releaseReservation,
+  requestNewOffers,
+} from './reservations.js';
 
 /**
  * How long to wait for agents to register after a snapshot restore. A fixed wait is needed, because the master does not
@@ -34,7 +46,7 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
   // A task on an outdated spare means that the data moved here after the snapshot. Delete the record, so that the copy
   // becomes an orphan like any copy created after the snapshot.
   if (!hasCurrentData(reservation) && reservation.isSpare === true) deleteReservationRecord(context, reservation);
-  else putReservation(context, { ...reservation, restoreCount: state.restoreCount });
+  else putReservation(context, { ...withForgottenWrites(context, reservation), restoreCount: state.restoreCount });
   volumes.invalidateDemand();
 }
 
@@ -45,7 +57,9 @@ export function reviewRestoredReservations(context: ServicesContext): void {
   // ones.
   for (const one of [...state.reservations.all()])
     if (!holdsData(one) && state.isMissing(one)) releaseReservation(context, one);
-  const unverified = [...state.reservations.all()].filter((one) => state.isUnverified(one));
+  const unverified = [...state.reservations.all()]
+    .filter((one) => state.isUnverified(one))
+    .map((one) => withForgottenWrites(context, one));
   if (unverified.length === 0 && state.restoreHolds.size === 0) return;
   for (const one of unverified) if (isUnwanted(one) && state.isMissing(one)) deleteReservationRecord(context, one);
   const copies = [
@@ -98,6 +112,13 @@ function trackOtherCopies(context: ServicesContext, reservation: Reservation, pr
     host,
     ...(i >= present.length && { isAbsent: true as const }),
   }));
+}
+
+/** Raises the generation once after a restore, because tasks that the snapshot does not know may have written. */
+function withForgottenWrites(context: ServicesContext, reservation: Reservation): Reservation {
+  const isRaised = dataVersionOf(reservation).generation >= Math.floor(context.origin.restoredAt ?? 0);
+  if (isRaised || !holdsData(reservation) || !hasCurrentData(reservation)) return reservation;
+  return { ...reservation, data: raiseGeneration(context, reservation) };
 }
 
 function isUnwanted({ isOutdated, isSpare, state }: Reservation): boolean {

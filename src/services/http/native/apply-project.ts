@@ -173,11 +173,14 @@ function findConflicts(
 /** Lists the visible volumes of all projects and their present and deleted apps. `own` need not be stored yet. */
 function storedVolumesOf({ permissions, services: { view } }: ApiRequest, own?: Project) {
   return view.allReservations().flatMap((one) => {
-    const { appId, isKept, place, role, size = 0, volumes = [] } = one;
+    const { appId, formerVolumes = [], isKept, place, role, size = 0 } = one;
     if (needsUnreserve(one) || !hasCurrentData(one) || !permissions.maySeeRole(role)) return [];
     if (appId.includes(':')) return { ...splitSharedVolume(appId.slice(1)), role, size };
     const project = projectNameOf(appId) ?? '';
     if (!isKept && (own ?? view.projects.get(project))?.[0].steps[appId] === undefined) return [];
+    // An agent that has left the cluster reports no volumes, but its data must not be hidden either.
+    const names = [...(place.volumes ?? []).map(({ containerPath }) => containerPath), ...formerVolumes];
+    const volumes = one.volumes ?? names.map((containerPath) => ({ containerPath, size }));
     return volumes.map(({ containerPath, size }) => ({
       project,
       role,

@@ -59,6 +59,19 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     'gone',
     deploy({ volume: 'other' }),
   ],
+  'warns of writes that a restored snapshot has forgotten': [
+    deploy(),
+    'snapshot',
+    ...MOVE.slice(0, 2),
+    'project start shop',
+    'snapshot restore',
+    ...MOVE.slice(2),
+  ],
+  'does not hide the lost volume of a deleted project behind a shared one': [
+    'app deploy',
+    'gone',
+    'project delete shop',
+  ],
   'leads on after the loss of two shared volumes': [deploy({ hasWal: true }), 'gone'],
   'leads on if a file connects a lost volume with one on another agent': [
     deploy(),
@@ -81,6 +94,10 @@ it.for(Object.entries(SEQUENCES))('%s', async ([, sequence]) => {
   const steps = sequence.map((step) => (typeof step === 'string' ? { do: step } : step));
   const { error, transcript } = await play({ seed: 1, steps });
   expect(error, transcript.join('\n')).toBeUndefined();
+});
+
+it.for([1_000_683, 2_000_046, 2_000_568])('passes the seed %i, which has found a fault', async (seed) => {
+  await expect(checkSeed(play, seed)).resolves.toBeDefined();
 });
 
 /** Everything that has to succeed in some seed, so that the model cannot pass by being refused. */
