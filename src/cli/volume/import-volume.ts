@@ -152,10 +152,10 @@ async function handOverToApp(
     messages.push(
       `Warning: ${replaced.host} is not connected, so a task may still run on the old copy. Make sure that the machine is off.`,
     );
-  // The other copy is an orphan, whose export has no version.
+  // An archive without a version is usually the export of that other copy, which is an orphan.
   if ((replaced ?? row).mayBeOutdated && data !== undefined)
     messages.push(
-      'Warning: another copy may have newer data than this archive, because a snapshot was restored. See: mesoctl volume list --orphaned',
+      'Warning: another copy may have newer data than this archive, because a snapshot was restored. See: mesoctl volume list',
     );
   const old = (await catalog.ofApp(appId)).find(({ id }) => id === replaced?.id);
   if (old?.hasNewerWrites && old.state !== 'lost')

@@ -172,7 +172,7 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
     };
   if (copy !== undefined)
     return {
-      text: 'Export the other copy, and import it if it has the newer data of this instance. If it does not, keep the file and delete that copy.',
+      text: `Export the other copy, and import it if it has the newer data of this instance. If it does not, keep the file and delete that copy with "${sh`mesoctl volume delete ${referenceTo(copy)}`}".`,
       commands: fill(
         isMissing === true || obstacle !== undefined ? sh`--agent ${copy.host}` : '--replace',
         referenceTo(copy),

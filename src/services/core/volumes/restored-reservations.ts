@@ -64,9 +64,10 @@ export function reviewRestoredReservations(context: ServicesContext): void {
   for (const one of unverified) if (isUnwanted(one) && state.isMissing(one)) deleteReservationRecord(context, one);
   const copies = [
     ...state.orphans().filter(({ isPartial, volumes }) => !isPartial && volumes.length > 0),
-    // Include imports that the snapshot shows as unfinished, because they may have finished since.
+    // An unfinished import may have finished since the snapshot, and a service may have moved back to an outdated copy.
     ...unverified
-      .filter((one) => one.isImporting === true && state.inventory.of(one) !== undefined && isReservationRetained(one))
+      .filter((one) => one.isImporting ?? (one.isOutdated && isOfProject(context, one)))
+      .filter((one) => state.inventory.of(one) !== undefined && isReservationRetained(one))
       .map((one) => ({ ...one, agentId: one.place.agentId, host: one.place.host })),
   ];
   const areAgentsReturning =
@@ -104,8 +105,7 @@ function trackOtherCopies(context: ServicesContext, reservation: Reservation, pr
       reservations.get(instanceId)?.state !== 'released',
   );
   const copies = [...present.map(({ agentId, host, instanceId }) => ({ agentId, host, instanceId })), ...absent];
-  const isService = isProjectService(context.state, context.jobs, reservation.appId) || outlivesApp(reservation);
-  if (isService && !isDeepEqual(copies, before))
+  if (isOfProject(context, reservation) && !isDeepEqual(copies, before))
     putReservation(context, { ...reservation, seenCopies: { restoreCount, copies } });
   return copies.map(({ host, instanceId }, i) => ({
     instanceId,
@@ -119,6 +119,10 @@ function withForgottenWrites(context: ServicesContext, reservation: Reservation)
   const isRaised = dataVersionOf(reservation).generation >= Math.floor(context.origin.restoredAt ?? 0);
   if (isRaised || !holdsData(reservation) || !hasCurrentData(reservation)) return reservation;
   return { ...reservation, data: raiseGeneration(context, reservation) };
+}
+
+function isOfProject({ jobs, state }: ServicesContext, reservation: Reservation): boolean {
+  return isProjectService(state, jobs, reservation.appId) || outlivesApp(reservation);
 }
 
 function isUnwanted({ isOutdated, isSpare, state }: Reservation): boolean {

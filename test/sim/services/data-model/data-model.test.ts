@@ -96,9 +96,12 @@ it.for(Object.entries(SEQUENCES))('%s', async ([, sequence]) => {
   expect(error, transcript.join('\n')).toBeUndefined();
 });
 
-it.for([1_000_683, 2_000_046, 2_000_568])('passes the seed %i, which has found a fault', async (seed) => {
-  await expect(checkSeed(play, seed)).resolves.toBeDefined();
-});
+it.for([1_000_683, 2_000_046, 2_000_568, 3_000_009, 3_000_434])(
+  'passes the seed %i, which has found a fault',
+  async (seed) => {
+    await expect(checkSeed(play, seed)).resolves.toBeDefined();
+  },
+);
 
 /** Everything that has to succeed in some seed, so that the model cannot pass by being refused. */
 const EXERCISED = [
