@@ -46,11 +46,11 @@ function orderOf([core, order]) {
 const folderLayers = {
   cli: [
     'args output context cluster input account list master errors daemon services config-files image show sandbox completion',
-    'proxy task secret launch ingress problem why route app job compose project deploy secret-store agent dev emulate events framework import',
-    'maintenance migrate notify offer quota security simulate single-executable store team top upgrade volume',
+    'proxy task secret launch ingress problem why route app job volume compose project deploy secret-store agent dev emulate events framework import',
+    'maintenance migrate notify offer quota security simulate single-executable store team top upgrade',
   ].join(' '),
   daemon: 'config metrics lifecycle libprocess link http auth master agent emulator dev',
-  services: 'spec api plan compat placement core jobs store auth shell dns http .',
+  services: 'spec api placement plan compat core jobs store auth shell dns http .',
   'services/spec': '. schedule secrets images schemas network rules apps jobs native files',
   'services/placement': '. backfill task matching',
   'services/core':

@@ -65,5 +65,5 @@ export interface BackupSettings {
   readonly keep?: Readonly<Record<string, number | undefined>> | undefined;
   readonly max_pause?: string | undefined;
   /** The names of volumes, host paths, and mounts as `SERVICE:PATH`, that need no backup. */
-  readonly exclude?: readonly string[] | undefined;
+  readonly exclude?: string[] | undefined;
 }

@@ -41,7 +41,7 @@ export interface ServicesView {
    */
   readonly archiveStart?: string | undefined;
   readonly deployments: ReadonlyMap<string, Deployment>;
-  /** The projects by name, without those that only await adoption (`read/projects.ts`). */
+  /** The projects by name, without those that only await adoption (`state/projects.ts`). */
   readonly projects: ReadonlyMap<string, Project>;
   readonly scopes: ScopeIndexView;
   readonly secrets: SecretCatalogView;

@@ -19,9 +19,10 @@ import { resourceProfileOf } from '../../placement/resource-profile.js';
 import { markInstancePlaced } from '../instances/instances.js';
 import { isVolumeUnfilled } from '../state/volume-sets.js';
 import type { OfferHandler, ServicesContext } from '../step/context.js';
+import { limitHomeWait } from '../volumes/host-paths.js';
 import { recordReservation, recordSharedWrites } from '../volumes/reservations.js';
 import { ClaimManager } from './claim-manager.js';
-import { buildAppOfferDemand, buildAppPlacementDemands, firstAppsFor } from './demand.js';
+import { buildAppOfferDemand, buildAppPlacementDemands, firstAppsFor, listLaunchableConfigIds } from './demand.js';
 import { type MergedOffers, mergeOffers, roleOf } from './merge-offers.js';
 import { PlanManager } from './plan-manager.js';
 import { type OfferDemand, RoleDemandTracker, reviveIntervalMs } from './role-demand.js';
@@ -127,6 +128,8 @@ export class OfferManager implements OfferHandler {
    */
   appChanged(context: ServicesContext, appId: string): void {
     const appEntry = context.state.appEntry(appId);
+    if (appEntry?.homes !== undefined)
+      limitHomeWait(context, appEntry, listLaunchableConfigIds(context.state, appEntry));
     const roleDemand =
       appEntry === undefined ? NO_DEMAND : buildAppOfferDemand(context.state, appEntry, context.now.monotonicMs);
     if (roleDemand.roles.length === 0) this.#appSpreads.reset(context, appId);

@@ -8,7 +8,7 @@ import { persistentVolumesOf, volumeMountPathOf } from '../../spec/app-traits.js
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import { type ProjectSpec, projectNameOf, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { findService, hasImages, imagesOfService, isDeployedAs, needsOf, targetOf } from '../model/releases.js';
-import { deployedServiceOf, findProject } from '../read/projects.js';
+import { deployedServiceOf, findProject } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { appStatusOf, shareVolume } from './services.js';
 

@@ -3,7 +3,7 @@
 import type { DeployedService, Project, Release, ReleasePlan, ReleaseStep } from '../../api/records/projects.js';
 import { parentsFirst } from '../../spec/jobs/dependency-graph.js';
 import { findService, isDeployedAs, prerequisitesOf, runsMigrations, targetOf } from '../model/releases.js';
-import { currentServicesOf, deployedServiceOf } from '../read/projects.js';
+import { currentServicesOf, deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices, observeWriters } from './data-risk.js';
 import { migrationOf } from './migrations.js';

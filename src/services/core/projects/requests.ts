@@ -11,6 +11,7 @@ import { handleChangeRequest } from '../changes/requests.js';
 import { choosesImages, findService, rollbackTargetOf, targetOf } from '../model/releases.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { releaseFactsOf } from '../read/project-reports.js';
+import { withSecretsOf } from '../read/release-secrets.js';
 import {
   currentReleaseOf,
   currentServicesOf,
@@ -18,8 +19,7 @@ import {
   deployedServiceOf,
   findProject,
   roleOfService,
-} from '../read/projects.js';
-import { withSecretsOf } from '../read/release-secrets.js';
+} from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { declareProjectVolumes, deleteProjectVolumes, validateProjectVolumes } from '../volumes/shared-volumes.js';
 import { findKeptServices } from './data-risk.js';

@@ -2,7 +2,7 @@
 
 import type { Release } from '../../api/records/projects.js';
 import { findService, imagesOfService, isHeldByRestore } from '../model/releases.js';
-import { deployedServiceOf } from '../read/projects.js';
+import { deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { writableVolumesOf } from './data-risk.js';
 import { storeRelease } from './store-release.js';

@@ -3,8 +3,8 @@
 import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
 import type { ReleaseSettings } from '../../spec/project-spec.js';
 import { isDeployedAs, needsOf } from '../model/releases.js';
-import { deployedServiceOf } from '../read/projects.js';
 import { hasRolloutEnded, setRollout } from '../rollouts/rollouts.js';
+import { deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices } from './data-risk.js';
 import { awaitMigrations } from './migrations.js';

@@ -15,8 +15,8 @@ import { namedScopeClaimOf } from '../model/scope-claims.js';
 import type { ConditionalJobChange, JobChange } from '../protocol/job-protocol.js';
 import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
 import { appFactsOf } from '../read/app-facts.js';
-import { deployedServiceOf } from '../read/projects.js';
 import { INSTANCES_PER_TOLERATED_FAILURE } from '../rollouts/stability.js';
+import { deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 
 export interface AppStatus {

@@ -7,7 +7,7 @@ import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import type { ProjectChange } from '../protocol/project-protocol.js';
 import type { DefinitionChange, ServicesChange } from '../protocol/protocol.js';
-import { currentSpecOf, findProject } from './projects.js';
+import { currentSpecOf, findProject } from '../state/projects.js';
 
 /**
  * Returns the project definition that the request would bring into effect. Undefined if there is none, or if the

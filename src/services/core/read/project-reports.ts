@@ -11,9 +11,9 @@ import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { findService, imagesOfService, needsOf, rollbackTargetOf, runsMigrations } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
+import { currentReleaseOf, currentServicesOf } from '../state/projects.js';
 import { appFactsOf } from './app-facts.js';
 import { jobFactsOf } from './job-facts.js';
-import { currentReleaseOf, currentServicesOf } from './projects.js';
 import { secretChangesOf } from './release-secrets.js';
 
 /** Collects the inputs of a release's verdict, including the current verdict of each service. */

@@ -22,6 +22,7 @@ import { findReleaseOf } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import { STALLED_MS } from '../rollouts/rollouts.js';
+import { listProjects } from '../state/projects.js';
 import { appFactsOf, isReadyInstance } from './app-facts.js';
 import {
   appStatusOf,
@@ -31,7 +32,6 @@ import {
   toAgentProblem,
   toOrphanProblem,
 } from './problems.js';
-import { listProjects } from './projects.js';
 
 interface AffectedApp extends AppFacts {
   readonly now: number;

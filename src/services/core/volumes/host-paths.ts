@@ -16,7 +16,6 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { dataHostPathsOf, isResidentApp } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';
-import { storeApp } from '../apps/history.js';
 import type { Phase } from '../decisions/phases.js';
 import type { ReconcileDecision } from '../model/records.js';
 import type { AppEntry } from '../state/app-entry.js';
@@ -65,7 +64,7 @@ export function recordHomes(context: ServicesContext, appEntry: AppEntry): void 
   }
   if (JSON.stringify({ agents, move }) === JSON.stringify(appEntry.homes)) return;
   appEntry.homes = { agents, move };
-  storeApp(context, appEntry);
+  context.outbox.put(appEntry.toStoredRecord());
 }
 
 /** Returns the homes of a deleted service of the project that had one of the app's paths. */

@@ -12,8 +12,8 @@ import type { Reservation } from '../../api/records/reservations.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { ReconcileDecision } from '../model/records.js';
-import { isProjectService } from '../read/projects.js';
 import type { AppEntry } from '../state/app-entry.js';
+import { isProjectService } from '../state/projects.js';
 import {
   compareByPreference,
   compareBySeniority,

@@ -14,7 +14,7 @@ import {
   type SeenCopy,
 } from '../../api/records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import { isProjectService } from '../read/projects.js';
+import { isProjectService } from '../state/projects.js';
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
 import {

@@ -12,8 +12,8 @@ import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js'
 import { asReported, deploymentsOf } from '../../core/read/app-facts.js';
 import { SAMPLE_SIZE } from '../../core/read/instance-summary.js';
 import { appStatusOf } from '../../core/read/problems.js';
-import { findOwningProject } from '../../core/read/projects.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
+import { findOwningProject } from '../../core/state/projects.js';
 import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
 import { namedMountsOf, withEarlierVolumes } from '../../spec/apps/compose-volumes.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';

@@ -8,8 +8,8 @@ import { findDecidingRun, isRunFinished, type Job, type Run, type RunMember } fr
 import type { JobReport, RunMembersPage, RunReport } from '../../api/reports.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
 import type { JobChangeResult } from '../../core/protocol/job-protocol.js';
-import { findOwningProject } from '../../core/read/projects.js';
 import { findSecretAwaitedByRuns, jobSecretStatuses } from '../../core/read/secret-reports.js';
+import { findOwningProject } from '../../core/state/projects.js';
 import { toRunMember } from '../../jobs/outcome-pages.js';
 import { verdictOf } from '../../plan/verdict.js';
 import type { BatchSettings } from '../../spec/job-spec.js';

@@ -22,8 +22,8 @@ import {
   toOrphanProblem,
 } from '../../core/read/problems.js';
 import { projectSummaryOf } from '../../core/read/project-reports.js';
-import { listProjects } from '../../core/read/projects.js';
 import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
+import { listProjects } from '../../core/state/projects.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import type { ApiRequest } from '../api-request.js';

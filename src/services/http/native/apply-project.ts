@@ -5,8 +5,8 @@ import type { PlanRequest, PlanResponse, ProjectChangeResponse } from '../../api
 import { invalidFieldsError } from '../../api/invalid-fields.js';
 import type { Project, Release } from '../../api/records/projects.js';
 import { findService } from '../../core/model/releases.js';
-import { currentServicesOf, currentSpecOf } from '../../core/read/projects.js';
 import { secretChangesOf } from '../../core/read/release-secrets.js';
+import { currentServicesOf, currentSpecOf } from '../../core/state/projects.js';
 import { hasCurrentData, needsUnreserve } from '../../core/state/reservation-index.js';
 import { describeWarnings } from '../../plan/describe-plan.js';
 import { type ProjectPlan, planProject, planRollback } from '../../plan/plan-project.js';

@@ -7,7 +7,7 @@ import type { Release } from '../../api/records/projects.js';
 import type { Verdict } from '../../api/verdict.js';
 import { ownerOfRelease } from '../../auth/permissions.js';
 import { projectSummaryOf, releaseResourceOf } from '../../core/read/project-reports.js';
-import { listProjects } from '../../core/read/projects.js';
+import { listProjects } from '../../core/state/projects.js';
 import {
   MAX_RUNS_IN_JOB,
   toAppResource,

@@ -10,7 +10,7 @@ import { ownerOfRelease } from '../../auth/permissions.js';
 import { jobIdInChange } from '../../core/protocol/job-change.js';
 import type { JobChange } from '../../core/protocol/job-protocol.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
-import { findProject } from '../../core/read/projects.js';
+import { findProject } from '../../core/state/projects.js';
 import { nameOf } from '../../plan/planner.js';
 import { absoluteId, jobIdOfName } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';

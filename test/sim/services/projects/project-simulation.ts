@@ -5,7 +5,7 @@ import { runIdFromTaskId } from '../../../../src/services/api/records/run-id.js'
 import type { ProjectChange } from '../../../../src/services/core/protocol/project-protocol.js';
 import type { AppChangeResult, ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
 import { projectSummaryOf } from '../../../../src/services/core/read/project-reports.js';
-import { findProject } from '../../../../src/services/core/read/projects.js';
+import { findProject } from '../../../../src/services/core/state/projects.js';
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type { JobSpec } from '../../../../src/services/spec/job-spec.js';
