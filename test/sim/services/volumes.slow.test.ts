@@ -153,7 +153,12 @@ const BUGS = [
     'if (reservation === undefined) return [];',
     'if (reservation === undefined) return buildUnreserveOperations(resources);',
   ),
-  bug('a task starts during an import', 'offers/demand.ts', ' && hasCurrentData(reservation)', ''),
+  bug(
+    'a task starts during an import',
+    'state/services-state.ts',
+    ' && dataHoldOf(this.#statusOf(reservation)) === undefined',
+    '',
+  ),
   bug(
     'a lost operation is never repeated',
     'volumes/reservation-resizer.ts',

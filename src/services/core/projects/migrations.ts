@@ -43,11 +43,18 @@ export function migrationOf(
   const returns = action === 'deploy' && !isSameJob(deployed, job) && lastRun !== undefined && !hasJob(lastRun, job);
   const { migratedData, migration } = record?.steps[id] ?? {};
   const data = dataUnder(context, spec, id);
+  const versions = data.flat().map(dataVersionOf);
+  // Data that has only joined the migrated data, as through a new dependency, replaces none of its results.
+  const isKept = (migratedData ?? []).every((old) => versions.some((one) => one.id === old.id));
+  const joined = isKept ? versions.filter((one) => !migratedData?.some((old) => old.id === one.id)) : [];
+  const hasJoined = (copy: Reservation) => joined.some((one) => one.id === dataVersionOf(copy).id);
   const isReset =
     neededBy(spec, id).some((one) => one.startsWith('/') && steps[one]?.change === 'create') ||
-    data.some(([copy]) => copy === undefined || !hasResults(copy, migratedData, record?.endedAt));
+    data.some(
+      ([copy]) => copy === undefined || !hasResults(copy, hasJoined(copy) ? undefined : migratedData, record?.endedAt),
+    );
   if (migration === 'succeeded' && !isReset && !returns)
-    return { migration, migratedData: migratedData ?? data.flat().map(dataVersionOf) };
+    return { migration, migratedData: [...(migratedData ?? []), ...joined] };
   const isNeeded = Object.values(spec.services).some(({ needs }) => Object.hasOwn(needs, serviceNameOf(id)));
   return { migration: isNeeded ? 'due' : undefined };
 }

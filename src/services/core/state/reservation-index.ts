@@ -32,7 +32,10 @@ export function holdsData({ place }: Reservation): boolean {
 /** Orders reservations by how long their data has been in service, longest first. */
 export function compareBySeniority(a: Reservation, b: Reservation): number {
   const ageOrder = (a.joinedAt ?? a.createdAt) - (b.joinedAt ?? b.createdAt);
-  return ageOrder || (dataVersionOf(a).id + a.instanceId < dataVersionOf(b).id + b.instanceId ? -1 : 1);
+  // A takeover can leave a move half stored, with the replaced copy not yet marked as outdated.
+  const [first, second] = [a, b].map(({ instanceId, lineage }) => lineage?.id ?? uuidOf(instanceId));
+  const moveOrder = first === second ? (b.lineage?.since ?? 0) - (a.lineage?.since ?? 0) : 0;
+  return ageOrder || moveOrder || (dataVersionOf(a).id + a.instanceId < dataVersionOf(b).id + b.instanceId ? -1 : 1);
 }
 
 /** Orders reservations in use before spares, and the most recently used spares first, so that a resumed app gets its latest data. */

@@ -199,6 +199,15 @@ describe.each(['shared', 'per-instance'])('a service with %s volumes', (kind) =>
     for (const action of ['start', 'restart'] as const) shop.release({ action });
     expect(shop.world.started.filter((cmd) => cmd === 'exit 1')).toHaveLength(count);
   });
+
+  it('does not repeat a migration that only gains a dependency on it', () => {
+    const fileWith = (needs: Parameters<typeof job>[2]) =>
+      fileOf(kind, ['data'], {}, [job('migrate', 'exit 1', needs), app('web', 'serve', { migrate: 'succeeded' })]);
+    const shop = new Shop(fileWith({}));
+    shop.deploy(fileWith({ db: 'started' }));
+    shop.release({ action: 'restart' });
+    expect(shop.world.started.filter((cmd) => cmd === 'exit 1')).toHaveLength(1);
+  });
 });
 
 it('names the lost volume that keeps a deleted one from being created again', () => {
