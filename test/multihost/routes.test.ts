@@ -8,7 +8,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { WebSocket } from 'ws';
 import { CLIENTS } from '../failover/network.js';
-import { findProcesses, isAlive, StartedProcess } from '../harness/process.mjs';
+import { findProcesses, isAlive, StartedProcess, until } from '../harness/process.mjs';
 import { createSteps } from '../harness/steps.js';
 import { Load } from '../services/load.js';
 import { AGENTS, MASTERS, MultihostCluster, type User } from './cluster.js';
@@ -85,9 +85,10 @@ async function expectNoFailedRequest(action: () => Promise<unknown>): Promise<st
 
 async function drain(agent: string): Promise<void> {
   await cluster.output('admin', 'agent', 'drain', agent, '--yes');
-  await cluster.until('the agent is drained', async () =>
-    (await cluster.output('admin', 'agent', 'list')).includes('DRAINED'),
-  );
+  // The deadline is shorter than the test's, so that a failure shows the agent's state and the logs.
+  const explain = async () => `${await cluster.output('admin', 'agent', 'show', agent)}\n${cluster.site.logs()}`;
+  const isDrained = async () => (await cluster.run('admin', ['agent', 'list'])).stdout.includes('DRAINED');
+  await until('the agent is drained', isDrained, { explain, pollMs: 500 });
 }
 
 async function createIngressToken(user: string): Promise<void> {

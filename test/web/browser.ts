@@ -93,10 +93,21 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
   });
   const messages: string[] = [];
   page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => messages.push(String(payload))));
-  await page.goto(url);
-  await page.waitForSelector('h1').catch((cause: unknown) => {
-    throw new Error(`${url} has no heading after ${messages.length} messages. ${errors.join('\n')}`, { cause });
-  });
+  // Chromium aborts its requests when the test's own agent adds or removes the interface of a container.
+  const aborted = new Promise<'aborted'>((resolve) =>
+    page.on('requestfailed', (request) => {
+      if (request.failure()?.errorText === 'net::ERR_NETWORK_CHANGED') resolve('aborted');
+    }),
+  );
+  const loaded = page.goto(url).then(() =>
+    page.waitForSelector('h1').catch((cause: unknown) => {
+      throw new Error(`${url} has no heading after ${messages.length} messages. ${errors.join('\n')}`, { cause });
+    }),
+  );
+  if ((await Promise.race([aborted, loaded])) === 'aborted') {
+    await context.close();
+    return visit(browser, url, options);
+  }
   return { page, errors, messages, close: () => context.close() };
 }
 
