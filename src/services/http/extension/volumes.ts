@@ -186,11 +186,18 @@ export async function markRestore(request: ApiRequest): Promise<Reply> {
   const fields = await request.readFields();
   if (isErrorReply(fields)) return fields;
   const { ids, isUnrestored } = fields;
-  if (!Array.isArray(ids) || ids.length === 0 || typeof isUnrestored !== 'boolean')
+  if (
+    !Array.isArray(ids) ||
+    ids.length === 0 ||
+    ids.some((id) => typeof id !== 'string') ||
+    typeof isUnrestored !== 'boolean'
+  )
     return new ErrorReply(422, '"ids" must list persistence ids, and "isUnrestored" must be a boolean');
   const wanted = new Set(ids);
   const volumes = (await collectVolumes(request)).filter(({ id, isKept }) => wanted.has(id) && isKept !== true);
-  if (volumes.length < wanted.size) return new ErrorReply(404, 'No app or project has all of these volumes');
+  for (const { id } of volumes) wanted.delete(id);
+  const [unknown] = wanted;
+  if (unknown !== undefined) return new ErrorReply(404, `volume ${unknown} not found among those of apps and projects`);
   return change(request, () => ({ type: 'mark-restore', volumes, isUnrestored }));
 }
 
