@@ -19,6 +19,7 @@ import { watchVersion } from './archive-version.js';
 import { type ImportTarget, withImportTarget } from './import-target.js';
 import { runTransfer } from './run-transfer.js';
 import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
+import { isCurrent } from './volume-reference.js';
 
 interface ImportFlags extends VolumeFlags {
   readonly replace: boolean;
@@ -108,16 +109,16 @@ function describeNewerWrites({ data, host, reference }: VolumeRow, archive: Arch
 
 /** After a move, lets the app use the imported volumes. Returns the volume's new state and the user's next steps. */
 async function handOverToApp(
-  { replaced, row }: ImportTarget,
+  { replaced: source, row }: ImportTarget,
   finish: boolean,
   data: ArchivedVersion | undefined,
   catalog: VolumeCatalog,
 ): Promise<{ readonly row: VolumeRow; readonly messages: readonly string[] }> {
   const { appId, instanceId } = row;
   const isMove =
-    row.state === 'importing' || row.state === 'outdated' || row.mayBeOutdated === true || replaced !== undefined;
+    row.state === 'importing' || row.state === 'outdated' || row.mayBeOutdated === true || source !== undefined;
   if (appId === undefined || instanceId === undefined) return { row, messages: [] };
-  const request = { instanceId, insteadOf: replaced?.instanceId, volume: row.name, data };
+  const request = { instanceId, insteadOf: source?.instanceId, volume: row.name, data };
   const record = (isPartial: boolean) =>
     catalog.callServices((services, signal) => services.finishImport(appId, { ...request, isPartial }, signal));
   if (!isMove) {
@@ -134,6 +135,10 @@ async function handOverToApp(
     (await catalog.ofApp(appId)).filter((one) => one.instanceId === instanceId && one.state !== 'orphaned');
   const others = (await readRows()).filter(({ id }) => id !== row.id).map(({ path }) => path);
   const isPartial = others.length > 0 && !finish;
+  // The scheduler replaces the current copy of a shared volume, whichever copy the reference names.
+  const shared = sharedVolumeIn(row);
+  const copies = shared === undefined ? [] : await catalog.ofApp(appId);
+  const replaced = source ?? copies.find((one) => isCurrent(one) && one.id !== row.id);
   await record(isPartial);
   if (isPartial)
     return {
@@ -142,7 +147,6 @@ async function handOverToApp(
         `The move is not finished: the instance also has ${others.join(', ')}. Add --finish to the last import.`,
       ],
     };
-  const shared = sharedVolumeIn(row);
   const messages = [
     shared === undefined
       ? `The instance is now ${instanceReference(row)}, and starts on ${row.host} with this data.`

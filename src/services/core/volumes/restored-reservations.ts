@@ -6,6 +6,7 @@
  * volumes of the app that may be newer.
  */
 
+import { appIdFromInstanceId } from '../../api/records/instance-id.js';
 import {
   dataVersionOf,
   outlivesApp,
@@ -41,7 +42,10 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
   if (reservation === undefined || !state.isUnverified(reservation) || !isReservationRetained(reservation)) return;
   for (const { volume } of state.apps.get(reservation.appId)?.spec.sharedVolumes ?? []) {
     const copy = state.reservations.currentCopyOf(volume);
-    if (copy?.place.agentId === reservation.place.agentId) verifyReservation(context, copy.instanceId);
+    const { agentId } = reservation.place;
+    // The task does not show which copy it has mounted if its agent has two.
+    const local = state.inventory.onAgent(agentId).filter((one) => appIdFromInstanceId(one.instanceId) === copy?.appId);
+    if (copy?.place.agentId === agentId && local.length <= 1) verifyReservation(context, copy.instanceId);
   }
   // A task on an outdated spare means that the data moved here after the snapshot. Delete the record, so that the copy
   // becomes an orphan like any copy created after the snapshot.

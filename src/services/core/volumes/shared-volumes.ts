@@ -11,7 +11,7 @@ import type { AppChangeResult } from '../protocol/protocol.js';
 import type { ServicesState } from '../state/services-state.js';
 import { volumeSetsOf } from '../state/volume-sets.js';
 import type { ServicesContext } from '../step/context.js';
-import { findReleaseConflicts, findShrunkVolume } from '../validation/shared-volume-changes.js';
+import { anchorsOf, findReleaseConflicts, findShrunkVolume } from '../validation/shared-volume-changes.js';
 import { releaseReservation } from './reservations.js';
 
 /**
@@ -44,15 +44,12 @@ export function declareProjectVolumes(context: ServicesContext): void {
  * Returns what blocks the creation or growth of the project's volumes, or undefined once they exist. A lost or
  * unreachable volume counts as existing, so that its project can be stopped for an import.
  */
-export function findAwaitedVolume(
-  view: Pick<ServicesState, 'sharedVolumeOf'>,
-  spec: ProjectSpec,
-): Obstacle | undefined {
+export function findAwaitedVolume(state: ServicesState, spec: ProjectSpec): Obstacle | undefined {
   return volumeSetsOf(spec)
-    .map(({ volumes }) => {
-      const all = Array.from(volumes.keys(), (volume) => view.sharedVolumeOf(volume));
+    .map(({ apps, volumes }) => {
+      const all = Array.from(volumes.keys(), (volume) => state.sharedVolumeOf(volume));
       const obstacle = all.map((one) => findCreationObstacle(one, volumes.get(one.volume))).find(Boolean);
-      return obstacle && (findLostVolume(all) ?? obstacle);
+      return obstacle && (findLostVolume(all, anchorsOf(state, [], apps)) ?? obstacle);
     })
     .find(Boolean);
 }

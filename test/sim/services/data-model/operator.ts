@@ -208,7 +208,11 @@ export class Operator {
   }
 
   async #transfer({ argument, command, flags, name }: CommandLine, send: () => Promise<number>): Promise<void> {
-    const named = matchVolumes(await this.listVolumes(), name).flatMap((row) => this.#directoryOf(row) ?? []);
+    const listed = await this.listVolumes();
+    // A restore of the project onto an agent replaces its volumes, wherever they are.
+    const named = (name === 'shop' && flags.agent !== undefined ? listed : matchVolumes(listed, name)).flatMap(
+      (row) => this.#directoryOf(row) ?? [],
+    );
     const outputAt = this.transcript.length;
     this.repository.lastDumped = undefined;
     let hasSucceeded = false;
