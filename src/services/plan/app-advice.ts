@@ -149,11 +149,12 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   const referenceTo = ({ instanceId }: { readonly instanceId: string }) => `${name}/${uuidOf(instanceId).slice(0, 8)}`;
   const own = referenceTo(reservation);
   const paths = (place.volumes ?? []).map(({ containerPath }) => `:${containerPath}`);
+  const hasSeveral = Math.max(paths.length, reservation.volumes?.length ?? 0) > 1 || reservation.formerVolumes;
   // A lost copy cannot be exported or overwritten.
   const isLost = reservation.state === 'lost';
   /** Returns the commands that fill each of the volumes, from the copy `source` or else from a backup. */
   const fill = (flags: string, source?: string) =>
-    (paths.length > 1 || reservation.formerVolumes ? paths : ['']).flatMap((path, index) => [
+    (hasSeveral ? paths : ['']).flatMap((path, index) => [
       ...(source === undefined
         ? []
         : [`${sh`mesoctl volume export ${source + path} FILE`}${index > 0 ? ' --force' : ''}`]),

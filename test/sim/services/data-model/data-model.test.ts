@@ -96,7 +96,7 @@ it.for(Object.entries(SEQUENCES))('%s', async ([, sequence]) => {
   expect(error, transcript.join('\n')).toBeUndefined();
 });
 
-it.for([1_000_683, 2_000_046, 2_000_568, 3_000_009, 3_000_434, 4_000_059, 4_001_548, 4_001_605])(
+it.for([1_000_683, 2_000_046, 2_000_568, 3_000_009, 3_000_434, 4_000_059, 4_001_548, 4_001_605, 5_000_977])(
   'passes the seed %i, which has found a fault',
   async (seed) => {
     await expect(checkSeed(play, seed)).resolves.toBeDefined();
