@@ -188,10 +188,11 @@ async function applyRetention(
   if (KEEP_PERIODS.some((period) => period !== 'last' && keep?.[period])) policy.push('--keep-within=1d');
   policy.push(...pinned.map(({ backup }) => `--keep-tag=backup=${backup}`));
   // Keep the last backup of data that this run has not saved: an import has replaced it, or its volume has left the set.
+  // If that data had collapsed, keep the backup from before as well.
   const backups = new Set(earlier.map(({ backup }) => backup));
   for (const one of complete.filter(({ backup }) => backups.has(backup)))
     if (!volumes.some((volume) => continues(volume, one)) && complete.find((last) => continues(last, one)) === one)
-      policy.push(`--keep-tag=backup=${one.backup}`);
+      policy.push(...[one.backup, one.shrunkFrom ?? []].flat().map((backup) => `--keep-tag=backup=${backup}`));
   // Prune first, so that a damaged repository fails the run while it still has its earlier backups. DESIGN.md explains
   // why `forget --prune` is unsafe.
   await retryWhileLocked(run, () => restic.run(['prune']));
