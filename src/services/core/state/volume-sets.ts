@@ -3,7 +3,7 @@
  * Pure.
  */
 
-import { isReleaseActive, type Project } from '../../api/records/projects.js';
+import { isReleaseActive, type Project, type ReleasePlan } from '../../api/records/projects.js';
 import { sharedVolumeIn } from '../../api/records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
@@ -26,7 +26,20 @@ const cache = new WeakMap<ProjectSpec, readonly VolumeSet[]>();
  * release, or else from the latest release.
  */
 export function declaredSpecOf(project: Project): ProjectSpec {
-  return (project.find((one) => isReleaseActive(one) || one.state === 'succeeded') ?? project[0]).plan.spec;
+  return declaringPlanOf(project).spec;
+}
+
+function declaringPlanOf(project: Project): ReleasePlan {
+  return (project.find((one) => isReleaseActive(one) || one.state === 'succeeded') ?? project[0]).plan;
+}
+
+/**
+ * Returns the sets whose volumes are to be created. A stop omits the services that a first deployment has not created
+ * yet. Their volumes wait for them, because those services decide on the agent.
+ */
+export function wantedSetsOf(project: Project): readonly VolumeSet[] {
+  const { action, spec } = declaringPlanOf(project);
+  return volumeSetsOf(spec).filter(({ apps, jobs }) => action !== 'stop' || apps.length + jobs.length > 0);
 }
 
 export function volumeSetsOf(project: ProjectSpec): readonly VolumeSet[] {

@@ -109,7 +109,9 @@ function findAgentConflict(state: ServicesState, volumes: readonly string[], app
     const deletion = sh`mesoctl volume delete ${`${lost.appId.slice(1)}/${uuidOf(lost.instanceId).slice(0, 8)}`}`;
     return `${cause}, and ${lost.place.host} is gone. Import a backup, or run "${restore}". As a last resort, "${deletion}" lets them start with an empty volume`;
   }
-  const command = sh`mesoctl volume export ${name} | mesoctl volume import ${name} --agent ${first.place.host}`;
+  // The volumes of a deleted app cannot be imported, because no definition says what to reserve with them.
+  const [moved, { place }] = other.isKept ? [referenceTo(first), other] : [name, first];
+  const command = sh`mesoctl volume export ${moved} | mesoctl volume import ${moved} --agent ${place.host}`;
   return `${cause}. Stop their services, and move one: ${command}`;
 }
 
