@@ -8,6 +8,7 @@ import type { Instance } from '../api/records/instances.js';
 import type { OfferRejectionReason } from '../api/records/queues.js';
 import {
   dataHoldOf,
+  type OrphanedCopy,
   type ReservationStatus,
   type ResizeObstacle,
   type RestartBlocker,
@@ -140,6 +141,27 @@ export function adviseOnBlocker({ full, host, obstacle }: Omit<RestartBlocker, '
   return { text: AGENT_STEPS[obstacle], commands: obstacle === 'absent' ? [] : [command] };
 }
 
+/**
+ * Returns the commands that fill the volumes of the instance `target`, from the copy `source` or else from a backup.
+ * `paths` may be undefined if there is only one volume.
+ */
+function listFillCommands(target: string, paths: readonly string[] | undefined, flags: string, source?: string) {
+  return (paths?.map((path) => `:${path}`) ?? ['']).flatMap((suffix, index, all) => [
+    ...(source === undefined
+      ? []
+      : [`${sh`mesoctl volume export ${source + suffix} FILE`}${index > 0 ? ' --force' : ''}`]),
+    `${sh`mesoctl volume import ${target + suffix} FILE`} ${flags}${index > 0 && index === all.length - 1 ? ' --finish' : ''}`,
+  ]);
+}
+
+/** An import that names an orphan as its target adds an instance, and replaces none. */
+export function adviseOnOrphan({ host, name, paths }: OrphanedCopy): Advice {
+  return {
+    text: `Export that copy and import it, which gives the instance its data. Then run "${sh`mesoctl volume delete ${name}`}". Without the import, that command lets the instance start with empty volumes.`,
+    commands: listFillCommands(name, paths.length > 1 ? paths : undefined, sh`--agent ${host}`, name),
+  };
+}
+
 /** Advises on a reservation whose instance cannot start. */
 export function adviseOnReservation(reservation: ReservationStatus): Advice {
   const { appId, full, isMissing, place, restoreHold } = reservation;
@@ -148,18 +170,11 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   const name = appId.slice(1);
   const referenceTo = ({ instanceId }: { readonly instanceId: string }) => `${name}/${uuidOf(instanceId).slice(0, 8)}`;
   const own = referenceTo(reservation);
-  const paths = (place.volumes ?? []).map(({ containerPath }) => `:${containerPath}`);
+  const paths = (place.volumes ?? []).map(({ containerPath }) => containerPath);
   const hasSeveral = Math.max(paths.length, reservation.volumes?.length ?? 0) > 1 || reservation.formerVolumes;
   // A lost copy cannot be exported or overwritten.
   const isLost = reservation.state === 'lost';
-  /** Returns the commands that fill each of the volumes, from the copy `source` or else from a backup. */
-  const fill = (flags: string, source?: string) =>
-    (hasSeveral ? paths : ['']).flatMap((path, index) => [
-      ...(source === undefined
-        ? []
-        : [`${sh`mesoctl volume export ${source + path} FILE`}${index > 0 ? ' --force' : ''}`]),
-      `${sh`mesoctl volume import ${own + path} FILE`} ${flags}${index > 0 && path === paths.at(-1) ? ' --finish' : ''}`,
-    ]);
+  const fill = (flags: string, source?: string) => listFillCommands(own, hasSeveral ? paths : undefined, flags, source);
   const [copy] = restoreHold?.otherCopies ?? [];
   if (isLost && (copy?.isAbsent || hold === 'outdated'))
     return {

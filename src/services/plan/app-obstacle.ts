@@ -8,7 +8,7 @@ import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import { describeResize, describeRestartBlocker, describeVolumeWait } from '../api/messages/reservation-messages.js';
 import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import { effectiveHealthChecks, type Instance, isQueued, taskIdOf } from '../api/records/instances.js';
-import type { SharedVolumeStatus } from '../api/records/reservations.js';
+import type { OrphanedCopy, SharedVolumeStatus } from '../api/records/reservations.js';
 import type { AppReport } from '../api/reports.js';
 import type { Advice, VerdictCode } from '../api/verdict.js';
 import { effectiveRolloutPolicy, isResidentApp } from '../spec/app-traits.js';
@@ -17,12 +17,13 @@ import {
   adviseOnCheck,
   adviseOnFailure,
   adviseOnLostAgent,
+  adviseOnOrphan,
   adviseOnPlacement,
   adviseOnReservation,
   adviseOnResize,
 } from './app-advice.js';
 import { currentStreakOf } from './failure-streak.js';
-import { findCreationObstacle, findMountObstacle } from './shared-volume-obstacle.js';
+import { findMountObstacle } from './shared-volume-obstacle.js';
 
 type InstanceFacts = Instance & { readonly isAgentAway?: true | undefined };
 
@@ -44,7 +45,7 @@ export interface AppFacts
   > {
   readonly isDeleting: boolean;
   readonly sharedVolumes?: readonly SharedVolumeStatus[] | undefined;
-  readonly orphanedCopy?: SharedVolumeStatus['otherCopy'];
+  readonly orphanedCopy?: OrphanedCopy | undefined;
   /** True until the current configuration has passed its stability period. */
   readonly isUnproven: boolean;
   /** True if the app has no earlier version. */
@@ -153,16 +154,20 @@ function findVolumeObstacle({
   orphanedCopy,
   reservations = [],
   rollout,
-  spec,
   wait,
 }: AppFacts): Obstacle | undefined {
   const code = 'volume-unavailable';
-  if (wait && orphanedCopy) return findCreationObstacle({ volume: spec.id.slice(1), otherCopy: orphanedCopy });
   const idle = new Set(instances.filter(isIdle).map(({ id }) => id));
   for (const reservation of reservations.filter(({ instanceId }) => idle.has(instanceId))) {
     const cause = describeVolumeWait(reservation);
     if (cause !== undefined) return { code, cause, advice: adviseOnReservation(reservation) };
   }
+  if (wait && orphanedCopy)
+    return {
+      code,
+      cause: `the data of an instance may be the orphaned copy ${orphanedCopy.name} on ${orphanedCopy.host}`,
+      advice: adviseOnOrphan(orphanedCopy),
+    };
   const failed = reservations.find(({ instanceId, reason }) => reason && lastFailure?.taskId.startsWith(instanceId));
   if (wait !== undefined && failed !== undefined)
     return {

@@ -132,6 +132,14 @@ export interface SharedVolumeStatus {
   readonly shortage?: string | undefined;
 }
 
+export interface OrphanedCopy {
+  /** How commands refer to the copy. */
+  readonly name: string;
+  readonly host: string;
+  /** The container paths of its volumes. */
+  readonly paths: readonly string[];
+}
+
 /** Returns the shared volume of which the reservation is a copy, if any. */
 export function sharedVolumeIn({ appId = '' }: { readonly appId?: string | undefined }): string | undefined {
   return appId.includes(':') ? appId.slice(1) : undefined;

@@ -9,7 +9,12 @@ import type { App, AppEvent, HostPathHomes, Rollout } from '../../api/records/ap
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../api/records/instances.js';
 import type { Project } from '../../api/records/projects.js';
 import type { LaunchQueueStatus } from '../../api/records/queues.js';
-import type { ReservationStatus, ReservedVolume, SharedVolumeStatus } from '../../api/records/reservations.js';
+import type {
+  OrphanedCopy,
+  ReservationStatus,
+  ReservedVolume,
+  SharedVolumeStatus,
+} from '../../api/records/reservations.js';
 import type { UnusedOffer } from '../../placement/placement.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -91,8 +96,8 @@ export interface ServicesView {
   /** Returns the reservations of all apps, including the released ones of deleted apps. */
   allReservations(): readonly ReservationStatus[];
   sharedVolumeOf(volume: string): SharedVolumeStatus;
-  /** Returns an orphan that may have the only data of a project's service, which then gets no empty volumes. */
-  orphanedCopyOf(spec: App['spec']): SharedVolumeStatus['otherCopy'];
+  /** Returns an orphan that may have the data of an instance that a project's service lacks. It then gets no empty volumes. */
+  orphanedCopyOf(spec: App['spec']): OrphanedCopy | undefined;
   orphans(): readonly OrphanedReservation[];
   failingAgents(): readonly FailingAgent[];
   /** Returns the app's launch queue status, or undefined if no instance is waiting. */

@@ -10,6 +10,7 @@ import type { Project } from '../../api/records/projects.js';
 import type { FullAgents, LaunchQueueStatus } from '../../api/records/queues.js';
 import {
   dataHoldOf,
+  type OrphanedCopy,
   type Reservation,
   type ReservationStatus,
   type ResizeStatus,
@@ -326,12 +327,16 @@ export class ServicesState implements ServicesView {
     return { volume, otherCopy: copy && nameCopy(volume, copy), shortage, isUndeclared };
   }
 
-  orphanedCopyOf(spec: AppSpec): SharedVolumeStatus['otherCopy'] {
+  orphanedCopyOf(spec: AppSpec): OrphanedCopy | undefined {
     const { id, role } = spec;
     if (!hasPersistentVolumes(spec) || !this.projects.get(projectNameOf(id) ?? '')?.[0].steps[id]) return undefined;
-    if (this.reservations.of(id).some((one) => isReservationRetained(one) && holdsData(one))) return undefined;
-    const copy = this.orphans().find((one) => one.appId === id && one.role === role && one.volumes.length > 0);
-    return copy && nameCopy(id.slice(1), copy);
+    const own = this.reservations.of(id).filter((one) => isReservationRetained(one) && holdsData(one));
+    // Only a snapshot restore forgets some of a service's instances and not the others.
+    if (own.length >= (this.restoreCount === undefined ? 1 : Math.max(1, spec.instances))) return undefined;
+    const copy = this.orphans().find(
+      (one) => one.appId === id && one.role === role && !one.isPartial && one.volumes.length > 0,
+    );
+    return copy && { ...nameCopy(id.slice(1), copy), paths: copy.volumes.map(({ containerPath }) => containerPath) };
   }
 
   /** Whether a task may start on the reservation. Every launch on an existing volume requires this. */

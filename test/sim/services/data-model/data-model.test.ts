@@ -88,6 +88,22 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     { do: 'gone', pick: 1 },
     'takeover',
   ],
+  'returns its data to an instance that a restored snapshot has forgotten': [
+    deploy({ isPerInstance: true, hasWal: true }),
+    'snapshot',
+    'app scale shop/db 2',
+    'snapshot restore',
+    'app scale shop/db 2',
+  ],
+  'retains the backup before a collapse after the volume has left the service': [
+    deploy({ isPerInstance: true }),
+    'schedule',
+    'erase',
+    'schedule',
+    deploy({ volume: 'other' }),
+    'schedule',
+    'schedule',
+  ],
 };
 
 it.for(Object.entries(SEQUENCES))('%s', async ([, sequence]) => {
@@ -96,12 +112,14 @@ it.for(Object.entries(SEQUENCES))('%s', async ([, sequence]) => {
   expect(error, transcript.join('\n')).toBeUndefined();
 });
 
-it.for([1_000_683, 2_000_046, 2_000_568, 3_000_009, 3_000_434, 4_000_059, 4_001_548, 4_001_605, 5_000_977])(
-  'passes the seed %i, which has found a fault',
-  async (seed) => {
-    await expect(checkSeed(play, seed)).resolves.toBeDefined();
-  },
-);
+const FAILED_SEEDS = [
+  ...[1_000_683, 2_000_046, 2_000_568, 3_000_009, 3_000_434, 4_000_059, 4_001_548, 4_001_605, 5_000_575, 5_000_977],
+  ...[5_001_878, 6_000_074],
+];
+
+it.for(FAILED_SEEDS)('passes the seed %i, which has found a fault', async (seed) => {
+  await expect(checkSeed(play, seed)).resolves.toBeDefined();
+});
 
 /** Everything that has to succeed in some seed, so that the model cannot pass by being refused. */
 const EXERCISED = [

@@ -74,6 +74,8 @@ interface Dataset {
   rows: Rows;
   /** True if the service has run on it as its only instance. */
   isFirst?: boolean;
+  /** The volumes that its instance has had. Undefined until a task has started there. */
+  volumesOfInstance?: ReadonlySet<string>;
 }
 
 interface Start extends Writer {
@@ -262,6 +264,10 @@ export class Oracle {
     return this.#datasets.filter(({ directory }) => mounts.some((one) => one.directory === directory));
   }
 
+  #datasetsBeside({ host, instance }: Directory): readonly Dataset[] {
+    return this.#datasets.filter(({ directory }) => directory.host === host && directory.instance === instance);
+  }
+
   /** Returns the backups of the data that began with the same row, oldest first. Without rows, returns all. */
   #backupsOf(volume: string, rows: Rows = [], all = this.repository.snapshots): readonly StoredSnapshot[] {
     return all.filter((one) => one.volume === volume && (rows.length === 0 || one.rows[0] === rows[0]));
@@ -334,6 +340,11 @@ export class Oracle {
       if (volume === HOST_PATH) this.#checkHost(start);
       else Object.assign(this.#findDataset(start, mount), { directory, rows: [...found, start.row] });
     }
+    for (const { directory } of start.mounts) {
+      const siblings = this.#datasetsBeside(directory);
+      const volumes = new Set(siblings.flatMap((one) => [one.volume, ...(one.volumesOfInstance ?? [])]));
+      for (const one of siblings) one.volumesOfInstance = volumes;
+    }
   }
 
   #findDataset({ instances, program }: Start, { directory, found, volume }: Start['mounts'][number]): Dataset {
@@ -342,7 +353,10 @@ export class Oracle {
     const equal = all.filter(({ rows }) => areEqual(rows, found));
     const known = equal.find((one) => one.directory === directory) ?? equal[0];
     if (known !== undefined) return known;
-    if (found.length > 0 || !(this.#deleted.delete(volume) || all.length < instances))
+    // A volume that was added while an instance was not running is new to that instance, though not to the others.
+    const siblings = this.#datasetsBeside(directory).filter(({ volumesOfInstance }) => volumesOfInstance);
+    const isAdded = siblings.length > 0 && !siblings.some((one) => one.volumesOfInstance?.has(volume));
+    if (found.length > 0 || !(this.#deleted.delete(volume) || all.length < instances || isAdded))
       throw new Violation(
         'starts on its data',
         `${program.service} has started on ${volume}=[${found}], but last wrote [${all.map(({ rows }) => rows).join('] and [')}]`,

@@ -7,6 +7,8 @@ export type Rows = readonly number[];
 
 export interface Directory {
   readonly host: string;
+  /** Equal for the per-instance volumes of one instance, which `volume list` shows under one name. */
+  readonly instance: string | undefined;
   rows: Rows;
   isDestroyed?: boolean;
 }

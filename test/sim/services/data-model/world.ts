@@ -195,7 +195,8 @@ export class World extends ResidentSimulation {
   #updateDirectories(): void {
     for (const { agentId, directories, host } of this.machines) {
       const ids = [HOST_PATH, ...volumeIdsIn(this.cluster.speculativeTotal(agentId).toWire())];
-      for (const id of ids) if (!directories.has(id)) directories.set(id, { host, rows: [] });
+      for (const id of ids)
+        if (!directories.has(id)) directories.set(id, { host, instance: id.split('#')[2], rows: [] });
       for (const [id, directory] of directories) if (!ids.includes(id)) directory.isDestroyed = directories.delete(id);
     }
   }
