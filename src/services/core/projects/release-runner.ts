@@ -137,12 +137,11 @@ export class ReleaseRunner {
 
   #prepare(active: Release, progress: Progress): readonly [Release, ReleaseFailure?] {
     const context = this.#context;
-    const { action, spec } = active.plan;
     progress.pulls ??= this.#pullAhead(active);
     const pulls = [...progress.pulls.values()];
     const failure = pulls.find(({ code }) => code === 'image-unavailable');
     if (failure !== undefined) return [active, failure];
-    const volume = action === 'stop' ? undefined : findAwaitedVolume(context.state, spec);
+    const volume = active.plan.action === 'stop' ? undefined : findAwaitedVolume(context.state, active.plan);
     const obstacle =
       awaitMigrations(context, active) ??
       pulls[0] ??

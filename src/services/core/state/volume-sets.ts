@@ -29,17 +29,16 @@ export function declaredSpecOf(project: Project): ProjectSpec {
   return declaringPlanOf(project).spec;
 }
 
-function declaringPlanOf(project: Project): ReleasePlan {
+export function declaringPlanOf(project: Project): ReleasePlan {
   return (project.find((one) => isReleaseActive(one) || one.state === 'succeeded') ?? project[0]).plan;
 }
 
 /**
- * Returns the sets whose volumes are to be created. A stop omits the services that a first deployment has not created
- * yet. Their volumes wait for them, because those services decide on the agent.
+ * Returns the sets whose volumes the release creates. A stop, restart or rollback inherits the volumes of an unfinished
+ * deployment without its services. Those volumes wait for the next deployment, because their services decide on the agent.
  */
-export function wantedSetsOf(project: Project): readonly VolumeSet[] {
-  const { action, spec } = declaringPlanOf(project);
-  return volumeSetsOf(spec).filter(({ apps, jobs }) => action !== 'stop' || apps.length + jobs.length > 0);
+export function wantedSetsOf({ action, spec }: Pick<ReleasePlan, 'action' | 'spec'>): readonly VolumeSet[] {
+  return volumeSetsOf(spec).filter(({ apps, jobs }) => action === 'deploy' || apps.length + jobs.length > 0);
 }
 
 export function volumeSetsOf(project: ProjectSpec): readonly VolumeSet[] {

@@ -10,7 +10,7 @@ import { buildReserveOperations, reservedResourcesByInstance } from '../../place
 import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
-import { declaredSpecOf, type VolumeSet, volumeSetsOf, wantedSetsOf } from '../state/volume-sets.js';
+import { declaredSpecOf, declaringPlanOf, type VolumeSet, volumeSetsOf, wantedSetsOf } from '../state/volume-sets.js';
 import type { ServicesContext } from '../step/context.js';
 import { anchorsOf } from '../validation/shared-volume-changes.js';
 import { findHomeOf } from './host-paths.js';
@@ -54,7 +54,8 @@ export class SharedVolumeReconciler {
     this.#notify(context, seen);
     const before = this.#pending;
     this.#pending = [...state.projects.values()]
-      .flatMap((project) => wantedSetsOf(project).map((set) => ({ role: declaredSpecOf(project).role, set })))
+      .map(declaringPlanOf)
+      .flatMap((plan) => wantedSetsOf(plan).map((set) => ({ role: plan.spec.role, set })))
       .filter(({ set }) => missingVolumesOf(context, set).length > 0 || smallVolumesOf(context, set).length > 0);
     // Subscribe to the roles of pending volumes to get offers for them. In a first release, no app uses the role yet.
     for (const { role } of this.#pending) state.countRole(role, 1);

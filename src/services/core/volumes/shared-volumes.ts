@@ -9,7 +9,7 @@ import { findCreationObstacle, findLostVolume } from '../../plan/shared-volume-o
 import type { ProjectSpec } from '../../spec/project-spec.js';
 import type { AppChangeResult } from '../protocol/protocol.js';
 import type { ServicesState } from '../state/services-state.js';
-import { volumeSetsOf } from '../state/volume-sets.js';
+import { wantedSetsOf } from '../state/volume-sets.js';
 import type { ServicesContext } from '../step/context.js';
 import { anchorsOf, findReleaseConflicts, findShrunkVolume } from '../validation/shared-volume-changes.js';
 import { releaseReservation } from './reservations.js';
@@ -44,8 +44,8 @@ export function declareProjectVolumes(context: ServicesContext): void {
  * Returns what blocks the creation or growth of the project's volumes, or undefined once they exist. A lost or
  * unreachable volume counts as existing, so that its project can be stopped for an import.
  */
-export function findAwaitedVolume(state: ServicesState, spec: ProjectSpec): Obstacle | undefined {
-  return volumeSetsOf(spec)
+export function findAwaitedVolume(state: ServicesState, plan: ReleasePlan): Obstacle | undefined {
+  return wantedSetsOf(plan)
     .map(({ apps, volumes }) => {
       const all = Array.from(volumes.keys(), (volume) => state.sharedVolumeOf(volume));
       const obstacle = all.map((one) => findCreationObstacle(one, volumes.get(one.volume))).find(Boolean);
