@@ -27,8 +27,8 @@ export function failRelease(
 ): Release {
   if (release.state === 'rolling-back') return endRelease(context, { ...release, rollbackFailure: failure }, 'failed');
   if (action === 'pause') {
-    // Do not pause an app if that would risk its data. A paused rollout replaces lost instances with the last healthy
-    // version, which can be even older than the version before this release.
+    // Pause only the apps that could return to their last healthy version, which can be even older than the version
+    // before this release. The others can only go forward.
     const restored = Object.fromEntries(
       Object.keys(release.steps).flatMap((id) => {
         const old = context.state.appEntry(id)?.appOf(context.state.rolloutOf(id)?.from ?? '');

@@ -18,6 +18,7 @@ import { isRolloutHeld } from '../decisions/phases.js';
 import type { AgentAvailability, Slot, SlotPlan } from '../decisions/reconcile-slot.js';
 import { reconcileSlot } from '../decisions/reconcile-slot.js';
 import type { ReconcileDecision } from '../model/records.js';
+import { isFallbackUnsafe } from '../rollouts/fallback.js';
 import type { AgentSlots, SlotState } from '../state/agent-slots.js';
 import { NO_AGENT } from '../state/agent-slots.js';
 import type { AppEntry } from '../state/app-entry.js';
@@ -35,7 +36,7 @@ export function reconcileAllAgentsApp(
   limit: number,
 ): ReconcileDecision {
   const { state } = context;
-  const plan = planOf(state, appEntry);
+  const plan = planOf(context, appEntry);
   const planKey = JSON.stringify([plan, appEntry.rollout?.state, state.region, isClusterKnown(state)]);
   if (slots.planKey !== planKey) slots.markAllDirty(state.agents.keys());
   slots.planKey = planKey;
@@ -62,12 +63,14 @@ export function reconcileAllAgentsApp(
   return { launch, end };
 }
 
-function planOf(state: ServicesState, appEntry: AppEntry): SlotPlan {
+function planOf(context: ServicesContext, appEntry: AppEntry): SlotPlan {
+  const { state } = context;
   const { app, rollout } = appEntry;
   const [target, previous] = [app.lastConfigChangeAt, fallbackOf(appEntry)];
   const isHeld = (rollout !== undefined && isRolloutHeld(rollout)) || lacksSecret(state, appEntry, target);
-  const fallback = previous === undefined || lacksSecret(state, appEntry, previous) ? undefined : previous;
-  return { target, fallback, isHeld };
+  const mayStart =
+    previous !== undefined && !lacksSecret(state, appEntry, previous) && !isFallbackUnsafe(context, appEntry);
+  return { target, fallback: mayStart ? previous : undefined, isHeld };
 }
 
 function lacksSecret({ secrets }: ServicesState, appEntry: AppEntry, configId: string): boolean {

@@ -13,6 +13,7 @@ import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { KillReason, ReconcileDecision } from '../model/records.js';
 import { advanceDeployment, removeApp } from '../rollouts/deployments.js';
+import { withSafeFallback } from '../rollouts/fallback.js';
 import { advanceRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
@@ -70,7 +71,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   const reservations = isResident ? context.state.reservations : undefined;
   const { instanceIndex } = appEntry;
   const app = { ...appEntry.app, spec: withDefaultSpread(context.state, appEntry.app.spec) };
-  const phase = withRoomAtHome(appEntry, phaseOf(appEntry, context.state.secrets));
+  const phase = withRoomAtHome(appEntry, withSafeFallback(context, appEntry, phaseOf(appEntry, context.state.secrets)));
   const { launch, end } =
     transition ??
     (isResident ? scaleDownByData(context, appEntry) : undefined) ??

@@ -7,6 +7,7 @@ import type { Instance } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { contentsUsedBy, fitsReservation, shortfallOf } from '../../placement/reservation-sizing.js';
 import { put } from '../instances/instances.js';
+import { isFallbackUnsafe } from '../rollouts/fallback.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { sizingOf } from '../state/resize-plan.js';
 import type { ServicesContext } from '../step/context.js';
@@ -56,7 +57,8 @@ export function reassignWaitingInstances(context: ServicesContext, appEntry: App
     }
 }
 
-function startableConfigIdOf({ state }: ServicesContext, appEntry: AppEntry, { id, configId }: Instance): string {
+function startableConfigIdOf(context: ServicesContext, appEntry: AppEntry, { id, configId }: Instance): string {
+  const { state } = context;
   const { app, rollout } = appEntry;
   const reservation = state.reservations.get(id);
   const entry = reservation && state.inventory.of(reservation);
@@ -68,11 +70,10 @@ function startableConfigIdOf({ state }: ServicesContext, appEntry: AppEntry, { i
   };
   if (fits(configId)) return configId;
   const isHeld = rollout?.state === 'blocked' || rollout?.state === 'paused';
-  if (configId !== app.lastConfigChangeAt) return isHeld ? (rollout.from ?? configId) : app.lastConfigChangeAt;
+  const from = isFallbackUnsafe(context, appEntry) ? undefined : rollout?.from;
+  if (configId !== app.lastConfigChangeAt) return isHeld ? (from ?? configId) : app.lastConfigChangeAt;
   const { failure, missing, obstacle } = state.resizes.get(id) ?? {};
   const isBlocked =
     obstacle !== undefined || ((missing ?? failure) !== undefined && shortfallOf(app.spec, sizing) !== undefined);
-  return isBlocked && rollout?.from !== undefined && rollout.instancesBefore > 0 && fits(rollout.from)
-    ? rollout.from
-    : configId;
+  return isBlocked && from !== undefined && rollout?.instancesBefore && fits(from) ? from : configId;
 }

@@ -95,6 +95,18 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     'snapshot restore',
     'app scale shop/db 2',
   ],
+  'starts no old image on upgraded data while an update is paused': [
+    deploy({ isPerInstance: true }),
+    'app scale shop/db 2',
+    { do: 'app set shop/db', edit: { image: 2, failing: 'db' }, isDetached: true },
+    'app pause shop/db',
+  ],
+  'creates no volume apart from its service when a restart supersedes a deployment': [
+    deploy({ hasWal: true }),
+    'partition',
+    deploy({ volume: 'other' }),
+    'project restart shop',
+  ],
   'retains the backup before a collapse after the volume has left the service': [
     deploy({ isPerInstance: true }),
     'schedule',
@@ -126,6 +138,7 @@ const EXERCISED = [
   ...['app deploy', 'project deploy --prune', 'project deploy --no-start', 'project deploy --force'],
   ...['project rollback', 'project rollback --accept-data-risk', 'app rollback', 'app rollback --accept-data-risk'],
   ...['project stop', 'project start', 'project restart', 'project delete', 'project delete --volumes'],
+  ...['app set', 'app pause', 'app resume', 'app abort', 'project abort'],
   ...['app scale', 'app restart', 'app delete', 'app wipe', 'task kill', 'volume delete', 'volume export'],
   ...['volume import --agent', 'volume import --replace', 'volume import --finish', 'interrupted volume import'],
   ...['volume restore --agent', 'volume restore --replace', 'volume restore ID', 'interrupted volume restore'],

@@ -1,7 +1,8 @@
 /** Runs command lines through the product's own command code, and reports the consent in each of them to the oracle. */
 import { parseArgs } from 'node:util';
 import { MesoError } from '../../../../src/base/error.js';
-import { deleteApps, restartApp, rollBackApp, scaleApp } from '../../../../src/cli/app/change-apps.js';
+import { controlRollout, deleteApps, restartApp, rollBackApp, scaleApp } from '../../../../src/cli/app/change-apps.js';
+import { setApp } from '../../../../src/cli/app/set-app.js';
 import { wipeInstance } from '../../../../src/cli/app/wipe-instance.js';
 import { backUpVolumes } from '../../../../src/cli/volume/backup-volume.js';
 import { deleteVolume } from '../../../../src/cli/volume/delete-volume.js';
@@ -100,7 +101,7 @@ export class Operator {
   /** Runs a command without waiting for its effects. Returns its error, if any. */
   async run(line: string, changesLeft = Number.POSITIVE_INFINITY): Promise<MesoError | undefined> {
     const note = Number.isFinite(changesLeft) ? `  # interrupted after ${changesLeft} changes` : '';
-    this.transcript.push(`mesoctl ${line}${line.includes(' deploy') ? `  # ${describeFile(this.file)}` : note}`);
+    this.transcript.push(`mesoctl ${line}${/ (deploy|set)/.test(line) ? `  # ${describeFile(this.file)}` : note}`);
     const parsed = parse(line);
     this.boundary.changesLeft = changesLeft;
     try {
@@ -152,6 +153,12 @@ export class Operator {
       }
       case 'app scale':
         return scaleApp(name, Number(argument), flags);
+      case 'app set':
+        return this.#setImage(line);
+      case 'app pause':
+      case 'app resume':
+      case 'app abort':
+        return controlRollout(name, command.slice('app '.length) as 'pause' | 'resume' | 'abort', flags);
       case 'app restart':
         return restartApp(name, flags);
       case 'app rollback':
@@ -182,6 +189,17 @@ export class Operator {
       default:
         throw new Error(`the model does not implement "mesoctl ${command}"`);
     }
+  }
+
+  /** Gives the deployed `db` the image of the edited file, outside a release. */
+  async #setImage({ flags, name }: CommandLine): Promise<void> {
+    const { failing, image } = this.file;
+    const { mounts = {} } = this.world.deployed.find(({ service }) => service === 'db') ?? {};
+    const program = { service: 'db', image, mounts, crashes: failing === 'db' };
+    const input = { image: `db:${image}`, env: [`PROGRAM=${JSON.stringify(program)}`], words: [] };
+    await setApp(name, input, { ...flags, 'dry-run': false });
+    this.acceptedFile = { ...this.acceptedFile, image };
+    this.oracle.programsNamed([program]);
   }
 
   async #rollBack({ argument, flags, name }: CommandLine): Promise<void> {

@@ -171,6 +171,11 @@ export class Oracle {
 
   transferred(transfer: Transfer): void {
     const { hasId, hasWarned, imports, isFinished, named, replaces, scope } = transfer;
+    // A crashing task can start on the old copy while the import runs, which is what the warning then reports.
+    const isOnOldCopy = ({ mounts }: Start) =>
+      !mounts.some((one) => imports.some((to) => to.directory === one.directory));
+    while (hasWarned && this.#starts[0] !== undefined && isOnOldCopy(this.#starts[0]))
+      this.#checkStart(this.#starts.shift() as Start);
     if (isFinished && !hasId) for (const volume of scope) this.#checkRestored(volume, transfer);
     for (const { directory, isShared, rows, snapshot, volume } of imports) {
       const all = this.#datasetsIn(volume);
@@ -265,7 +270,7 @@ export class Oracle {
   }
 
   #datasetsBeside({ host, instance }: Directory): readonly Dataset[] {
-    return this.#datasets.filter(({ directory }) => directory.host === host && directory.instance === instance);
+    return this.#datasets.filter(({ directory: one }) => instance && one.instance === instance && one.host === host);
   }
 
   /** Returns the backups of the data that began with the same row, oldest first. Without rows, returns all. */
@@ -323,12 +328,13 @@ export class Oracle {
 
   #checkStart(start: Start): void {
     const { image, service } = start.program;
-    const isImageChosen = start.isOldReplica || this.#choose(`${service} image`, image);
+    const isImageChosen = !start.isOldReplica && this.#choose(`${service} image`, image);
     for (const mount of start.mounts) {
       const { directory, found, path, volume } = mount;
       if (!start.isOldReplica && !this.#choose(`${service} ${path}`, volume))
         throw new Violation('starts on its volume', `${service} has returned to ${volume}=[${found}] unasked`);
-      if (!isImageChosen && (this.#imageOfRow.get(found.at(-1)) ?? 0) > image)
+      const isSharedWithNewImage = start.isOldReplica && directory.instance === undefined;
+      if (!isImageChosen && !isSharedWithNewImage && (this.#imageOfRow.get(found.at(-1)) ?? 0) > image)
         throw new Violation('starts its image', `${service}:${image} has started on the data of a later image`);
       for (const { rows, volume: other } of this.#partlyRestored.get(directory) ?? [])
         if (start.mounts.some((one) => one.volume === other && !areEqual(rows, one.found)))

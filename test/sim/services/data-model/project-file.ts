@@ -14,6 +14,8 @@ export interface ProjectFile {
   /** Whether there is a service with a writable host path. */
   readonly hasFiles: boolean;
   readonly hasBackup: boolean;
+  /** Whether a failed release, and a failed update of a service, are paused instead of rolled back. */
+  readonly pauses?: boolean;
   /** The service that crashes after its first write. The file has `worker` only for that purpose. */
   readonly failing?: 'db' | 'worker' | undefined;
 }
@@ -68,11 +70,15 @@ export function toProjectDocument(file: ProjectFile) {
       .filter((name) => name !== HOST_PATH)
       .map((name) => [name, { size: '10M', ...(file.isPerInstance && service === 'db' && { per_instance: true }) }]),
   );
+  const pause = file.pauses && { on_failure: 'pause' };
   return {
     kind: 'project',
     name: 'shop',
     role: ROLE,
-    services: Object.fromEntries(programs.map((one) => [one.service, toService(one, (name) => name)])),
+    services: Object.fromEntries(
+      programs.map((one) => [one.service, { ...toService(one, (name) => name), ...(pause && { rollout: pause }) }]),
+    ),
+    ...(pause && { release: pause }),
     volumes: Object.fromEntries(volumes),
     ...(file.hasBackup && { backup: { secret: BACKUP_SECRET, cron: '0 */6 * * *', keep: { last: 2 } } }),
   };

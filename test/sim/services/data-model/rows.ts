@@ -7,7 +7,7 @@ export type Rows = readonly number[];
 
 export interface Directory {
   readonly host: string;
-  /** Equal for the per-instance volumes of one instance, which `volume list` shows under one name. */
+  /** Equal for the volumes of one instance. Undefined for a shared volume or a host path. */
   readonly instance: string | undefined;
   rows: Rows;
   isDestroyed?: boolean;

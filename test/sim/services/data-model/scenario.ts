@@ -82,6 +82,17 @@ export function scenarioOf(seed: number): Scenario {
     importFile(pick),
   ];
   const upgrade = () => [step('project deploy', { edit: { image: ++image } })];
+  const interruptedUpdate = () => {
+    const edit = { image: ++image, ...(chance(0.7) && { failing: 'db' as const }) };
+    const control = () => oneOf('app pause shop/db', 'app resume shop/db', 'app abort shop/db', 'project abort shop');
+    return [
+      ...(chance(0.4) ? [step('project deploy', { edit: { pauses: true } })] : []),
+      ...maybe(0.5, 'app scale shop/db 2'),
+      step(oneOf('app set shop/db', 'project deploy'), { edit, ...(chance(0.6) && { isDetached: true }) }),
+      step(control()),
+      step(oneOf(control(), rollBack(), 'task kill $TASK', 'takeover', `app scale shop/db ${1 + below(2)}`)),
+    ];
+  };
   const recover = () => [step('project deploy --no-start'), step('volume restore shop'), step('project start shop')];
   const kinds: readonly (readonly [weight: number, draw: () => readonly Step[]])[] = [
     [7, () => [deploy(), ...maybe(0.3, rollBack()), ...maybe(0.3, backUp())]],
@@ -116,5 +127,6 @@ export function scenarioOf(seed: number): Scenario {
     kind === 'adopted' ? [step('app deploy', { edit }), step('project deploy')] : [step('project deploy', { edit })];
   steps.push(...maybe(0.6, backUp()));
   while (steps.length < STEPS) steps.push(...oneOf(...draws)());
+  if (chance(0.25)) steps.push(...interruptedUpdate(), ...oneOf(...draws)());
   return { seed, steps };
 }

@@ -113,7 +113,7 @@ async function changeMachine(operator: Operator, accident: Accident, pick: numbe
 async function backUp(operator: Operator, action: string): Promise<void> {
   const { oracle, repository, services, world } = operator;
   await world.rest();
-  const before = world.reachableWriters;
+  const rowsBefore = new Map(world.reachableWriters.map((one) => [one, one.mounts[0]?.directory.rows]));
   // If the command is refused, the schedule still has to cover the running tasks.
   if (action === 'schedule' || (await operator.run(action)) !== undefined) {
     operator.note('schedule');
@@ -121,7 +121,10 @@ async function backUp(operator: Operator, action: string): Promise<void> {
   }
   await world.rest();
   if (repository.snapshots.length < repository.everSaved.length) operator.covered.add('retention');
-  const started = world.reachableWriters.filter((one) => !before.includes(one)).map(({ program }) => program.service);
+  // Each start writes a row, even that of a replica which crashes at once.
+  const started = world.reachableWriters
+    .filter((one) => !rowsBefore.has(one) || rowsBefore.get(one) !== one.mounts[0]?.directory.rows)
+    .map(({ program }) => program.service);
   const writers = world.reachableWriters.filter(({ program }) => !started.includes(program.service));
   await oracle.checkBackups(writers, async (service, volume) => {
     const jobs = (await operator.listVolumes()).flatMap(({ backup, name }) => (name === volume && backup?.jobId) || []);

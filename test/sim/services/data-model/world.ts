@@ -196,7 +196,7 @@ export class World extends ResidentSimulation {
     for (const { agentId, directories, host } of this.machines) {
       const ids = [HOST_PATH, ...volumeIdsIn(this.cluster.speculativeTotal(agentId).toWire())];
       for (const id of ids)
-        if (!directories.has(id)) directories.set(id, { host, instance: id.split('#')[2], rows: [] });
+        if (!directories.has(id)) directories.set(id, { host, instance: /^shop_.*#(.+)/.exec(id)?.[1], rows: [] });
       for (const [id, directory] of directories) if (!ids.includes(id)) directory.isDestroyed = directories.delete(id);
     }
   }
