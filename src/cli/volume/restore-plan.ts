@@ -208,10 +208,12 @@ function assign(candidates: Candidates): readonly RestoreStep[] {
   );
   const isOwn = (row: VolumeRow | undefined) => historyOf(row && { ...row, data: undefined }, candidates).length > 0;
   if (isChosen && targets.length > 1) targets = targets.filter(isOwn);
-  if (targets.length === 0)
-    throw new MesoError('AMBIGUOUS', `${owner.app} has several instances: name the one that gets this backup`, {
-      suggestions: existing.map((row) => commandFor(candidates, row)),
+  if (targets.length === 0) {
+    const cause = existing.length === 0 ? 'no usable instance of that name' : 'several instances';
+    throw new MesoError('AMBIGUOUS', `${owner.app} has ${cause}: name the one that gets this backup`, {
+      suggestions: (existing.length === 0 ? [undefined] : existing).map((row) => commandFor(candidates, row)),
     });
+  }
   const taken = [...owner.allRows.filter(isCurrent), ...found].flatMap((row) => historyOf(row, candidates)[0] ?? []);
   const spare = listFormerInstances(snapshots, taken);
   return targets.map((target, index) => {

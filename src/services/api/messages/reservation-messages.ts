@@ -1,5 +1,6 @@
 /** Describes why a reservation cannot be used or resized. The problem list and `why app` share these texts. Pure. */
 import { formatCountWithNoun, formatMegabytes } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import { uuidOf } from '../records/instance-id.js';
 import {
   dataHoldOf,
@@ -44,6 +45,14 @@ export function describeVolumeWait(reservation: ReservationStatus): string | und
   return (
     hold && `a restore has not finished: it has yet to fill ${shared ?? reservation.unrestoredVolumes?.join(', ')}`
   );
+}
+
+/** Returns a sentence with the command that stops the tasks on a reservation. */
+export function adviseToStop({ appId }: Pick<ReservationStatus, 'appId'>): string {
+  const project = sharedVolumeIn({ appId })?.split(':')[0];
+  return project === undefined
+    ? `Stop its app first: ${sh`mesoctl app scale ${appId.slice(1)} 0`}`
+    : `Stop its project first: ${sh`mesoctl project stop ${project}`}`;
 }
 
 function describeSnapshotHold({ isMissing, place, restoreHold }: ReservationStatus): string {

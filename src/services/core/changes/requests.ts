@@ -1,6 +1,7 @@
 /** Handles one change request. The response is sent after the change is stored. */
 
 import { assertPresent, unreachable } from '../../../base/assert.js';
+import { adviseToStop } from '../../api/messages/reservation-messages.js';
 import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { ChangeAuthorAndMessage } from '../../api/records/apps.js';
 import type { Instance } from '../../api/records/instances.js';
@@ -103,7 +104,7 @@ function killInstances(
   }
   const mounted = wiped.find((one) => one.state === 'created' && isVolumeMounted(context, one));
   if (mounted !== undefined) {
-    const message = `cannot delete ${mounted.appId.slice(1)}: a task uses it. Stop its project first`;
+    const message = `cannot delete ${mounted.appId.slice(1)}: a task uses it. ${adviseToStop(mounted)}`;
     return { type: 'refused', status: 409, message };
   }
   let answer: AppChangeResult = { type: 'done' };

@@ -55,7 +55,7 @@ export function handleProjectRequest(
       const missing = change.action === 'stop' ? undefined : findUncreatedService(context, project);
       if (missing !== undefined)
         return refuse(
-          `cannot ${change.action} ${change.name}: its first deployment has not created ${nameOf(missing)}. Deploy its file again`,
+          `cannot ${change.action} ${change.name}: its first deployment has not created ${nameOf(missing)}. Deploy its file again: mesoctl project deploy`,
         );
       const spec = currentSpecOf(context.state, context.jobs, project);
       const applied = change.action === 'start' ? spec : withServices(spec, (one) => ({ ...one, deferred: undefined }));
@@ -186,7 +186,7 @@ function beginRelease(
   const held = Object.keys(release.steps).filter((id) => findService(request.spec, id) && isAppHeld(context, id));
   if (held[0] !== undefined && !choosesImages(request) && request.action !== 'stop')
     return refuse(
-      `cannot ${request.action === 'rollback' ? 'roll back' : request.action} ${change.name}: a release after the restored snapshot may have upgraded the data of ${nameOf(held[0])}. Deploy the project's current file`,
+      `cannot ${request.action === 'rollback' ? 'roll back' : request.action} ${change.name}: a release after the restored snapshot may have upgraded the data of ${nameOf(held[0])}. Deploy the project's current file: mesoctl project deploy`,
     );
   // A release that ends the hold after a snapshot restore must be stored as new, even if it repeats a release from the
   // snapshot.
@@ -283,7 +283,9 @@ function abort(context: ServicesContext, release: Release, { principal }: Change
   );
   const isLeft = release.state === 'failed' && rollsBackOnFailure(release) && !hasRolledBack;
   if (!isLeft && (!isReleaseActive(release) || release.failure !== undefined))
-    return refuse(`cannot abort release ${release.number} of ${release.project}: its state is ${release.state}`);
+    return refuse(
+      `cannot abort release ${release.number} of ${release.project}: its state is ${release.state}. See: ${sh`mesoctl project history ${release.project}`}`,
+    );
   const failure = release.failure ?? { code: 'cancelled', reason: `${principal ?? 'A client'} requested it.` };
   const aborted = failRelease(context, release, failure, 'rollback');
   storeRelease(context, aborted);

@@ -56,7 +56,7 @@ export function* findReleaseConflicts(state: ServicesState, spec: ProjectSpec): 
   // not in the rollback or start of an older release.
   for (const [name, { perInstance }] of Object.entries(spec.volumes))
     if (perInstance !== undefined && state.reservations.currentCopyOf(`${spec.name}:${name}`)?.role === spec.role)
-      yield `its data has moved to the shared volume ${spec.name}:${name}, which this release does not mount: deploy the project's file`;
+      yield `its data has moved to the shared volume ${spec.name}:${name}, which this release does not mount. Deploy the project's file: mesoctl project deploy`;
 }
 
 /** Returns an error if `spec` would shrink a shared volume below both its actual and its currently declared size. */

@@ -8,7 +8,7 @@
 import { assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { type ArchivedVersion, hasWritesBeyond } from '../../../wire/volume-transfer.js';
-import { describeAgentObstacle, formatShortage } from '../../api/messages/reservation-messages.js';
+import { adviseToStop, describeAgentObstacle, formatShortage } from '../../api/messages/reservation-messages.js';
 import { uuidOf } from '../../api/records/instance-id.js';
 import { dataVersionOf, type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
@@ -233,9 +233,7 @@ export function markRestore(
     if (reservation?.appId !== appId) return { type: 'unknown', what: `${appId} has no such volumes` };
     const hasTask = (context.state.instance(instanceId)?.phase ?? 'waiting') !== 'waiting';
     if (isUnrestored && reservation.state === 'created' && (hasTask || isVolumeMounted(context, reservation)))
-      return refuse(
-        `cannot restore ${appId.slice(1)}: a task may be using it. Stop its project, or scale its app to 0`,
-      );
+      return refuse(`cannot restore ${appId.slice(1)}: a task may be using it. ${adviseToStop(reservation)}`);
   }
   for (const { instanceId, name } of volumes) setUnrestored(context, instanceId, name, isUnrestored);
   return DONE;
@@ -283,10 +281,10 @@ export function finishImport(
     );
   if (replaced !== undefined && (state.instance(replaced.instanceId)?.phase ?? 'waiting') !== 'waiting')
     return refuse(
-      `cannot finish the import: a task of ${replaced.instanceId} may be using its volumes. Scale ${appId} to 0 first`,
+      `cannot finish the import: a task of ${replaced.instanceId} may be using its volumes. ${adviseToStop(replaced)}`,
     );
   if (replaced?.state === 'created' && isVolumeMounted(context, replaced))
-    return refuse(`cannot finish the import: a task may be using ${shared}. Stop its project first`);
+    return refuse(`cannot finish the import: a task may be using ${shared}. ${adviseToStop(replaced)}`);
   preferReservation(
     context,
     state.reservations.get(instanceId) ?? reservation,

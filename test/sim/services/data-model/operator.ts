@@ -15,7 +15,7 @@ import { uuidOf } from '../../../../src/services/api/records/instance-id.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import { toVolumeRows, type VolumeRow } from '../../../../src/views/fields/services/volume-rows.js';
 import { ADDRESS, Boundary, NO_TIMEOUT } from './boundary.js';
-import { type Import, Oracle } from './oracle.js';
+import { type Import, Oracle, Violation } from './oracle.js';
 import { type ProjectFile, toEarlierDocuments, toProjectDocument } from './project-file.js';
 import { Repository } from './repository.js';
 import type { Directory } from './rows.js';
@@ -35,6 +35,9 @@ const COMMON_FLAGS = {
   yes: true,
   'no-input': true,
 };
+
+/** A refusal names a command, a flag or other arguments, unless there is nothing to do, or the file lacks a key. */
+const LEADS_ON = /mesoctl \w| --\w|Try: (shop|one of these names)|has no rollout to|add the key "backup"/;
 
 function parse(line: string) {
   const { positionals, values } = parseArgs({ args: line.split(' '), options: OPTIONS, allowPositionals: true });
@@ -110,7 +113,10 @@ export class Operator {
       return undefined;
     } catch (error) {
       if (!(error instanceof MesoError) || error.code === 'INTERNAL') throw error;
-      this.#print([`Error: ${error.message}`, ...error.suggestions].join(' | Try: '));
+      const text = [`Error: ${error.message}`, ...error.suggestions].join(' | Try: ');
+      this.#print(text);
+      if (['REFUSED', 'AMBIGUOUS'].includes(error.code) && !LEADS_ON.test(text))
+        throw new Violation('names the next command', `"${parsed.command}" is refused without a command or flag`);
       return error;
     } finally {
       this.boundary.changesLeft = Number.POSITIVE_INFINITY;

@@ -19,6 +19,7 @@ export type Invariant =
   | 'restores every volume'
   | 'backs up every mount'
   | 'retains good backups'
+  | 'names the next command'
   | 'no dead end';
 
 export class Violation extends Error {
