@@ -94,7 +94,8 @@ export function volumeDeletionPrompt(first: VolumeRow, rows: readonly VolumeRow[
   const name = appId === undefined ? first.id : appDisplayName(appId);
   const items = rows.map(({ host, path, size = 0, state }) => `${path} ${formatMegabytes(size)} on ${host} (${state})`);
   const shown = rows.length === 1 ? first.reference : instanceReference(first);
-  const isNewest = first.hasNewerWrites ?? (first.state === 'spare' || first.state === 'waiting');
+  const isNewest =
+    first.hasNewerWrites ?? (['spare', 'waiting', 'orphaned'].includes(first.state) && first.path !== '');
   const warning = isNewest ? 'It may have writes that no other volume has.' : undefined;
   return {
     text: `Delete the data of ${shown}?${first.hasNewerWrites ? ` ${warning}` : ''}`,

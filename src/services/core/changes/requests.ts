@@ -1,6 +1,7 @@
 /** Handles one change request. The response is sent after the change is stored. */
 
 import { assertPresent, unreachable } from '../../../base/assert.js';
+import { sh } from '../../../base/text/shell-word.js';
 import { adviseToStop } from '../../api/messages/reservation-messages.js';
 import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { ChangeAuthorAndMessage } from '../../api/records/apps.js';
@@ -234,6 +235,6 @@ function redeploy(
 }
 
 function refuseAbort(appId: string): AppChangeResult {
-  const message = `cannot abort the rollout of ${appId}: no healthy version to roll back to. Scale the app, deploy another version or delete it`;
+  const message = `cannot abort the rollout of ${appId}: no healthy version to roll back to. Scale the app, deploy another version or delete it. See: ${sh`mesoctl app history ${appId.slice(1)}`}`;
   return { type: 'refused', status: 409, message };
 }

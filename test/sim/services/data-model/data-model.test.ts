@@ -126,7 +126,7 @@ it.for(Object.entries(SEQUENCES))('%s', async ([, sequence]) => {
 
 const FAILED_SEEDS = [
   ...[1_000_683, 2_000_046, 2_000_568, 3_000_009, 3_000_434, 4_000_059, 4_001_548, 4_001_605, 5_000_575, 5_000_977],
-  ...[5_001_878, 6_000_074],
+  ...[5_001_878, 6_000_074, 7_000_252, 7_000_894, 8_002_564],
 ];
 
 it.for(FAILED_SEEDS)('passes the seed %i, which has found a fault', async (seed) => {

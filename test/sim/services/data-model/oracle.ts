@@ -90,6 +90,7 @@ interface Start extends Writer {
 export class Oracle {
   /** Whether the last accepted file has `backup`. */
   hasBackup = false;
+  hasRestoredSnapshot = false;
   #lastRow = 0;
   #datasets: Dataset[] = [];
   /** Starts are judged after the command during which they happen, because a refused command gives no consent. */
@@ -99,6 +100,8 @@ export class Oracle {
   readonly #imageOfRow = new Map<number | undefined, number>();
   /** The volumes of which an instance may start empty, because the operator has deleted its data. */
   readonly #deleted = new Set<string>();
+  /** The first rows of data whose newest copy was deleted after a snapshot restore, which chooses the older copy. */
+  readonly #reverted = new Set<number | undefined>();
   readonly #everScaled = new Set<string>();
   /** Imports that may or may not have taken the place of a dataset. */
   readonly #unfinished = new Map<Directory, { readonly rows: Rows; readonly replaced: Dataset | undefined }>();
@@ -160,7 +163,10 @@ export class Oracle {
 
   deletionAccepted(directories: readonly Directory[]): void {
     const deleted = this.#datasets.filter(({ directory }) => directories.includes(directory));
-    for (const { volume } of deleted) this.#deleted.add(volume);
+    for (const { rows, volume } of deleted) {
+      this.#deleted.add(volume);
+      if (this.hasRestoredSnapshot) this.#reverted.add(rows[0]);
+    }
     this.#datasets = this.#datasets.filter((one) => !deleted.includes(one));
     if (deleted.length > 0) this.#partlyRestored.clear();
   }
@@ -363,7 +369,11 @@ export class Oracle {
     // A volume that was added while an instance was not running is new to that instance, though not to the others.
     const siblings = this.#datasetsBeside(directory).filter(({ volumesOfInstance }) => volumesOfInstance);
     const isAdded = siblings.length > 0 && !siblings.some((one) => one.volumesOfInstance?.has(volume));
-    if (found.length > 0 || !(this.#deleted.delete(volume) || all.length < instances || isAdded))
+    const isAllowed =
+      found.length > 0
+        ? this.#reverted.has(found[0]) && !all.some(({ rows }) => rows[0] === found[0])
+        : this.#deleted.delete(volume) || all.length < instances || isAdded;
+    if (!isAllowed)
       throw new Violation(
         'starts on its data',
         `${program.service} has started on ${volume}=[${found}], but last wrote [${all.map(({ rows }) => rows).join('] and [')}]`,

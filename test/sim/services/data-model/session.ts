@@ -49,7 +49,9 @@ async function playStep(operator: Operator, step: Step): Promise<unknown> {
       operator.note(action);
       return world.saveSnapshot();
     case 'snapshot restore':
-      return world.restoreSnapshot() && operator.note(action);
+      if (!world.restoreSnapshot()) return;
+      oracle.hasRestoredSnapshot = true;
+      return operator.note(action);
     case 'rebuild':
       operator.note(action);
       return operator.rebuildCluster();
