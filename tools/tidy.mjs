@@ -1,9 +1,10 @@
 // Checks project rules that no linter covers: unfinished-work markers, focused tests, decisions by message text, file
-// length, a DESIGN.md per source folder, broken references, and registry URLs in the lock file.
+// length, a DESIGN.md per source folder, broken references, links out of the npm package, and registry URLs in the lock file.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { findBrokenReferences } from './references.mjs';
+import { linksOf } from './release/documents.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const MAX_LINES = 600;
@@ -116,6 +117,20 @@ if (
   problems.push(
     'package-lock.json holds download addresses: keep omit-lockfile-registry-resolved=true in .npmrc and install again',
   );
+
+// `npm pack --dry-run` would take many seconds, so this applies the patterns of "files". npm adds the first three itself.
+const { files: listed } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const PACKED = new RegExp(`^(${['README.md', 'LICENSE', 'package.json', ...listed].map(patternOf).join('|')})(/|$)`);
+const packed = [
+  ...readdirSync(root),
+  ...[...files, ...['clients', 'monitoring'].flatMap((dir) => walk(join(root, dir)))].map((path) =>
+    relative(root, path),
+  ),
+].filter((name) => PACKED.test(name));
+for (const page of packed.filter((name) => name.endsWith('.md')))
+  for (const link of linksOf(page, readFileSync(join(root, page), 'utf8')))
+    if (!packed.some((name) => name === link || name.startsWith(join(link, '/'))))
+      problems.push(`${page}: the npm package lacks ${link}: remove the link, or add it to "files" in package.json`);
 
 // The reference checker and its test contain broken references on purpose.
 for (const name of texts.keys()) if (/(^|\/)references\.(mjs|test\.ts)$/.test(name)) texts.delete(name);

@@ -1,10 +1,9 @@
-/** Installation without a release: `npm install --global` from a git URL, and `npm pack` in a checkout. */
+/** Installation without a release: `npm install --global` from a git URL. */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, expect, test, vi } from 'vitest';
-import { linksOf } from '../../tools/release/documents.mjs';
 import { cleanEnvironment } from '../harness/cluster.mjs';
 import { isLong } from '../harness/long.js';
 import { projectRoot, sweep } from '../harness/process.mjs';
@@ -62,13 +61,3 @@ if (isLong)
     const command = await installFromGit(projectRoot, join(scratch, 'prefix'));
     expect((await run(scratch, command, 'dev', '--', 'echo', 'hi')).stdout).toBe('hi');
   });
-
-test('npm pack includes every file that the README or another packed page links to', async () => {
-  const { stdout } = await run(projectRoot, 'npm', 'pack', '--dry-run', '--json', '--ignore-scripts');
-  const files: string[] = JSON.parse(stdout)[0].files.map(({ path }: { path: string }) => path);
-  const pages = files.filter((file) => file.endsWith('.md') && !file.startsWith('node_modules/'));
-  const links: string[] = pages.flatMap((page) => linksOf(page, readFileSync(join(projectRoot, page), 'utf8')));
-  const isPacked = (link: string) => files.some((file) => file === link || file.startsWith(join(link, '/')));
-  expect(links).toContain('docs/install.md');
-  expect([...new Set(links.filter((link) => !isPacked(link)))], 'add these to "files" in package.json').toEqual([]);
-});
