@@ -17,6 +17,15 @@ export function isAgentOnlyConstraint([, operator, value = '']: Constraint): boo
   return operator === 'LIKE' || operator === 'UNLIKE' || operator === 'IS' || (operator === 'CLUSTER' && value !== '');
 }
 
+/** Returns the constraints that choose or exclude hosts by name. */
+export function hostConstraintsOf({
+  constraints,
+}: {
+  readonly constraints: readonly Constraint[];
+}): readonly Constraint[] {
+  return constraints.filter((one) => ['hostname', '@hostname'].includes(one[0]) && isAgentOnlyConstraint(one));
+}
+
 export function agentMeetsConstraint(constraint: Constraint, agentProperties: AgentProperties): boolean {
   return valueMeetsConstraint(constraint, agentConstraintValue(agentProperties, constraint[0]));
 }

@@ -1,22 +1,24 @@
 /** Compares the data that an app or job has at each container path before and after a change. Pure. */
 
 import { BACKUP_COMMAND_LABEL_PREFIX } from '../../wire/backup-task.js';
-import { isAgentOnlyConstraint, valueMeetsConstraint } from '../placement/fixed-constraints.js';
+import { hostConstraintsOf, valueMeetsConstraint } from '../placement/fixed-constraints.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { dataHostPathsOf, persistentVolumesOf } from '../spec/app-traits.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import type { JobSpec } from '../spec/job-spec.js';
+import { holdsData, listMounts } from '../spec/mounts.js';
 import type { PlannedApp, PlannedObject } from './plan-state.js';
 import { nameOf } from './planner.js';
 
-interface Mount {
+/** A mount in the terms of a warning. */
+interface DataMount {
   /** The container path. In a pod, it begins with the container's name and a colon. */
   readonly path: string;
   readonly kind: 'volume' | 'driver volume' | 'host path';
   /** The host path, or the volume's name as commands take it. */
   readonly source: string;
-  /** False for a host path that is read-only, or is a socket or the like. */
   readonly holdsData: boolean;
+  readonly isWritable: boolean;
 }
 
 /**
@@ -27,9 +29,8 @@ export function isRenamed(removed: AppSpec | JobSpec, added: AppSpec | JobSpec):
   const traitsOf = (spec: AppSpec | JobSpec) => {
     const task = 'run' in spec ? spec.run : spec;
     const program = task.container?.docker?.image.replace(/(:[^/@]*)?(@.*)?$/, '') ?? task.cmd;
-    const sharedVolumes = task.sharedVolumes?.filter(({ mode }) => mode === 'RW') ?? [];
-    return listMounts(nameOf(spec.id), { ...task, sharedVolumes }).flatMap(({ holdsData, path, source }) =>
-      holdsData ? [source, JSON.stringify([program, path])] : [],
+    return dataMountsOf(spec).flatMap((one) =>
+      one.holdsData && one.isWritable ? [one.source, JSON.stringify([program, one.path])] : [],
     );
   };
   const traits = new Set(traitsOf(removed));
@@ -41,7 +42,7 @@ export function* warnOfBackupCommands({ kind, spec }: PlannedObject): Iterable<s
   if (kind !== 'app' || spec.pod !== undefined) return;
   for (const key of Object.keys(spec.labels).filter((one) => one.startsWith(BACKUP_COMMAND_LABEL_PREFIX))) {
     const path = key.slice(BACKUP_COMMAND_LABEL_PREFIX.length).replace(/\/$/, '');
-    const paths = listMounts('', spec).flatMap((mount) => (mount.kind === 'volume' ? mount.path : []));
+    const paths = dataMountsOf(spec).flatMap((mount) => (mount.kind === 'volume' ? mount.path : []));
     if (!paths.includes(path) && !persistentVolumesOf(spec).some(({ containerPath }) => containerPath === path))
       yield `the label ${key} matches no volume's path, so backups cannot run its command. ${paths.length > 0 ? `End it with ${paths.join(' or ')}` : 'Mount a volume there, or remove the label'}`;
   }
@@ -49,11 +50,9 @@ export function* warnOfBackupCommands({ kind, spec }: PlannedObject): Iterable<s
 
 /** Warns if a new choice of hosts takes an app away from the data in its host paths. */
 function* warnOfHostChange({ before, spec }: PlannedApp, old: AppSpec): Iterable<string> {
-  const choiceOf = (one: AppSpec) =>
-    one.constraints.filter(([field]) => ['hostname', '@hostname'].includes(field)).filter(isAgentOnlyConstraint);
-  const choice = choiceOf(spec);
+  const choice = hostConstraintsOf(spec);
   const paths = dataHostPathsOf(old).filter((path) => dataHostPathsOf(spec).includes(path));
-  if (paths.length === 0 || choice.length === 0 || isDeepEqual(choice, choiceOf(old))) return;
+  if (paths.length === 0 || choice.length === 0 || isDeepEqual(choice, hostConstraintsOf(old))) return;
   const hosts = [...new Set(before?.hosts)];
   const left = hosts.filter((host) => !choice.every((one) => valueMeetsConstraint(one, host)));
   if (left.length > 0 || hosts.length === 0)
@@ -65,13 +64,11 @@ export function* warnOfMountChanges(planned: PlannedObject): Iterable<string> {
   const previous = planned.before?.spec ?? planned.renamedFrom;
   if (previous === undefined) return;
   if (planned.kind === 'app' && !('run' in previous)) yield* warnOfHostChange(planned, previous);
-  const [before = [], after = []] = [previous, planned.spec].map((spec) =>
-    listMounts(nameOf(spec.id), 'run' in spec ? spec.run : spec),
-  );
+  const [before, after] = [dataMountsOf(previous), dataMountsOf(planned.spec)];
   for (const path of new Set([...before, ...after].map((mount) => mount.path))) {
     const [old, next] = [findMount(before, path), findMount(after, path)];
     if (!old?.holdsData) continue;
-    const locationIn = (mount: Mount) => mount.source + path.slice(mount.path.length);
+    const locationIn = (mount: DataMount) => mount.source + path.slice(mount.path.length);
     if (next !== undefined && locationIn(next) === locationIn(old)) continue;
     const isEmpty = next?.kind === 'volume' && planned.storedVolumes?.has(next.source) === false;
     const effect =
@@ -89,40 +86,23 @@ export function* warnOfMountChanges(planned: PlannedObject): Iterable<string> {
 }
 
 /** Returns the innermost mount that contains `path`. Of two mounts at one path, the later hides the earlier. */
-function findMount(mounts: readonly Mount[], path: string): Mount | undefined {
+function findMount(mounts: readonly DataMount[], path: string): DataMount | undefined {
   return mounts
     .filter((one) => `${path}/`.startsWith(`${one.path}/`))
     .sort((a, b) => a.path.length - b.path.length)
     .at(-1);
 }
 
-/** Lists the mounts whose data outlives a task. */
-function listMounts(owner: string, spec: Pick<AppSpec, 'container' | 'pod' | 'sharedVolumes'>): readonly Mount[] {
-  const { container, pod, sharedVolumes = [] } = spec;
+function dataMountsOf(spec: AppSpec | JobSpec): readonly DataMount[] {
   const trim = (path: string) => path.replace(/(?<=.)\/$/, '');
-  const hostData = new Set(dataHostPathsOf(spec).map(trim));
-  const mount = (path: string, kind: Mount['kind'], source: string): Mount[] => [
-    { path: trim(path), kind, source: trim(source), holdsData: kind !== 'host path' || hostData.has(trim(source)) },
-  ];
-  const own = new Set(persistentVolumesOf(spec).map(({ containerPath }) => containerPath));
-  const bind = (path: string, source: string) => {
-    if (source.startsWith('/')) return mount(path, 'host path', source);
-    return own.has(source.split('/')[0] ?? '') ? mount(path, 'volume', `${owner}:${source}`) : [];
-  };
-  if (pod !== undefined)
-    return pod.containers.flatMap(({ name: prefix, volumeMounts }) =>
-      volumeMounts.flatMap(({ mountPath, name }) =>
-        bind(`${prefix}:${mountPath}`, pod.volumes.find((one) => one.name === name)?.host ?? name),
-      ),
-    );
-  const volumes = container?.volumes ?? [];
-  const bound = new Set(volumes.flatMap((one) => ('hostPath' in one ? one.hostPath : [])));
-  return [
-    ...sharedVolumes.flatMap(({ containerPath, volume }) => mount(containerPath, 'volume', volume)),
-    ...[...own].flatMap((name) => (bound.has(name) ? [] : bind(name, name))),
-    ...volumes.flatMap((one) => {
-      if ('external' in one) return mount(one.containerPath, 'driver volume', one.external.name);
-      return 'hostPath' in one ? bind(one.containerPath, one.hostPath) : [];
-    }),
-  ];
+  return listMounts(spec).map((mount) => {
+    const { container, isWritable, kind, name, path, subpath = '' } = mount;
+    return {
+      path: trim(container === undefined ? path : `${container}:${path}`),
+      kind: kind === 'own volume' || kind === 'shared volume' ? 'volume' : kind,
+      source: trim(kind === 'own volume' ? `${nameOf(spec.id)}:${name}${subpath}` : name),
+      holdsData: holdsData(mount),
+      isWritable,
+    };
+  });
 }

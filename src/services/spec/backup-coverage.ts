@@ -3,16 +3,16 @@
  * backup commands all derive from `backupMountsOf`. Pure.
  */
 import type { AppSpec } from './app-spec.js';
-import { isDataHostPath, volumeMountPathOf } from './app-traits.js';
 import type { BackupSettings } from './common-spec.js';
 import type { JobSpec } from './job-spec.js';
+import { holdsData, listMounts } from './mounts.js';
 import { serviceNameOf } from './project-spec.js';
 import { splitSharedVolume } from './shared-volumes.js';
 import type { FieldError } from './spec-errors.js';
 
 export interface BackupMount {
   /** The app such as `shop/db`, or the shared volume such as `shop:data`. Undefined if no backup can cover the mount. */
-  readonly app?: string;
+  readonly app: string | undefined;
   /** The name of the volume, or the path on the agent. */
   readonly name: string;
   /** The path in the container. */
@@ -26,28 +26,15 @@ type Settings = Pick<BackupSettings, 'exclude'> | undefined;
 
 /** Returns the service's persistent and shared volumes, and its writable host paths and driver volumes. */
 export function backupMountsOf(spec: AppSpec | JobSpec, settings: Settings): readonly BackupMount[] {
-  return Array.from(listMounts(spec), (mount) => {
-    const label = `${serviceNameOf(spec.id).replace(/^\//, '')}:${mount.path}`;
-    return { ...mount, label, isExcluded: [mount.name, label].some((one) => settings?.exclude?.includes(one)) };
-  });
-}
-
-function* listMounts(spec: AppSpec | JobSpec): Iterable<Pick<BackupMount, 'app' | 'name' | 'path'>> {
-  const workload = 'run' in spec ? spec.run : spec;
-  for (const { containerPath: path, volume } of workload.sharedVolumes ?? [])
-    yield { app: volume, name: splitSharedVolume(volume).name, path };
-  for (const volume of workload.container?.volumes ?? []) {
-    const path = volume.containerPath;
-    if ('persistent' in volume) yield { app: spec.id.slice(1), name: path, path: volumeMountPathOf(workload, path) };
-    if ('external' in volume && volume.mode === 'RW') yield { name: volume.external.name, path };
-    if ('hostPath' in volume && volume.mode === 'RW' && isDataHostPath(volume.hostPath))
-      yield { name: volume.hostPath, path };
-  }
-  const pod = 'run' in spec ? undefined : spec.pod;
-  for (const { mountPath: path, name, readOnly } of pod?.containers.flatMap((one) => one.volumeMounts) ?? []) {
-    const host = pod?.volumes.find((one) => one.name === name)?.host ?? '';
-    if (readOnly !== true && isDataHostPath(host)) yield { name: host, path };
-  }
+  return listMounts(spec)
+    .filter(holdsData)
+    .map(({ kind, name: source, path }) => {
+      const shared = kind === 'shared volume' ? source : undefined;
+      const app = kind === 'own volume' ? spec.id.slice(1) : shared;
+      const name = shared === undefined ? source : splitSharedVolume(shared).name;
+      const label = `${serviceNameOf(spec.id).replace(/^\//, '')}:${path}`;
+      return { app, name, path, label, isExcluded: [name, label].some((one) => settings?.exclude?.includes(one)) };
+    });
 }
 
 /** Returns a warning for each writable mount that no backup can cover, unless it is excluded. */

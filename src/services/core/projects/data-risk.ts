@@ -4,8 +4,9 @@ import { sh } from '../../../base/text/shell-word.js';
 import type { App } from '../../api/records/apps.js';
 import type { Release, VolumeWriter } from '../../api/records/projects.js';
 import { isRenamed } from '../../plan/mount-changes.js';
-import { persistentVolumesOf, volumeMountPathOf } from '../../spec/app-traits.js';
+import { persistentVolumesOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
+import { listMounts } from '../../spec/mounts.js';
 import { type ProjectSpec, projectNameOf, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { findService, hasImages, imagesOfService, isDeployedAs, needsOf, targetOf } from '../model/releases.js';
 import { deployedServiceOf, findProject } from '../state/projects.js';
@@ -187,14 +188,6 @@ export function writableVolumesOf(service: ServiceSpec, { name, volumes }: Proje
 
 type Mount = readonly [path: string, volume: string];
 
-function writableMountsOf(service: ServiceSpec): readonly Mount[] {
-  const spec = service.kind === 'app' ? service.spec : service.spec.run;
-  return [...(spec.sharedVolumes ?? []), ...(spec.container?.volumes ?? [])].flatMap((one): readonly Mount[] => {
-    if (!('mode' in one) || one.mode !== 'RW') return [];
-    const path = one.containerPath;
-    if ('volume' in one) return [[path, one.volume]];
-    if ('persistent' in one) return [[volumeMountPathOf(spec, path), path]];
-    if ('external' in one) return [[path, one.external.name]];
-    return 'hostPath' in one && one.hostPath.startsWith('/') ? [[path, one.hostPath]] : [];
-  });
+function writableMountsOf({ spec }: ServiceSpec): readonly Mount[] {
+  return listMounts(spec).flatMap(({ isWritable, name, path }) => (isWritable ? [[path, name] as const] : []));
 }

@@ -10,7 +10,7 @@ import type { HostPathHomes } from '../../api/records/apps.js';
 import type { Instance, InstancePlacement } from '../../api/records/instances.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
-import { valueMeetsConstraint } from '../../placement/fixed-constraints.js';
+import { hostConstraintsOf, valueMeetsConstraint } from '../../placement/fixed-constraints.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -57,9 +57,7 @@ export function recordHomes(context: ServicesContext, appEntry: AppEntry): void 
     agents.splice(agents.indexOf(to), 1);
     agents[agents.indexOf(from)] = to;
     // Only a choice of hosts names other data. Another constraint may exclude the home by accident.
-    const isRequested = resourceProfileOf(spec).fixed.some(
-      (one) => ['hostname', '@hostname'].includes(one[0]) && !valueMeetsConstraint(one, from.host),
-    );
+    const isRequested = hostConstraintsOf(spec).some((one) => !valueMeetsConstraint(one, from.host));
     if (!isRequested) move = { from: move?.from ?? from.host, to: to.host, at: now.unixMs };
   }
   if (JSON.stringify({ agents, move }) === JSON.stringify(appEntry.homes)) return;
