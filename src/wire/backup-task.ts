@@ -15,6 +15,8 @@ export const BACKUP_INIT_VARIABLE = 'MESOCTL_BACKUP_INIT';
 export const BACKUP_SHRINK_VARIABLE = 'MESOCTL_BACKUP_ACCEPT_SHRINK';
 /** The environment variable that marks a backup which the schedule has started. */
 export const BACKUP_SCHEDULED_VARIABLE = 'MESOCTL_BACKUP_SCHEDULED';
+/** The exit status of a requested backup that was saved, but found a collapse in a volume's size. Its run succeeds. */
+export const BACKUP_SHRUNK_STATUS = 65;
 
 /** With a volume's mount path appended, the task label that holds the shell command which copies that volume. */
 export const BACKUP_COMMAND_LABEL_PREFIX = 'mesoctl.backup-command:';

@@ -7,6 +7,7 @@
 import { backoffMs } from '../../base/backoff.js';
 import { shallowMerge } from '../../base/merged.js';
 import { exitStatusOf } from '../../client/task-exit.js';
+import { BACKUP_PLAN_VARIABLE, BACKUP_SHRUNK_STATUS } from '../../wire/backup-task.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import { isImageFailure, parseFailureCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -192,7 +193,8 @@ export function endTask(run: Run, { isExcused, reason, state }: TaskEnd, at: num
   const isLost = hasLostAgent(taskEnd);
   const ended = withAgentLost(isGangMember ? { ...run, ...result, taskEnd } : shallowMerge(run, result), isLost);
   const isPreempted = reason === 'REASON_CONTAINER_PREEMPTED';
-  if (state === 'TASK_FINISHED' && !isPreempted) return finishRun(ended, 'succeeded', at);
+  const isSaved = ended.exitStatus === BACKUP_SHRUNK_STATUS && BACKUP_PLAN_VARIABLE in run.spec.run.env;
+  if ((state === 'TASK_FINISHED' || isSaved) && !isPreempted) return finishRun(ended, 'succeeded', at);
   if (run.ending !== undefined) return finishRun(ended, run.ending, at);
   if (reason === 'REASON_MAX_COMPLETION_TIME_REACHED') return finishRun(ended, 'timed-out', at);
   if (isGangMember) return finishRun(ended, 'failed', at);

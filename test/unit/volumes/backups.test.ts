@@ -238,7 +238,10 @@ describe('a run with an earlier backup', () => {
         ...restic,
       },
       ...more,
-    }).catch((error: Error) => lines.push(describeFailure(error).replace('The backup failed: ', '')));
+    }).then(
+      (status) => status === 0 || lines.push(`status ${status}`),
+      (error: Error) => lines.push(describeFailure(error).replace('The backup failed: ', '')),
+    );
     return lines.join('\n');
   }
 
@@ -299,6 +302,16 @@ describe('a run with an earlier backup', () => {
     );
     expect(await backUp({ bytes: MB, earlier }, { isScheduled: true })).toContain('\nforget');
   });
+
+  it.each([1, 2])(
+    'reports a collapse to %i entries by its status, if the scheduler knows that status',
+    async (entries) => {
+      const collapsed = { bytes: 0, entries, earlier: { bytes: 3 * MB } };
+      expect(await backUp(collapsed, { cluster: 'c' })).toMatch(/\nstatus 65$/);
+      for (const run of [{}, { cluster: 'c', acceptsShrink: true }])
+        expect(await backUp(collapsed, run)).not.toContain('status');
+    },
+  );
 
   it('retains the backup before a collapse, until the data is back or the size is accepted', async () => {
     const collapsed = {

@@ -23,7 +23,7 @@ async function main(signal: AbortSignal): Promise<void> {
   );
   if (/^(local:)?[^/:][^:]*$/.test(settings.RESTIC_REPOSITORY ?? ''))
     throw new Error('RESTIC_REPOSITORY is a relative path, which would be deleted with the sandbox: use a URL');
-  await runBackup({
+  process.exitCode = await runBackup({
     ...JSON.parse(plan),
     role,
     createsRepository: Boolean(process.env[BACKUP_INIT_VARIABLE]),

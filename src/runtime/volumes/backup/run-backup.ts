@@ -2,7 +2,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { getErrorMessage } from '../../../base/error.js';
 import { formatBytes, formatElapsedMs } from '../../../base/text/format.js';
-import { type BackupPlan, type BackupVolume, KEEP_PERIODS } from '../../../wire/backup-task.js';
+import { BACKUP_SHRUNK_STATUS, type BackupPlan, type BackupVolume, KEEP_PERIODS } from '../../../wire/backup-task.js';
 import type { RemoteClone } from './clone-socket.js';
 import {
   differ,
@@ -43,7 +43,8 @@ export function describeFailure(error: unknown): string {
   return `${error instanceof CollapseError ? 'The backup was saved, but' : 'The backup failed:'} ${getErrorMessage(error)}`;
 }
 
-export async function runBackup(run: BackupRun): Promise<void> {
+/** Resolves to the task's exit status once the backup is saved. */
+export async function runBackup(run: BackupRun): Promise<number> {
   const { cluster, log, restic, role, uncovered = [], volumes } = run;
   if (run.createsRepository) await createRepository(run);
   const unreadable: string[] = [];
@@ -76,7 +77,7 @@ export async function runBackup(run: BackupRun): Promise<void> {
     log(
       `Warning: the volume "${before.name}" has shrunk from ${formatBytes(before.bytes)}, so backup ${before.backup} is retained. Stop its services and run "mesoctl volume restore ${before.app.split(':')[0]} ${before.backup} --replace", or run "mesoctl volume backup ${before.app} --accept-shrink"`,
     );
-  // The warnings of a scheduled run go unread, so it fails to raise a problem.
+  // The warnings of a scheduled run go unread, so it removes no backup.
   if (run.isScheduled && pinned.length > 0)
     throw new CollapseError('a volume has shrunk. Follow the warning in this log');
   // Skip retention if a snapshot is unreadable, because its backup would look incomplete and be removed.
@@ -84,11 +85,14 @@ export async function runBackup(run: BackupRun): Promise<void> {
     throw new Error(
       `cannot read the earlier snapshots ${unreadable.join(', ')}, so none was removed: run "restic check"`,
     );
-  if (isEmpty && !isBlank) return log('Warning: the volumes are empty, so no earlier backup was removed.');
-  await applyRetention(run, earlier, complete, pinned).catch((error: unknown) => {
-    if (!(error instanceof LockedError)) throw error;
-    log(`Warning: old backups stay until the next run, because ${error.message}`);
-  });
+  if (isEmpty && !isBlank) log('Warning: the volumes are empty, so no earlier backup was removed.');
+  else
+    await applyRetention(run, earlier, complete, pinned).catch((error: unknown) => {
+      if (!(error instanceof LockedError)) throw error;
+      log(`Warning: old backups stay until the next run, because ${error.message}`);
+    });
+  // A scheduler before 0.4.0, which names no cluster, would take this status for a failure.
+  return pinned.length > 0 && cluster !== undefined ? BACKUP_SHRUNK_STATUS : 0;
 }
 
 /** Returns the last backup before the volume's data collapsed to `bytes`, unless that is accepted or repaired. */

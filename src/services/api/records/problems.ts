@@ -31,8 +31,8 @@ export const SEVERITIES = {
   /** The last run of a job failed, timed out or was missed. */
   'run-failed': 'bad',
   /**
-   * A backup job's last run failed, was missed, or is still active when the next is due. Also reported for an app whose
-   * backup job was refused.
+   * A backup job's last run failed, was missed, found a collapse in size, or is still active when the next is due.
+   * Also reported for an app whose backup job was refused.
    */
   'backup-stale': 'bad',
   /** An agent cannot create sandboxes, or repeatedly fails to launch tasks that start on other agents. */

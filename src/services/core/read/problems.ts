@@ -5,6 +5,7 @@
 
 import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
+import { BACKUP_SHRUNK_STATUS } from '../../../wire/backup-task.js';
 import { canNeverStart, describeWaitReason } from '../../api/messages/queue-messages.js';
 import { describeSecretUpdate, describeUnavailableSecret } from '../../api/messages/secret-messages.js';
 import { type App, isRolloutActive } from '../../api/records/apps.js';
@@ -262,12 +263,17 @@ export function findJobProblem(
   return toProblem('job', spec.id, { code: 'run-skipped', summary: 'skipped a run', cause, since: newest.dueAt });
 }
 
-/** Reports a stale backup if a run has failed or was skipped since the last successful one. */
+/** Reports a stale backup if a run has failed or was skipped since the last successful one, or if that found a collapse. */
 function diagnoseBackup(runs: readonly Run[]): Diagnosis | undefined {
   const ended = runs.filter((run) => isRunFinished(run) && run.state !== 'stopped');
   const success = ended.findIndex(({ state }) => state === 'succeeded');
   const [last, ...earlier] = success < 0 ? ended : ended.slice(0, success);
-  if (last === undefined) return undefined;
+  if (last === undefined) {
+    const { endedAt: since = 0, exitStatus, jobId } = ended[0] ?? {};
+    if (exitStatus !== BACKUP_SHRUNK_STATUS) return undefined;
+    const cause = `"mesoctl job logs ${jobId}" shows how to restore it or accept its size`;
+    return { code: 'backup-stale', summary: 'has saved a volume that has lost most of its data', cause, since };
+  }
   const { dueAt, endedAt = dueAt } = earlier.at(-1) ?? last;
   const summary = `${FAILED_RUNS[last.state] ?? 'skipped a run'}, so its backup is stale`;
   return { code: 'backup-stale', summary, cause: last.message, since: endedAt };

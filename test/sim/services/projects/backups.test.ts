@@ -392,3 +392,20 @@ it('marks the task of a scheduled backup, but not that of a requested one', () =
     .map((run) => buildRunPlacementDemand(run, '', []).waiting[0]?.extraEnv?.[BACKUP_SCHEDULED_VARIABLE]);
   expect(new Set(marks)).toEqual(new Set(['true', undefined]));
 });
+
+it('takes a requested backup that finds a collapse for a success, and a problem until the next one', () => {
+  const { backUp, jobs, scenario, world } = start(withData(sharing('db', ['data'])));
+  backUp();
+  const job = () => jobs()[0] ?? expect.unreachable();
+  const problem = () => findJobProblem(job(), world.core.jobs, world.core.view.secrets, world.unixMs)?.code;
+  world.overrides.set(job().spec.run.cmd ?? '', 'serve');
+  world.submitJobChange({ type: 'run-job', jobId: job().spec.id });
+  scenario.rest();
+  const run = () => world.core.jobs.runsOf(job().spec.id)[0] ?? expect.unreachable();
+  world.cluster.update(run().taskId, 'TASK_FAILED', { message: 'Command exited with status 65' });
+  scenario.rest();
+  world.restart();
+  expect([run().state, problem()]).toEqual(['succeeded', 'backup-stale']);
+  backUp();
+  expect(problem()).toBeUndefined();
+});
