@@ -16,7 +16,7 @@ import { confirm, confirmByName } from '../input/confirm.js';
 import { type ServicesSession, send } from '../services/services-session.js';
 import { checkHiddenFiles } from './hidden-files.js';
 import { printPlan } from './print-plan.js';
-import { fetchApps, fetchProject } from './show-project.js';
+import { fetchProject } from './show-project.js';
 import { awaitRelease } from './wait-for-release.js';
 
 /** Sends a project action, waits for the resulting release, and returns the exit status. */
@@ -79,6 +79,14 @@ async function showRollbackPlan(
       `warning: the restored secret versions may have been revoked. ${isDryRun ? 'To keep the current ones, add' : 'If so, deploy the current ones again, and roll back with'} --keep-secrets.`,
     );
   return plan;
+}
+
+/** Returns the reports of the apps among `services`, for warnings. It skips those that it cannot read. */
+async function fetchApps(services: readonly { id: string; kind: string }[], session: ServicesSession) {
+  const reads = services
+    .filter(({ kind }) => kind === 'app')
+    .map(({ id }) => send(session, (signal) => session.services.app(`/${id}`, signal)).catch(() => undefined));
+  return (await Promise.all(reads)).filter((report) => report !== undefined);
 }
 
 /** Names the jobs with active runs. These outlast a stop of their project, and keep its volumes in use. */

@@ -1,5 +1,6 @@
 /** Implements `project list`, `show` and `history`, and `why project`. */
 import { MesoError } from '../../base/error.js';
+import { projectNameOf } from '../../services/api/definitions.js';
 import { toSymptom } from '../../services/api/messages/symptom.js';
 import type { ProjectResource } from '../../services/api/projects.js';
 import type { ServiceProblem } from '../../services/api/records/problems.js';
@@ -23,18 +24,15 @@ const ROW_PARTS = {
   empty: { text: 'No projects yet.', hint: 'Try: mesoctl project deploy -f compose.yaml' },
 };
 
-const DATA_PROBLEMS: readonly ServiceProblem['code'][] = ['data-left-behind', 'backup-missing', 'backup-stale'];
+const DATA_PROBLEMS: readonly ServiceProblem['code'][] = [
+  'data-left-behind',
+  'volume-unavailable',
+  'backup-missing',
+  'backup-stale',
+];
 
 export async function fetchProject(name: string, session: ServicesSession): Promise<ProjectResource> {
   return (await send(session, (signal) => session.services.native.project({ name }, signal))) ?? notFound(name);
-}
-
-/** Returns the reports of the apps among `services`, for warnings. It skips those that it cannot read. */
-export async function fetchApps(services: readonly { id: string; kind: string }[], session: ServicesSession) {
-  const reads = services
-    .filter(({ kind }) => kind === 'app')
-    .map(({ id }) => send(session, (signal) => session.services.app(`/${id}`, signal)).catch(() => undefined));
-  return (await Promise.all(reads)).filter((report) => report !== undefined);
 }
 
 function notFound(name: string): never {
@@ -82,18 +80,24 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
   rejectInapplicableTaskFlags('project', flags);
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async (session) => {
-    const { name: id, release, services, verdict: current } = await fetchProject(reference, session);
+    const { name: id, release, verdict: current } = await fetchProject(reference, session);
     // If the services are healthy but the last release has not succeeded, as after a rollback, explains that release.
     const verdict = current.state === 'ok' && release.verdict.state !== 'ok' ? release.verdict : current;
-    // Services that are ready can still have problems with their data or backups.
-    const apps = verdict.state === 'ok' ? await fetchApps(services, session) : [];
-    const problems = apps.flatMap(({ problem }) =>
-      problem && DATA_PROBLEMS.includes(problem.code) ? toSymptom(problem) : [],
-    );
+    // Services that are ready or stopped can still have problems with their data or backups. The most urgent comes last,
+    // because its advice replaces the others'.
+    const report =
+      verdict.state === 'ok' ? await send(session, (signal) => session.services.problems(signal)) : undefined;
+    const problems = (report?.problems ?? [])
+      .filter((one) => DATA_PROBLEMS.includes(one.code) && projectNameOf(one.id) === id)
+      .map(toSymptom)
+      .reverse();
     const explanation = withEvidence(
       explainVerdict(verdict),
-      ...problems.map(({ advice, title }) =>
-        toEvidence(`The ${title}.`, { text: advice?.text ?? 'Check that app.', commands: advice?.commands ?? [] }),
+      ...problems.map(({ advice, reason, title }) =>
+        toEvidence(`The ${title}${reason ? `: ${reason}` : ''}.`, {
+          text: advice?.text ?? 'Check its details.',
+          commands: advice?.commands ?? [],
+        }),
       ),
     );
     const json = { ...whyExplanationToJson({ kind: 'project', id, state: release.state }, explanation), verdict };

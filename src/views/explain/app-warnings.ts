@@ -2,6 +2,7 @@
 import { sh } from '../../base/text/shell-word.js';
 import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
 import { describeSecretUpdate } from '../../services/api/messages/secret-messages.js';
+import { HELD_DATA_ADVICE } from '../../services/api/messages/symptom.js';
 import type { AppReport } from '../../services/api/reports.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { explainUnavailableSecret } from '../fields/services/secret-explanations.js';
@@ -42,6 +43,8 @@ function explainProblem({ problem, spec, verdict }: AppReport): WhyExplanation |
       });
     case 'backup-missing':
       return toEvidence(summary, { text: 'Back up that data, or exclude it.', commands: ['mesoctl volume list'] });
+    case 'volume-unavailable':
+      return toEvidence(summary, HELD_DATA_ADVICE);
     case 'data-left-behind':
     case 'unplaced':
     case 'secret-outdated':

@@ -9,12 +9,13 @@ import { dueTimeText } from '../../services/api/messages/due-time.js';
 import { describePlan, shortRunName } from '../../services/api/messages/queue-messages.js';
 import { findDecidingRun } from '../../services/api/records/jobs.js';
 import type { JobReport, RunReport } from '../../services/api/reports.js';
+import { BACKUP_SHRUNK_STATUS } from '../../wire/backup-task.js';
 import type { Response_List } from '../../wire/gen/mesoctl-api.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { isRunActive, isSuspended, memberCountsText, runMessageText } from '../fields/services/job.js';
 import { explainUnavailableSecret } from '../fields/services/secret-explanations.js';
 import { explainPlacement } from './explain-placement.js';
-import { type ExplainClient, explainVerdict, withEvidence } from './explanation.js';
+import { type ExplainClient, explainVerdict, toEvidence, withEvidence } from './explanation.js';
 import { explainImpairedTasks } from './impaired-tasks.js';
 
 /** The maximum number of tasks that an array or gang has at a time. */
@@ -27,7 +28,19 @@ export async function explainJob(
   signal: AbortSignal,
 ): Promise<WhyExplanation> {
   const run = report.awaitedSecret === undefined ? findDecidingRun(report.runs) : undefined;
-  return withEvidence(explainJobState(report, nowMs), run && (await queryCluster(run, client, nowMs, signal)));
+  // Only the run of a backup succeeds with this status.
+  const collapse =
+    run?.state === 'succeeded' &&
+    run.exitStatus === BACKUP_SHRUNK_STATUS &&
+    toEvidence('The saved volume has lost most of its data.', {
+      text: 'Restore it or accept its size, as the log describes.',
+      commands: [sh`mesoctl job logs ${run.jobId}`],
+    });
+  return withEvidence(
+    explainJobState(report, nowMs),
+    collapse,
+    run && (await queryCluster(run, client, nowMs, signal)),
+  );
 }
 
 /** Queries the master about a waiting run, and the agent about a running one. */

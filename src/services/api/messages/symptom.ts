@@ -7,6 +7,11 @@ import type { ServiceProblem } from '../records/problems.js';
 export const HOST_PATH_REMEDY =
   'To return, pin the service to that host with "node.hostname == HOST" in deploy.placement.constraints, or with "where", and deploy. If all agents share the path, the next release that restarts the service clears this problem.';
 
+export const HELD_DATA_ADVICE = {
+  text: 'Restore or import the volume. If you start the app first, it waits, and "mesoctl why app" lists the commands.',
+  commands: ['mesoctl volume list'],
+};
+
 export function toSymptom(problem: ServiceProblem): Symptom {
   const { agentId, cause, code, id, kind, severity, since, summary } = problem;
   return {
@@ -49,6 +54,7 @@ function adviseOn({ code, id, kind }: ServiceProblem): ProblemAdvice {
       commands: [sh`mesoctl project history ${name}`],
     };
   if (code === 'data-left-behind') return { text: HOST_PATH_REMEDY, commands: ['mesoctl agent list'] };
+  if (code === 'volume-unavailable') return HELD_DATA_ADVICE;
   if (code === 'outdated') return { text: 'Finish the deployment.', commands: [sh`mesoctl app resume ${name}`] };
   return { commands: [sh`mesoctl why ${kind} ${name}`] };
 }

@@ -39,6 +39,8 @@ export const SEVERITIES = {
   'launches-failing': 'bad',
   /** New tasks cannot launch, because a secret is missing, forbidden or lost. */
   'secret-unavailable': 'waiting',
+  /** A stopped app has a volume that is lost, or that awaits a restore. */
+  'volume-unavailable': 'waiting',
   outdated: 'waiting',
   /** A deployment has made no progress for `STALLED_MS`. */
   stalled: 'waiting',

@@ -7,6 +7,7 @@ import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { BACKUP_SHRUNK_STATUS } from '../../../wire/backup-task.js';
 import { canNeverStart, describeWaitReason } from '../../api/messages/queue-messages.js';
+import { describeVolumeWait } from '../../api/messages/reservation-messages.js';
 import { describeSecretUpdate, describeUnavailableSecret } from '../../api/messages/secret-messages.js';
 import { type App, isRolloutActive } from '../../api/records/apps.js';
 import { uuidOf } from '../../api/records/instance-id.js';
@@ -14,6 +15,7 @@ import type { Instance } from '../../api/records/instances.js';
 import { isRunFinished, type Job, type Run } from '../../api/records/jobs.js';
 import { type AppState, SEVERITIES, type ServiceProblem } from '../../api/records/problems.js';
 import type { Project } from '../../api/records/projects.js';
+import { dataHoldOf } from '../../api/records/reservations.js';
 import type { Verdict } from '../../api/verdict.js';
 import { type AppFacts, findObstacle, RECENT_FAILURE_MS } from '../../plan/app-obstacle.js';
 import { isInCrashLoop } from '../../plan/failure-streak.js';
@@ -24,7 +26,8 @@ import type { SecretCatalogView } from '../model/secret-catalog.js';
 import type { FailingAgent, OrphanedReservation, ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import { STALLED_MS } from '../rollouts/rollouts.js';
-import { backupNamesOf, isBackupJob } from '../state/backup-jobs.js';
+import { backupNamesOf, findSurplusCopies, isBackupJob } from '../state/backup-jobs.js';
+import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
 import { appFactsOf, isReadyInstance } from './app-facts.js';
 import { appSecretStatuses, findSecretAwaitedByRuns } from './secret-reports.js';
 
@@ -71,6 +74,7 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
     diagnoseCapacity(snapshot) ??
     diagnoseDeployment(snapshot) ??
     diagnoseHostPathMove(snapshot) ??
+    diagnoseHeldData(snapshot) ??
     diagnoseRefusedBackup(snapshot) ??
     diagnoseWarnings(snapshot) ??
     diagnoseMissingBackup(view.backupGaps, app);
@@ -187,6 +191,26 @@ function diagnoseHostPathMove({ spec, view }: AppSnapshot): Diagnosis | undefine
   if (move === undefined) return undefined;
   const cause = `${move.from} could not take it, so it started on ${move.to} without what it wrote to ${dataHostPathsOf(spec).join(', ')}`;
   return { code: 'data-left-behind', summary: `has moved away from its data on ${move.from}`, cause, since: move.at };
+}
+
+/** Reports the data on which a stopped app could not start. An app that wants instances is down instead. */
+function diagnoseHeldData({
+  app,
+  reservations = [],
+  sharedVolumes = [],
+  view,
+  wanted,
+}: AppSnapshot): Diagnosis | undefined {
+  if (wanted > 0 || !view.hasAgentList) return undefined;
+  const own = reservations.filter((one) => isReservationRetained(one) && holdsData(one));
+  const copy = [...sharedVolumes.flatMap(({ current }) => current ?? []), ...own].find(
+    (one) =>
+      hasCurrentData(one) &&
+      (dataHoldOf(one) || one.obstacle === 'absent') &&
+      !findSurplusCopies(view, app.spec.id).has(one.instanceId),
+  );
+  const details = { summary: 'is stopped, and cannot start on its data', since: Date.parse(app.version) };
+  return copy && { code: 'volume-unavailable', cause: describeVolumeWait(copy), ...details };
 }
 
 function diagnoseWarnings(snapshot: AppSnapshot): Diagnosis | undefined {

@@ -110,6 +110,17 @@ describe.each(['shared', 'per-instance'])('a service with %s volumes', (kind) =>
     expect(shop.tasks).toEqual([expect.stringMatching(way === 'import' ? 'db a3' : 'db')]);
   });
 
+  it('has a problem while it is stopped only if its volume is lost', () => {
+    const shop = new Shop(fileOf(kind));
+    shop.release({ action: 'stop' });
+    expect(shop.problem).toBeUndefined();
+    shop.loseAgent();
+    expect(shop.problem).toMatchObject({ code: 'volume-unavailable', cause: expect.stringContaining(' on a') });
+    shop.importElsewhere();
+    shop.rest();
+    expect(shop.problem).toBeUndefined();
+  });
+
   it('waits for a volume that was lost while its project was deleted', () => {
     const shop = new Shop(fileOf(kind));
     shop.request({ action: 'delete', deletesVolumes: false });
