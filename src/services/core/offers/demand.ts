@@ -61,6 +61,7 @@ export function buildAppPlacementDemands(
     const { configId, homeIds, imageDigests, secretVersions, spec } = wanted;
     const byStatus = appEntry.instanceIndex.of(configId);
     const isPinned = appEntry.slots !== undefined;
+    const resident = isResidentApp(spec) ? residentDemandOf(state, appEntry, byStatus.waiting) : undefined;
     const isCounted = !isPinned && hasCountedConstraints(spec.constraints);
     return {
       id: spec.id,
@@ -85,8 +86,9 @@ export function buildAppPlacementDemands(
       delegatesCheck:
         state.probed.isBusy && !appEntry.hasFailedDelegatedCheck && findDelegableCheck(spec) !== undefined,
       enforcesRole: state.groups.get(`/${spec.id.split('/')[1]}`)?.enforceRole === true,
-      ...(homeIds.length > 0 && homeDemandOf(homeIds, byStatus.waiting)),
-      ...(isResidentApp(spec) ? residentDemandOf(state, appEntry, byStatus.waiting) : {}),
+      ...resident,
+      ...(homeIds.length > 0 &&
+        homeDemandOf(homeIds, resident?.waiting ?? waitingOf(byStatus.waiting, homeIds.length))),
     };
   });
   return isResidentApp(appEntry.app.spec) ? withOneVolumeCreator(demands) : demands;
@@ -199,9 +201,8 @@ function pinnedTasksOf(
 }
 
 /** Pins one waiting task to each home agent. The other tasks follow once those are placed. */
-function homeDemandOf(homeIds: readonly string[], instances: ReadonlyMap<string, Instance>): Partial<PlacementDemand> {
-  const tasks = waitingOf(instances, homeIds.length);
-  return { waiting: [], pinned: new Map(tasks.map((task, i) => [homeIds[i] ?? '', task])) };
+function homeDemandOf(homeIds: readonly string[], tasks: readonly WaitingTask[]): Partial<PlacementDemand> {
+  return { waiting: [], pinned: new Map(tasks.slice(0, homeIds.length).map((task, i) => [homeIds[i] ?? '', task])) };
 }
 
 /**
@@ -209,9 +210,11 @@ function homeDemandOf(homeIds: readonly string[], instances: ReadonlyMap<string,
  * volume that violates a constraint cannot be moved.
  */
 function withOneVolumeCreator(demands: readonly PlacementDemand[]): readonly PlacementDemand[] {
-  const configIds = demands.filter(({ waiting }) => waiting.length > 0).map(({ configId }) => configId);
+  const configIds = demands
+    .filter(({ pinned, waiting }) => waiting.length > 0 || pinned?.size)
+    .map(({ configId }) => configId);
   const newest = configIds.sort().at(-1);
-  return demands.map((demand) => (demand.configId === newest ? demand : { ...demand, waiting: [] }));
+  return demands.map((demand) => (demand.configId === newest ? demand : { ...demand, waiting: [], pinned: undefined }));
 }
 
 /**

@@ -23,6 +23,7 @@ import { launchKeyOf } from '../state/launch-failures.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
+import { reservationPlacementsOf } from './residents.js';
 
 type Stops = ReconcileDecision['end'];
 type Home = HostPathHomes['agents'][number];
@@ -92,13 +93,16 @@ function locate({ agents, hasAgentList }: ServicesState, home: Home): Home {
 export function listAwaitedHomes(state: ServicesState, appEntry: AppEntry, configId: string): readonly string[] {
   const { app, homes, homeWait, instances } = appEntry;
   const spec = homes && appEntry.appOf(configId)?.spec;
-  if (!homes || !spec || spec.allAgents || isResidentApp(spec) || !hasHostData(appEntry, configId)) return [];
+  if (!homes || !spec || spec.allAgents || spec.sharedVolumes || !hasHostData(appEntry, configId)) return [];
   const live = [...instances.values()].filter(({ phase }) => phase !== 'stopping');
-  const placed = placesOf(live.filter((one) => one.configId === configId));
+  // An instance with volumes of its own returns to those, so only its first placement needs a home.
+  const reserved = isResidentApp(spec) ? reservationPlacementsOf(state, appEntry) : undefined;
+  if (reserved && live.every(({ id }) => state.reservations.get(id) !== undefined)) return [];
+  const placed = reserved ?? placesOf(live.filter((one) => one.configId === configId));
   const total = app.spec.instances;
   const wanted = homes.agents.slice(0, total);
   const counted = new CountedConstraints(spec.constraints, { placed, total, candidates: () => [] });
-  const avoided = state.launchFailures.avoidedBy(launchKeyOf(spec.id, configId));
+  const avoided = reserved ? appEntry.avoidedAgents : state.launchFailures.avoidedBy(launchKeyOf(spec.id, configId));
   const isUsable = (id: string) => {
     const agent = state.agents.get(id);
     if (homeWait?.expired.includes(id) || avoided?.has(id) || agent?.isUnreachable) return false;
@@ -111,7 +115,7 @@ export function listAwaitedHomes(state: ServicesState, appEntry: AppEntry, confi
     return true;
   };
   // A task starts beside its predecessor only if it can neither fill a vacant home nor be an additional instance.
-  const vacant = subtract(wanted, placesOf(live));
+  const vacant = subtract(wanted, reserved ?? placesOf(live));
   const isOverlap = vacant.length === 0 && subtract(placed, wanted).length >= total - wanted.length;
   return [...new Set((isOverlap ? subtract(wanted, placed) : vacant).map(({ agentId }) => agentId))].filter(isUsable);
 }

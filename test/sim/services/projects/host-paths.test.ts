@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { appStatusOf } from '../../../../src/services/core/read/problems.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
+import { residentSpec } from '../resident-simulation.js';
 import { app } from './project-simulation.js';
 import { project, sharing, VolumeScenario } from './volume-scenario.js';
 
@@ -12,6 +13,12 @@ const mounting = (hostPath: string, mode: 'RO' | 'RW' = 'RW') =>
   ({ container: { type: 'MESOS', volumes: [{ containerPath: '/data', hostPath, mode }] } }) as const;
 const db = (given: Partial<AppSpec> = {}, name = 'db') =>
   app(name, 'serve', {}, { upgradeStrategy: STOP_FIRST, ...mounting('/srv/pg'), ...given });
+
+function withOwnVolume(given: Partial<AppSpec> = {}) {
+  const { container, unreachableStrategy } = residentSpec('/any', {}, { volumes: { wal: 10 } });
+  const volumes = [...(container?.volumes ?? []), ...mounting('/srv/pg').container.volumes];
+  return project([db({ container: { type: 'MESOS', volumes }, unreachableStrategy, ...given })]);
+}
 
 /** Starts the service on a2 without pinning it. Placement would otherwise prefer a1. */
 function start(given: Partial<AppSpec> = {}): VolumeScenario {
@@ -76,6 +83,7 @@ describe('a service with a writable host path', () => {
       'the addition of a shared volume',
       (scenario) => scenario.deploy(project([sharing('db', ['wal'], mounting('/srv/pg'))], { wal: 10 })),
     ],
+    ['the addition of a per-instance volume', (scenario) => scenario.deploy(withOwnVolume())],
   ])('stays on its agent after %s', (_, act) => {
     const scenario = start();
     act(scenario);
@@ -150,6 +158,19 @@ describe('a service with a writable host path', () => {
     });
     scenario.release({ action: 'restart' });
     expect(problemOf(scenario)).toBeUndefined();
+  });
+
+  test('creates the volumes of all its replicas on their agent', () => {
+    const scenario = start({ instances: 2 });
+    scenario.deploy(withOwnVolume({ instances: 2 }));
+    expect([scenario.tasks, problemOf(scenario)]).toEqual([['db a2', 'db a2'], undefined]);
+  });
+
+  test('moves with a problem if its agent has no room for it and a new volume', () => {
+    const scenario = start();
+    scenario.world.addAgent('a3', 8);
+    scenario.deploy(withOwnVolume({ cpus: 6 }));
+    expect([scenario.tasks, problemOf(scenario)?.code]).toEqual([['db a3'], 'data-left-behind']);
   });
 
   test('moves if its agent has no room, and does not return to the outdated directory', () => {
