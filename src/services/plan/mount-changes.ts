@@ -1,12 +1,14 @@
 /** Compares the data that an app or job has at each container path before and after a change. Pure. */
 
 import { BACKUP_COMMAND_LABEL_PREFIX } from '../../wire/backup-task.js';
-import { hostConstraintsOf, valueMeetsConstraint } from '../placement/fixed-constraints.js';
+import { hostConstraintsOf, isAgentOnlyConstraint, valueMeetsConstraint } from '../placement/fixed-constraints.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { dataHostPathsOf, persistentVolumesOf } from '../spec/app-traits.js';
+import { dataHostPathsOf, persistentVolumesOf, startsNewFirst } from '../spec/app-traits.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import { holdsData, listMounts } from '../spec/mounts.js';
+import type { ServiceDocument } from '../spec/native/document-schema.js';
+import { valueAt } from '../spec/native/request-draft.js';
 import type { PlannedApp, PlannedObject } from './plan-state.js';
 import { nameOf } from './planner.js';
 
@@ -57,6 +59,28 @@ function* warnOfHostChange({ before, spec }: PlannedApp, old: AppSpec): Iterable
   const left = hosts.filter((host) => !choice.every((one) => valueMeetsConstraint(one, host)));
   if (left.length > 0 || hosts.length === 0)
     yield `the new choice of hosts ${left.length > 0 ? 'starts' : 'may start'} it on other data in ${paths.join(', ')}. Its data stays on ${left.join(', ') || 'the agent where it last ran'}. Unless that is a network mount, copy it first`;
+}
+
+/** Warns of the ways in which a project's service may miss or damage the data in its host paths. */
+export function* warnOfHostPaths(
+  { kind, spec }: PlannedObject,
+  written: ServiceDocument | undefined,
+  services: readonly (AppSpec | JobSpec)[],
+): Iterable<string> {
+  if (kind === 'job') {
+    const ofApps = services.flatMap((one) => ('run' in one ? [] : dataHostPathsOf(one)));
+    const paths = dataHostPathsOf(spec.run).filter((path) => ofApps.includes(path));
+    if (paths.length > 0 && !spec.run.sharedVolumes && !spec.run.constraints.some(isAgentOnlyConstraint))
+      yield `the job may run on another agent than the app that keeps its data in ${paths.join(', ')}. Unless that is a network mount, pin both to one host, or use a volume`;
+    return;
+  }
+  const paths = dataHostPathsOf(spec);
+  const isChosen = [
+    ['rollout', 'max_extra'],
+    ['marathon', 'upgradeStrategy'],
+  ].some((at) => valueAt(written, at) !== undefined);
+  if (paths.length > 0 && startsNewFirst(spec) && !isChosen)
+    yield `an update runs the old and the new task on ${paths.join(', ')} at once, which can corrupt a database. Set "rollout: {min_ready: 0%, max_extra: 0%}" to stop the old one first, or set max_extra to confirm the overlap`;
 }
 
 /** Warns of each path that will start empty, on other data, or without its data. */

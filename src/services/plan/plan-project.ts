@@ -24,7 +24,7 @@ import type { FieldError, FieldPath } from '../spec/spec-errors.js';
 import { prefixWarningPaths } from '../spec/warnings.js';
 import { isDeferred } from './adoption.js';
 import { describePlannedObject } from './describe-plan.js';
-import { isRenamed } from './mount-changes.js';
+import { isRenamed, warnOfHostPaths } from './mount-changes.js';
 import { compareApp } from './plan-app.js';
 import { compareJob } from './plan-job.js';
 import type { PlannedObject, PlanState } from './plan-state.js';
@@ -139,10 +139,15 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
   if (unmatched.length > 0 && keep.every((name) => current?.services[name])) throw invalidFieldsError(unmatched);
   const uncovered = deployed.flatMap((spec) => warnOfUncoveredMounts(spec, document.backup));
   if (current?.backup && !document.backup) uncovered.push(BACKUP_REMOVAL_WARNING);
+  const ofHostPaths = objects.flatMap((one, i) => {
+    const { change, name = '' } = steps[i]?.entry ?? {};
+    const found = change === 'none' ? [] : [...warnOfHostPaths(one, document.services[name], deployed)];
+    return found.map((why) => ({ at: one.definition.at, why }));
+  });
   return {
     objects,
     backup: describeBackupChange(current?.backup, document.backup) || undefined,
-    warnings: [...warnings, ...unmatched, ...uncovered.map((why) => ({ at: [...at, 'backup'], why }))],
+    warnings: [...warnings, ...unmatched, ...ofHostPaths, ...uncovered.map((why) => ({ at: [...at, 'backup'], why }))],
     spec: toProjectSpec(document, Object.fromEntries(steps.map(({ entry, service }) => [entry.name, service]))),
     services: steps.map(({ entry }) => entry),
     images: steps.map(({ images }) => images),

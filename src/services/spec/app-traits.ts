@@ -74,6 +74,12 @@ export function isResidentApp(spec: Pick<AppSpec, 'container' | 'sharedVolumes'>
   return spec.sharedVolumes !== undefined || hasPersistentVolumes(spec);
 }
 
+/** Whether an update starts new tasks while old ones still run. */
+export function startsNewFirst(spec: AppSpec): boolean {
+  const { maximumOverCapacity, minimumHealthCapacity } = spec.upgradeStrategy;
+  return !spec.allAgents && !isResidentApp(spec) && (minimumHealthCapacity === 1 || maximumOverCapacity > 0);
+}
+
 /**
  * Returns whether the app has per-instance persistent volumes (`own`), only shared volumes, or neither. A deployment
  * that changes this kind stops all instances first.

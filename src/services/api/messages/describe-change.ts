@@ -3,7 +3,7 @@
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { replaceControlChars } from '../../../base/text/sanitize.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { isResidentApp, persistentVolumesOf } from '../../spec/app-traits.js';
+import { persistentVolumesOf, startsNewFirst } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import type { AppDocument, PodDocument } from '../../spec/native/document-schema.js';
 import { printNetwork } from '../../spec/native/ports.js';
@@ -148,9 +148,7 @@ function noRestartText(before: AppSpec, after: AppSpec): string {
 function restartText({ wanted }: AppReport, spec: AppSpec): string {
   if (wanted === 0) return '';
   if (spec.allAgents === true) return `Restarts ${formatCountWithNoun(wanted, 'instance')}, one agent at a time.`;
-  const { maximumOverCapacity, minimumHealthCapacity } = spec.upgradeStrategy;
-  const startsNewFirst = !isResidentApp(spec) && (minimumHealthCapacity === 1 || maximumOverCapacity > 0);
-  const order = startsNewFirst ? 'new ones first' : 'old ones first';
+  const order = startsNewFirst(spec) ? 'new ones first' : 'old ones first';
   return `Restarts ${formatCountWithNoun(wanted, 'instance')}, ${order}.`;
 }
 

@@ -174,6 +174,24 @@ describe('the data at a path', () => {
     expect((await planOf(shop(db, { volumes: { a: '16M' } }))).project.services[0].warnings.join()).toMatch(warning);
   });
 
+  it.each([
+    [{}, {}, /^an update runs the old and the new task on \/srv [^,]*,[^\n]*$/],
+    [{ rollout: { max_extra: '100%' } }, {}, /^$/],
+    [{ rollout: { min_ready: '0%', max_extra: '0%' } }, {}, /^$/],
+    [{ rollout: { max_extra: '100%' } }, { volumes: { d: { host: '/srv' } } }, /^the job may run on another agent/],
+    [{ rollout: { max_extra: '100%' } }, { volumes: { d: { host: '/srv' } }, where: { hostname: 'a1' } }, /^$/],
+    [{ rollout: { max_extra: '100%' } }, { volumes: { d: { host: '/other' } } }, /^$/],
+  ])('of a host path with the app %j and the job %j gets the warning %s once', async (app, job, warning) => {
+    const { deploy, planOf } = await start();
+    const db = { ...DB, volumes: { d: { host: '/srv' } }, ...app };
+    const document = shop({}, { services: { db, report: { ...DB, kind: 'job', ...job } } });
+    const warningsOf = async () =>
+      (await planOf(document)).warnings.map(({ message }: { message: string }) => message).join('\n');
+    expect(await warningsOf()).toMatch(warning);
+    await deploy(document);
+    expect(await warningsOf()).toBe('');
+  });
+
   it('is not traced to a project with other services', async () => {
     const { planOf } = await start(mounting({ '/d': 'a' }));
     const blog = { ...mounting({}), name: 'blog', services: { web: { ...DB, volumes: { d: 'a' } } } };
