@@ -46,6 +46,8 @@ export class MountConverter {
   readonly volumeKeys = new Map<string, string | undefined>();
   /** The files that are in a volume only because its local directory has them, as `SERVICE:PATH`. */
   readonly localFiles = new Set<string>();
+  /** The converted mounts that can hold data, as `SERVICE:PATH`, by their source in the file. */
+  readonly #labels = new Map<string, readonly string[]>();
   readonly #project: Project;
   readonly #mounts: ReadonlyMap<Service, readonly Mount[]>;
   /** The mounts of local directories, including those that do not exist. */
@@ -79,6 +81,9 @@ export class MountConverter {
       const volume = this.#volumeOf(mount, context);
       if (volume !== undefined)
         volumes.set(target, withoutEmpty({ ...volume, read_only: mount.read_only || undefined }));
+      // A volume is backed up unless all its mounts are excluded, even the read-only ones.
+      if (volume !== undefined && (!mount.read_only || this.volumes.has(String(volume.name))))
+        this.#labels.set(mount.source, [...(this.#labels.get(mount.source) ?? []), `${service.key}:${target}`]);
       const entries = mount.local === undefined ? undefined : this.#localEntries(mount, mount.local);
       addFiles(entries, mount.report);
       for (const [path] of (volume && entries) ?? []) this.localFiles.add(`${service.key}:${path}`);
@@ -94,12 +99,9 @@ export class MountConverter {
     return { volumes: Object.fromEntries(volumes), files: Object.fromEntries(files) };
   }
 
-  /** Translates a source as the file writes it to its writable mounts as `SERVICE:PATH`, unless it is a volume's name. */
+  /** Translates a source as the file writes it to its mounts as `SERVICE:PATH`, unless it is a volume's name. */
   labelsOf(source: string): readonly string[] {
-    const labels = [...this.#mounts].flatMap(([{ key }, mounts]) =>
-      mounts.flatMap((one) => (one.source === source && !one.read_only ? `${key}:${one.target}` : [])),
-    );
-    return labels.length === 0 || this.volumes.has(source) ? [source] : labels;
+    return (this.volumes.has(source) ? undefined : this.#labels.get(source)) ?? [source];
   }
 
   get #statelessRemedy(): string {

@@ -16,7 +16,7 @@ export async function withStoredVolumeNames(
   { hasEarlierRules }: DeployRules = {},
 ): Promise<LocalProject> {
   const { source, volumeKeys = [] } = project;
-  const { services, volumes = {} } = source.value as ProjectDocument;
+  const { backup, services, volumes = {} } = source.value as ProjectDocument;
   const candidates = [...volumeKeys];
   if (candidates.length === 0) return project;
   const [apps, report] = await send(session, (signal) =>
@@ -45,6 +45,7 @@ export async function withStoredVolumeNames(
     });
   const value = {
     ...source.value,
+    ...(Array.isArray(backup?.exclude) && { backup: { ...backup, exclude: backup.exclude.map(rename) } }),
     volumes: Object.fromEntries(Object.entries(volumes).map(([name, volume]) => [rename(name), volume])),
     services: mapValues(services, (service) => ({ ...service, volumes: renameMounts(service as AppDocument) })),
   };

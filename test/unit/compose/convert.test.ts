@@ -461,6 +461,17 @@ x-mesoctl: {backup: {secret: a, exclude: [pg, ./data, cache]}}`);
   expect(document).toMatchObject({ backup: { exclude: ['db:/pg', 'db:/local', 'cache'] } });
 });
 
+test('backup.exclude covers the read-only mounts of a volume, but not those of a host path', async () => {
+  const { document } = await convert(`
+services:
+  web: {image: web, volumes: ["./cache:/cache", "tmp:/tmp", "/srv:/srv"]}
+  proxy: {image: proxy, volumes: ["./cache:/cache:ro", "tmp:/tmp:ro", "/srv:/srv:ro"]}
+volumes: {tmp: {name: scratch}}
+x-mesoctl: {backup: {secret: a, exclude: [./cache, tmp, /srv]}}`);
+  const exclude = ['web:/cache', 'proxy:/cache', 'web:/tmp', 'proxy:/tmp', 'web:/srv'];
+  expect(document).toMatchObject({ backup: { exclude } });
+});
+
 test('x-mesoctl takes an autoscaling range, whose updates replace one instance at a time at any count', async () => {
   const converted = await web('deploy: {replicas: 3}, x-mesoctl: {instances: {min: 1, max: 10, cpu: 70%}}');
   expect(converted.services.web).toMatchObject({ instances: { min: 1, max: 10, cpu: '70%' }, ...rollout('90%', '0%') });

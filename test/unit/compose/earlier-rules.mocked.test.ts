@@ -5,6 +5,7 @@ import { setApp } from '../../../src/cli/app/set-app.js';
 import { deployFiles } from '../../../src/cli/deploy/deploy-files.js';
 import { actOnProject } from '../../../src/cli/project/change-project.js';
 import { deployProjectFiles } from '../../../src/cli/project/deploy-project.js';
+import { runWhyProject } from '../../../src/cli/project/show-project.js';
 import { withServicesSession } from '../../../src/cli/services/services-session.js';
 import { AgentVolumes } from '../../../src/cli/volume/agent-volumes.js';
 import { withImportTarget } from '../../../src/cli/volume/import-target.js';
@@ -39,7 +40,7 @@ async function start() {
   const session = {
     services,
     cluster: { timeoutMs: 60_000 },
-    console: { printMessage: (line: string) => lines.push(line) },
+    console: { printMessage: (line: string) => lines.push(line), print: (text: string) => lines.push(text) },
   };
   vi.mocked(withServicesSession).mockImplementation((_, run) => run(session as never));
   const finish = async (command: Promise<number>) => {
@@ -152,6 +153,28 @@ it.each([
       volumes: { [key]: compose({}, { name }).volumes.pg },
     });
   expect(app()?.spec.sharedVolumes).toMatchObject([{ volume }]);
+});
+
+it("excludes a volume from the backups by Docker's name, although it is stored under its former key", async () => {
+  const { deploy } = await start();
+  await deploy(compose({ db: DB }));
+  const file = {
+    services: { db: { ...PLAIN, volumes: ['next:/data'] } },
+    volumes: { next: compose({}, { name: 'shop_pg' }).volumes.pg },
+    'x-mesoctl': { backup: { secret: 'shop/backup', exclude: ['shop_pg'] } },
+  };
+  expect(await deploy(file)).toContain('backup added');
+});
+
+it('why project names the lost volume of a stopped project', async () => {
+  const { deploy, finish, world } = await start();
+  await deploy(compose({ db: DB }));
+  await finish(actOnProject({ kind: 'project', name: 'shop', action: 'stop' }, FLAGS as never));
+  const why = () => finish(runWhyProject('shop', { json: true } as never).then(() => 0));
+  expect(await why()).toContain('No action needed');
+  world.markGone('a1');
+  world.settle();
+  expect(await why()).toMatch(/cannot start on its data: its volume shop:pg is on a1.*Restore or import/s);
 });
 
 it.each([true, false])('project rollback prints its plan, with --dry-run %s', async (isDryRun) => {

@@ -114,7 +114,7 @@ export function planBackups(view: ServicesView, jobs: JobsView, subject: BackupS
     if (unit.volumes.some(({ copy }) => copy.unrestoredVolumes?.length)) return [];
     const isIdle = !unit.users.some((spec) => mayHaveTask(view, jobs, spec));
     const unsaved = unit.volumes.flatMap((one) =>
-      lastBackupAt(one.copy, one.id) === undefined && (!isIdle || hasUnsavedWrites(one.copy)) ? one.name : [],
+      lastBackupAt(one.copy, one.id) === undefined && (!isIdle || hasUnsavedWrites(one)) ? one.name : [],
     );
     for (const { id } of unsaved.length > 0 ? unit.users : [])
       gaps.get(id)?.add(`there is no backup of ${unsaved.join(', ')} yet: run "mesoctl volume backup ${name}"`);
@@ -136,9 +136,9 @@ export function lastBackupAt(copy: Reservation, volumeId: string): number | unde
   return data?.id === dataVersionOf(copy).id && volumes?.includes(volumeId) ? at : undefined;
 }
 
-function hasUnsavedWrites(copy: Reservation): boolean {
-  const data = dataVersionOf(copy);
-  return copy.lastBackup ? !isDeepEqual(copy.lastBackup.data, { ...data, isFinal: true }) : data.generation > 0;
+function hasUnsavedWrites({ copy, id }: BackupUnit['volumes'][number]): boolean {
+  const [data, last] = [dataVersionOf(copy), copy.lastBackup];
+  return last ? !last.volumes.includes(id) || !isDeepEqual(last.data, { ...data, isFinal: true }) : data.generation > 0;
 }
 
 function includedMountsOf({ services, settings }: BackupSubject) {
@@ -254,7 +254,7 @@ function buildJob(
   const plan: BackupPlan = { volumes, predecessors, cluster: framework.id, rank, uncovered, maxPauseMs, keep };
   const users = workloads.flatMap(hostUsersOf);
   // Idle volumes get one more backup, for their last writes. Further ones would only displace older backups.
-  const enabled = !isIdle || copies.some(hasUnsavedWrites);
+  const enabled = !isIdle || unit.volumes.some(hasUnsavedWrites);
   const schedule = { timezone, overlap: 'forbid', catch_up: MAX_DELAY_SECONDS, enabled } as const;
   return {
     id: `${jobIdOfName(name)}.backup-${volumes[0]?.instance}`,

@@ -405,7 +405,18 @@ it('takes a requested backup that finds a collapse for a success, and a problem 
   world.cluster.update(run().taskId, 'TASK_FAILED', { message: 'Command exited with status 65' });
   scenario.rest();
   world.restart();
+  scenario.rest();
   expect([run().state, problem()]).toEqual(['succeeded', 'backup-stale']);
   backUp();
   expect(problem()).toBeUndefined();
+});
+
+it('backs up a volume of a stopped service once it is no longer excluded', () => {
+  const file = { ...project([owning('db', { data: 10, wal: 10 })]), backup };
+  const { backUp, problem, scenario, scheduled } = start({ ...file, backup: { ...backup, exclude: ['wal'] } });
+  scenario.release({ action: 'stop' });
+  backUp();
+  expect([scheduled(), problem()]).toEqual([0, undefined]);
+  scenario.deploy(file, { isStopped: true });
+  expect([scheduled(), problem()?.code]).toEqual([1, 'backup-missing']);
 });
