@@ -146,6 +146,7 @@ step('the backup of a wiped volume warns, and 0.3.0 restores the backup before i
     `mesoctl app exec shop/db -- sh -c 'echo 1 >/data/rows'; mesoctl volume backup shop:data`,
   );
   const [, restore, accept] = /has shrunk .* run "(.*)", or run "(.*)"/.exec(output) ?? expect.unreachable(output);
+  expect(await run('current', 'mesoctl why project shop')).toMatch(/lost\s+most\s+of\s+its\s+data/);
   await run('current', `${accept}; mesoctl project stop shop`);
   await run('0.3.0', `${restore} --env-file backup.env; mesoctl volume export shop:data | tar -xO | grep -x 50000`);
 });

@@ -4,6 +4,7 @@ import { withChangeSession } from '../../../src/cli/app/change-session.js';
 import { InterruptSignalListener } from '../../../src/cli/input/interrupts.js';
 import { stopJob } from '../../../src/cli/job/stop-job.js';
 import { actOnProject, deleteProject } from '../../../src/cli/project/change-project.js';
+import { reportOf } from './fixtures.js';
 
 vi.mock('../../../src/cli/app/change-session.js', () => ({ withChangeSession: vi.fn() }));
 
@@ -12,7 +13,10 @@ const APP = { ...JOB, id: 'shop/report', kind: 'app' };
 const FAILURE = { state: 'failed', code: 'run-failed', subject: {}, message: 'report failed.' };
 
 /** Returns the messages of a release that stabilizes and then succeeds. The verdict of its service is a failure. */
-async function act(action: 'rollback' | 'stop', { isNew = true, runs = ['failed'], step = JOB, canReadJob = true }) {
+async function act(
+  action: 'rollback' | 'stop',
+  { isNew = true, runs = ['failed'], step = JOB, canReadJob = true, app = {} },
+) {
   const interrupts = new InterruptSignalListener(1);
   // The command never removes its listener from stdout.
   const onStdout = vi.spyOn(process.stdout, 'on').mockReturnThis();
@@ -36,7 +40,7 @@ async function act(action: 'rollback' | 'stop', { isNew = true, runs = ['failed'
   const session = {
     cluster: { timeoutMs },
     console: { printMessage: (line: string) => lines.push(line) },
-    services: { native, job },
+    services: { native, job, app: async () => ({ ...reportOf({}), ...app }) },
   };
   vi.mocked(withChangeSession).mockImplementation((_, run) => run({ session, interrupts, timeoutMs } as never));
   expect(await actOnProject({ kind: 'project', name: 'shop', action }, {} as never)).toBe(0);
@@ -51,6 +55,14 @@ test.each([
 ] as const)('%s with %j warns of an active run: %s', async (action, scenario, warns) => {
   const output = await act(action, { ...scenario, runs: [...scenario.runs] });
   expect(output.includes('mesoctl job stop shop.report')).toBe(warns);
+});
+
+test.each([
+  ['away', true],
+  [undefined, false],
+])('a stop with volumes on an agent that is %s says that it is unconfirmed: %s', async (obstacle, warns) => {
+  const app = { wanted: 0, reservations: [{ obstacle, place: { host: 'node-1' } }] };
+  expect(/unconfirmed.* node-1.* machine is off/.test(await act('stop', { step: APP, app }))).toBe(warns);
 });
 
 test('a stop succeeds with a warning if its jobs cannot be read afterwards', async () => {

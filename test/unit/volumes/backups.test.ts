@@ -1,6 +1,6 @@
 /** The rules of backups: settings, the task that a team may run, and the choice of what to restore. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir, userInfo } from 'node:os';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { VolumeOwner } from '../../../src/cli/volume/backup-scope.js';
@@ -146,6 +146,36 @@ describe('a backup task', () => {
     expect(JSON.stringify(prepared)).not.toContain('own-code');
     await expect(requestClone(sandboxDir, new AbortController().signal)).rejects.toThrow(outcome);
   });
+});
+
+it.each([
+  [0o755, false],
+  [0o644, true],
+])('with Node in a directory of mode %i, a task gets a mount of it: %s', async (mode, isMounted) => {
+  const [home, sandboxDir] = ['home', 'sandbox'].map((name) => mkdtempSync(`${tmpdir()}/mesoctl-${name}-`)) as [
+    string,
+    string,
+  ];
+  const { execPath } = process;
+  const tasks = new BackupTasks({ with: () => expect.unreachable() }, { total: Resources.of([]) });
+  onTestFinished(() => {
+    process.execPath = execPath;
+    tasks.close();
+    chmodSync(home, 0o700);
+    for (const path of [home, sandboxDir]) rmSync(path, { recursive: true });
+  });
+  process.execPath = `${home}/node`;
+  writeFileSync(process.execPath, '');
+  chmodSync(home, mode);
+  const spec = { containerId: 'c', environment: {}, sandboxDir } as never;
+  const owner = { uid: userInfo().uid || 54_321, gid: userInfo().gid };
+  const { argv, volumes = [] } = await tasks.prepare({ framework: { name: '', user: '' } }, spec, owner, [
+    'namespaces/mnt',
+  ]);
+  expect([argv[0] !== process.execPath, volumes.some(({ source }) => source === process.execPath)]).toEqual([
+    isMounted,
+    isMounted,
+  ]);
 });
 
 it.each([

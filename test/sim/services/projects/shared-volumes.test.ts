@@ -82,6 +82,15 @@ describe('a set of shared volumes', () => {
     expect(scenario.world.finish()).toBe('succeeded');
   });
 
+  test('asks for an upgrade if all agents are older than 0.3.0', () => {
+    const scenario = new VolumeScenario();
+    for (const id of ['a1', 'a2']) scenario.world.tellOf(id, { lacksContainerSettings: true });
+    scenario.request({ action: 'deploy', spec: project(PAIR, SIZES), prune: [] });
+    scenario.rest();
+    const { advice, message } = scenario.world.summary.verdict;
+    expect(`${message} ${advice}`).toMatch(/a. needs an upgrade to 0\.3\.0.*Upgrade an agent/);
+  });
+
   test('grows without a restart, and cannot shrink except by a rollback', () => {
     const scenario = deployed();
     const [tasks, volumes] = [scenario.world.taskIds, scenario.volumeIds];
