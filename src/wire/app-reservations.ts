@@ -1,4 +1,4 @@
-/** Distinguishes the reservations of the built-in scheduler from those of other frameworks. */
+/** Distinguishes the built-in scheduler and its reservations from other frameworks and theirs. */
 import type * as mesos from './gen/mesos.js';
 
 /** The reservation labels that name the framework and the instance. Marathon uses the same keys. */
@@ -14,6 +14,10 @@ export const FRAMEWORK_ID_DIGITS = 12;
 
 const BUILT_IN_ID = new RegExp(`^${FRAMEWORK_ID_PREFIX}[0-9a-f]{${FRAMEWORK_ID_DIGITS}}$`);
 
+/**
+ * The only rule for recognizing the built-in scheduler. It holds for every release, and while the scheduler is
+ * disconnected. The name would not do, because Marathon has the same one.
+ */
 export function isBuiltInFrameworkId(id: string): boolean {
   return BUILT_IN_ID.test(id);
 }

@@ -12,7 +12,7 @@ test("an agent's page lists live tasks first, sums only those, and leads to thei
   const cluster = await web.startStatic({ agents: 0, tasks: 0, frameworks: 0 });
   const { page, errors } = await visit(web.browser, urlOf(cluster, '/agents/a1'));
   const time = Date.now() / 1000;
-  const [agent_id, framework_id] = [{ value: 'a1' }, { value: 'f1' }];
+  const [agent_id, framework_id] = [{ value: 'a1' }, { value: 'services-0123456789ab' }];
   const states = ['TASK_FAILED', 'TASK_FAILED', 'TASK_RUNNING', 'TASK_UNREACHABLE', 'TASK_UNREACHABLE'] as const;
   const tasks = states.map(
     (state, i): Task => ({

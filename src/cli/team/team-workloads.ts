@@ -11,6 +11,7 @@ import { type ContainerNeed, findRoleViolation, needsOfTask } from '../../securi
 import { isInDomain, type Teams } from '../../security/rules/teams.js';
 import { findTeamRouteViolation } from '../../services/api/definition-rules.js';
 import type { WorkloadNeeds } from '../../services/api/reports.js';
+import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import type * as master from '../../wire/gen/master.js';
 import type { Team } from '../../wire/gen/mesoctl-teams.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
@@ -26,21 +27,15 @@ export async function readWorkloads(
 ): Promise<readonly WorkloadNeeds[]> {
   const state = await withinTimeout(session.timeoutMs, 'the tasks', (signal) => session.client.getState({ signal }));
   const scheduler = await findServicesSession(flags, session);
-  if (scheduler === undefined) return needsOfTasks(state, undefined);
+  if (scheduler === undefined) return needsOfTasks(state);
   const definitions = await send(scheduler, (signal) => scheduler.services.needs(signal));
   if (definitions === undefined)
     throw new MesoError('REFUSED', 'the scheduler of apps and jobs runs a release without teams. Upgrade it first');
-  return [
-    ...definitions,
-    ...needsOfTasks(state, await send(scheduler, (signal) => scheduler.services.frameworkId(signal))),
-  ];
+  return [...definitions, ...needsOfTasks(state)];
 }
 
 /** Returns the grants that the tasks need. Local fetch URIs are missing, because masters do not store commands. */
-function needsOfTasks(
-  state: master.Response_GetState,
-  skippedFrameworkId: string | undefined,
-): readonly WorkloadNeeds[] {
+function needsOfTasks(state: master.Response_GetState): readonly WorkloadNeeds[] {
   const keyOf = (...ids: readonly ({ readonly value: string } | undefined)[]) => ids.map((id) => id?.value).join('/');
   const frameworks = new Map(
     state.get_frameworks?.frameworks?.map(({ framework_info: info }) => [info.id?.value, info]),
@@ -53,7 +48,7 @@ function needsOfTasks(
   );
   return (state.get_tasks?.tasks ?? []).flatMap((task) => {
     const framework = frameworks.get(task.framework_id.value);
-    if (framework === undefined || task.framework_id.value === skippedFrameworkId) return [];
+    if (framework === undefined || isBuiltInFrameworkId(task.framework_id.value)) return [];
     const executor = executors.get(keyOf(task.agent_id, task.framework_id, task.executor_id));
     return {
       name: `task ${task.task_id.value} of ${framework.name}`,

@@ -2,6 +2,7 @@
 
 import { formatCountWithNoun, formatElapsedMs, formatShare, shortId } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import { formatAmounts, formatExactAmounts } from '../resources/amount-text.js';
 import { fromMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
@@ -473,18 +474,20 @@ function usedText(holders: readonly ResourceHolder[] | undefined): string {
   const [first] = holders ?? [];
   if (first === undefined) return '';
   const more = (holders?.length ?? 0) > 1 ? `, ${(holders?.length ?? 1) - 1} more share the rest` : '';
-  const name = holderName(first);
   // Users of the built-in scheduler know their apps and roles, but not the name under which it subscribes.
-  const subject = name === 'marathon' ? `apps and jobs of role ${first.role} use` : `${name} uses`;
+  const subject = isBuiltIn(first) ? `apps and jobs of role ${first.role} use` : `${holderName(first)} uses`;
   return `; ${subject} ${formatResourceAmounts(first.resources)}${more}`;
 }
 
 function claimText(holder: ResourceHolder | undefined, host: string): string {
   if (holder === undefined) return '';
-  const name = holderName(holder);
-  const subject = name === 'marathon' ? 'an app or job' : name;
+  const subject = isBuiltIn(holder) ? 'an app or job' : holderName(holder);
   const work = holder.claimName ? ` for ${holder.claimName}` : '';
   return `: ${subject} in role ${holder.role} has claimed ${formatResourceAmounts(holder.resources)} on ${host}${work}`;
+}
+
+function isBuiltIn({ frameworkId = '' }: Pick<ResourceHolder, 'frameworkId'>): boolean {
+  return isBuiltInFrameworkId(frameworkId);
 }
 
 function holderName({ frameworkName, frameworkId, role }: ResourceHolder): string {

@@ -22,7 +22,7 @@ import { RECLAIMS_LABEL } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { toOfferBudgetRequest } from '../../wire/offer-budget.js';
 import { parseTaskDigest } from '../../wire/task-digests.js';
-import { SERVICES_FRAMEWORK_NAME } from '../api/connection/find-services.js';
+import { SERVICES_FRAMEWORK_NAME } from '../../wire/validation/store-call.js';
 import type { ServicesEvent } from '../core/protocol/protocol.js';
 import type { ShellEffect } from './event-loop.js';
 import { fetchRoleWhitelist } from './role-whitelist.js';

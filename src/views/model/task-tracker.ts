@@ -83,8 +83,7 @@ export class TaskRowTracker {
       old.agentName === agentName;
     if (isSame) return old;
     const key = old?.key ?? taskRowKey(task.framework_id.value, task.task_id.value);
-    const owner =
-      old?.owner ?? taskOwner({ task }, this.state.tables.frameworks.get(task.framework_id.value)?.framework);
+    const owner = old?.owner ?? taskOwner({ task });
     return { key, severity, note, task, frameworkName, hostname, agentName, owner };
   }
 

@@ -3,8 +3,9 @@
  * re-registered yet. If agents report less than is in use, `total` is raised to match, so allocated, offered, others
  * and free always add up to it and free is never negative. Pure.
  */
+
+import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { isBuiltInScheduler } from '../fields/entities/task-owner.js';
 import type { AgentRow, FrameworkRow, OfferRow, TaskRow } from '../fields/rows.js';
 import { AmountSum } from './amounts.js';
 import type { ClusterTotals } from './cluster-model.js';
@@ -63,7 +64,7 @@ export class TotalsTracker {
   addFramework({ framework }: FrameworkRow, sign: 1 | -1): void {
     if (framework.state === 'COMPLETED') return;
     this.#frameworks.add(framework.state, sign);
-    if (!isBuiltInScheduler(framework)) this.otherFrameworks += sign;
+    if (!isBuiltInFrameworkId(framework.framework_id.value)) this.otherFrameworks += sign;
   }
 
   addTask({ task }: TaskRow, sign: 1 | -1): void {

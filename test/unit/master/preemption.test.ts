@@ -1,7 +1,6 @@
 /** Which tasks the master preempts for a claim, and when. */
 import { describe, expect, it } from 'vitest';
 import { Resources } from '../../../src/offers/resources/resources.js';
-import { SERVICES_PRINCIPAL } from '../../../src/security/caller.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ClaimCluster, labelled } from './support/claim-cluster.js';
 import { taskInfo } from './support/fake-scheduler.js';
@@ -134,7 +133,7 @@ describe('within a role', () => {
 describe('between roles', () => {
   it('does not name the built-in framework', () => {
     const cluster = fullCluster('b');
-    cluster.harness.scheduler({ name: 'marathon', role: 'ml', principal: SERVICES_PRINCIPAL }).subscribe();
+    cluster.harness.scheduler({ name: 'marathon', role: 'ml', id: { value: 'services-0123456789ab' } }).subscribe();
     cluster.quota('ml', { guarantee: 1 });
     cluster.claim('ml', 1, { name: 'confidential' });
     expect(cluster.agent(agentOf(cluster.victims[0])).received('kill_task')[0]?.preemption?.message).toBe(

@@ -3,15 +3,15 @@ import { describe, expect, it } from 'vitest';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
 import { diagnose } from '../../../src/daemon/master/problems/diagnose.js';
 import { listFrameworkSymptoms } from '../../../src/daemon/master/problems/framework-symptoms.js';
-import { findMissingMasters, findSchedulers } from '../../../src/daemon/master/problems/masters.js';
+import { findMissingMasters } from '../../../src/daemon/master/problems/masters.js';
 import { type Observation, Onsets } from '../../../src/daemon/master/problems/observation.js';
 import { renderProblems, viewerOfRole } from '../../../src/daemon/master/problems/render.js';
 import { TermProblems } from '../../../src/daemon/master/problems/term-problems.js';
 import type { RaftMemberView } from '../../../src/raft/node/protocol.js';
-import { RECLAIMS_LABEL } from '../../../src/wire/claims.js';
 import type { Problem, Symptom } from '../../../src/wire/gen/mesoctl-problems.js';
 import { CLI_LAUNCH_LABEL_KEY } from '../../../src/wire/launch-label.js';
 
+const BUILT_IN = 'services-0123456789ab';
 const START = 10_000;
 const START_MS = START * 1000;
 const mapOf = <Value>(entries: Record<string, Value> = {}) => new Map(Object.entries(entries));
@@ -183,9 +183,8 @@ describe('another framework', () => {
   const SPARK = { id: 'F', info: { name: 'spark' }, roles: ['eng/ml'], state: 'ACTIVE', stateSinceUnixMs: START_MS };
   function list(seconds: number, fields: object, evidence = {}, isBuiltIn = false) {
     const view = viewOf({ frameworks: mapOf({ F: SPARK }), ...fields }, evidence);
-    return evaluateAfter(seconds, view, (one) =>
-      listFrameworkSymptoms(one, isBuiltIn ? [...view.frameworks.values()] : []),
-    );
+    const frameworks = mapOf({ [BUILT_IN]: { ...view.frameworks.get('F'), id: BUILT_IN } });
+    return evaluateAfter(seconds, isBuiltIn ? viewOf({ ...view, frameworks }) : view, listFrameworkSymptoms);
   }
   const titles = (...args: Parameters<typeof list>) => titlesOf(list(...args)).replaceAll('framework spark ', '');
   const detached = { labels: { labels: [{ key: CLI_LAUNCH_LABEL_KEY, value: 'detached' }] } };
@@ -293,17 +292,6 @@ describe('a master', () => {
   });
 });
 
-it.each([
-  ['marathon', 'other', undefined, true, 1],
-  ['marathon', 'other', undefined, false, 0],
-  ['marathon', RECLAIMS_LABEL, undefined, false, 1],
-  ['marathon', 'other', 'scheduler@host', true, 0],
-  ['spark', 'other', undefined, true, 0],
-])('%s with the label %s, pid %s and lease %s counts as %i built-in schedulers', (name, key, pid, hasLease, count) => {
-  const frameworks = mapOf({ F: { info: { name, labels: { labels: [{ key }] } }, pid } });
-  expect(findSchedulers(viewOf({ frameworks }), hasLease)).toHaveLength(count);
-});
-
 describe('a new leader', () => {
   function evaluate(leaseToken: number | undefined, seconds: number, fields = {}, updated?: Symptom[]) {
     const term = new TermProblems();
@@ -327,8 +315,8 @@ describe('a new leader', () => {
     [15, ['web', 'scheduler']],
     [900, ['web', 'scheduler']],
   ])('whose scheduler has had no lease for %i s lists %j', (seconds, ids) => {
-    const info = { name: 'marathon', labels: { labels: [{ key: RECLAIMS_LABEL }] } };
-    expect(evaluate(undefined, seconds, { frameworks: mapOf({ F: { info, connected: true } }) })).toEqual([ids, true]);
+    const frameworks = mapOf({ [BUILT_IN]: { id: BUILT_IN, info: { name: 'marathon' }, connected: true } });
+    expect(evaluate(undefined, seconds, { frameworks })).toEqual([ids, true]);
   });
 
   it.each([

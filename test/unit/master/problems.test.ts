@@ -6,12 +6,13 @@ import { type ProblemViewer, renderProblems, viewerOfRole } from '../../../src/d
 import { TermProblems } from '../../../src/daemon/master/problems/term-problems.js';
 import type { RaftMemberView } from '../../../src/raft/node/protocol.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
-import { RECLAIMS_LABEL } from '../../../src/wire/claims.js';
 import { unavailableRegistryLabel } from '../../../src/wire/failure-cause.js';
 import type { Symptom } from '../../../src/wire/gen/mesoctl-problems.js';
 import { Harness } from './support/harness.js';
 import { realAllocator } from './support/real-allocator.js';
 import { runningPair } from './support/scenarios.js';
+
+const BUILT_IN = { value: 'services-0123456789ab' };
 
 function down(name: string, fields: Partial<Symptom> = {}): Symptom {
   const subject = { kind: 'app', id: name };
@@ -289,8 +290,7 @@ it('resolves and reopens nothing in a new leader until the sources have reported
 
 it('lists a missing scheduler first, and keeps its last symptoms', () => {
   const { advance, groups, harness, report, term } = leaderOf();
-  const labels = { labels: [{ key: RECLAIMS_LABEL, value: 'true' }] };
-  const scheduler = harness.scheduler({ name: 'marathon', labels, failover_timeout: 1e6 });
+  const scheduler = harness.scheduler({ name: 'marathon', id: BUILT_IN, failover_timeout: 1e6 });
   scheduler.subscribe();
   report(down('a', { code: 'of-a-later-release' }));
   advance(1);
@@ -299,4 +299,15 @@ it('lists a missing scheduler first, and keeps its last symptoms', () => {
   expect([advance(1), term.areAppsUnknown]).toEqual([[], true]);
   advance(2_000);
   expect(groups()).toEqual(['MASTER', 'OTHER a']);
+});
+
+it('lists a Marathon that does not return to a new leader, beside the built-in scheduler', () => {
+  const old = new Harness();
+  const marathon = old.scheduler({ name: 'marathon', failover_timeout: 1e6 });
+  marathon.subscribe();
+  const { advance, harness, list, report } = leaderOf(new Harness({ store: old.store, masterId: 'next' }));
+  harness.scheduler({ name: 'marathon', id: BUILT_IN }).subscribe();
+  report();
+  advance(105);
+  expect(list()).toMatchObject([{ id: `disconnected/${marathon.id}`, severity: 'CRITICAL' }]);
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
 import { Harness } from './support/harness.js';
 
 describe('SUBSCRIBE', () => {
@@ -150,6 +151,17 @@ describe('SUBSCRIBE', () => {
     scheduler.subscribe();
     expect(scheduler.types()).toEqual(['ERROR']);
     expect(harness.core.view.frameworks.get(scheduler.id)?.info.principal).toBe('p');
+  });
+
+  it.each<[Caller, string]>([
+    [{ proof: 'token', principal: 'ann', level: 'operate' }, 'ERROR'],
+    [{ proof: 'token', principal: 'ann', level: 'admin' }, 'SUBSCRIBED'],
+    [SERVICES_CALLER, 'SUBSCRIBED'],
+  ])('answers %j, which uses an id of the built-in scheduler, with %s', (caller, type) => {
+    const scheduler = new Harness().scheduler({ id: { value: 'services-0123456789ab' } });
+    scheduler.caller = caller;
+    scheduler.subscribe();
+    expect(scheduler.types()[0]).toBe(type);
   });
 
   it('refuses a framework that was removed', () => {

@@ -2,7 +2,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { limitTotals } from '../../../src/daemon/master/usage/day-totals.js';
 import { UsageTracker } from '../../../src/daemon/master/usage/usage-tracker.js';
-import { encodeValue } from '../../../src/services/store/codec.js';
 import { DAY_MS, emptyAmounts, emptyLoad } from '../../../src/wire/usage.js';
 
 const amountsOf = (allocated_cpu_seconds: number) => ({ ...emptyAmounts(), allocated_cpu_seconds });
@@ -13,10 +12,6 @@ function startLeader(values = new Map<string, Uint8Array | undefined>()) {
     clock: { now: () => ({ monotonicMs: state.ms, unixMs: state.ms }) },
     logger: { warn: () => undefined },
     principalOf: () => 'spark',
-    registry: {
-      queryStore: async () =>
-        ({ entries: { entries: [{ value: encodeValue({ kind: 'framework', id: 'own' }) }] } }) as never,
-    },
     store: {
       read: async (_, prefix = '') => {
         state.reads++;
@@ -40,30 +35,30 @@ function startLeader(values = new Map<string, Uint8Array | undefined>()) {
         .save()
         .then(() => tracker.updateLedger())
         .then(() => tracker.updateLedger()),
-    report: (agent: string, cpus: number, framework = 'own') => {
+    report: (agent: string, cpus: number, framework = 'services-0123456789ab') => {
       const groups = [
         { key: `${framework}\nshop\n/site/web\nann`, amounts: amountsOf(cpus), load: { ...emptyLoad(), cpus } },
       ];
       tracker.record(agent, { interval_ms: 15_000, groups }, 15_000);
     },
-    loads: async () => (await tracker.listWorkloads(() => true)).map(({ load }) => load.cpus),
+    loads: () => tracker.listWorkloads(() => true).map(({ load }) => load.cpus),
     totals: async (day = 0) =>
       Array.from(await tracker.ledger.read(day), ([key, sum]) => `${key.split('\n')} ${sum.allocated_cpu_seconds}`),
   };
 }
 
-test("a load sums each agent's latest report until it expires", async () => {
+test("a load sums each agent's latest report until it expires", () => {
   const { loads, report, state } = startLeader();
   report('a', 0.7);
   report('a', 0.1);
   state.ms = 20_000;
   report('b', 0.2);
   report('c', Number.NaN);
-  expect(await loads()).toEqual([0.3]);
+  expect(loads()).toEqual([0.3]);
   state.ms = 40_000;
-  expect(await loads()).toEqual([0.2]);
+  expect(loads()).toEqual([0.2]);
   state.ms = 60_000;
-  expect(await loads()).toEqual([]);
+  expect(loads()).toEqual([]);
 });
 
 test("a framework that copies the built-in scheduler's ids and labels is charged to its principal", async () => {
@@ -71,7 +66,7 @@ test("a framework that copies the built-in scheduler's ids and labels is charged
   report('a', 1);
   report('b', 5, 'other');
   await save();
-  expect(await loads()).toEqual([1]);
+  expect(loads()).toEqual([1]);
   expect(await totals()).toEqual(['shop,ann,site,/site/web 1', 'shop,spark,, 5']);
 });
 

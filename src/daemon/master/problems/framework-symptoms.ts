@@ -4,12 +4,13 @@ import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { listRoleAndAncestors } from '../../../offers/resources/roles.js';
+import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { isDetachedCliLaunch } from '../../../wire/launch-label.js';
 import { OVERDUE_THRESHOLD_SECONDS, offerOverdueAt } from '../../../wire/overdue.js';
 import { isStarting } from '../../../wire/task-state.js';
 import { FAILURE_WINDOW_SECONDS } from '../core/model/task-evidence.js';
-import type { FrameworkView, OfferView } from '../core/model/view.js';
+import type { OfferView } from '../core/model/view.js';
 import { GRACE_SECONDS, type Observation, recoveryEndOf } from './observation.js';
 
 /**
@@ -24,7 +25,7 @@ type FrameworkSymptom = Omit<Symptom, 'id' | 'subject' | 'title'> & { framework_
  */
 const CRITICAL_FAILURES = 3;
 
-export function listFrameworkSymptoms(observation: Observation, schedulers: readonly FrameworkView[]): Symptom[] {
+export function listFrameworkSymptoms(observation: Observation): Symptom[] {
   const { completedFrameworks, frameworks } = observation.view;
   const found = [
     ...ofConnections(observation),
@@ -35,7 +36,7 @@ export function listFrameworkSymptoms(observation: Observation, schedulers: read
   const named = found.flatMap(({ key, text, ...symptom }) => {
     const id = symptom.framework_id;
     const framework = frameworks.get(id) ?? completedFrameworks.get(id);
-    if (framework === undefined || schedulers.includes(framework)) return [];
+    if (framework === undefined || isBuiltInFrameworkId(id)) return [];
     const { name } = framework.info;
     return {
       ...symptom,
@@ -44,7 +45,7 @@ export function listFrameworkSymptoms(observation: Observation, schedulers: read
       title: `framework ${name} ${text}`,
     };
   });
-  return [...named, ...ofRoles(observation, schedulers)];
+  return [...named, ...ofRoles(observation)];
 }
 
 function* ofConnections({ now, onsets, view }: Observation): Generator<FrameworkSymptom> {
@@ -168,11 +169,11 @@ function* ofOffers({ now, view }: Observation): Generator<FrameworkSymptom> {
   }
 }
 
-function* ofRoles({ now, onsets, view }: Observation, schedulers: readonly FrameworkView[]): Generator<Symptom> {
+function* ofRoles({ now, onsets, view }: Observation): Generator<Symptom> {
   if (view.quotas.size === 0) return;
   // Exclude the built-in scheduler from starvation detection. It reports its waiting work itself, and even a busy queue
   // can leave one of a role's guarantees unmet.
-  const others = [...view.frameworks.values()].flatMap((one) => (schedulers.includes(one) ? [] : one.roles));
+  const others = [...view.frameworks.values()].flatMap((one) => (isBuiltInFrameworkId(one.id) ? [] : one.roles));
   const subscribed = new Set(others.flatMap(listRoleAndAncestors));
   for (const { allocated, consumed, fairShare = 0, guarantee = [], limit = [], name: role, offered } of view.roles()) {
     const isOver = [...limit].some(([name, max]) => (consumed.get(name) ?? 0) > max);

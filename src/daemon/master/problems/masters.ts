@@ -2,10 +2,7 @@
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import type { RaftMemberView } from '../../../raft/node/protocol.js';
-import { RECLAIMS_LABEL } from '../../../wire/claims.js';
 import type { Problem } from '../../../wire/gen/mesoctl-problems.js';
-import { SERVICES_FRAMEWORK_NAME } from '../../../wire/validation/store-call.js';
-import type { FrameworkView, MasterView } from '../core/model/view.js';
 import { GRACE_SECONDS, type Observation } from './observation.js';
 
 export function findMissingMasters({ now, onsets }: Observation, members: readonly RaftMemberView[]): Problem[] {
@@ -35,19 +32,6 @@ export function findMissingMasters({ now, onsets }: Observation, members: readon
       }),
     )
     .filter(({ since }) => now - since >= GRACE_SECONDS);
-}
-
-/**
- * Returns the frameworks of the built-in scheduler. Marathon registers under the same name, so a match also requires
- * `RECLAIMS_LABEL` or that the scheduler's lease is held.
- */
-export function findSchedulers(view: MasterView, hasLease: boolean): readonly FrameworkView[] {
-  return [...view.frameworks.values()].filter(
-    ({ info: { labels, name }, pid }) =>
-      name === SERVICES_FRAMEWORK_NAME &&
-      pid === undefined &&
-      (hasLease || labels?.labels?.some(({ key }) => key === RECLAIMS_LABEL)),
-  );
 }
 
 export function describeMissingScheduler({ now, onsets }: Observation): Problem[] {

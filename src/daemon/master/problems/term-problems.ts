@@ -1,12 +1,13 @@
 /** The symptoms and the open problems of one leadership term. Synchronous; times are Unix seconds. */
 
 import type { RaftMemberView } from '../../../raft/node/protocol.js';
+import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type { Problem, ReportSymptoms, Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import type { MasterView } from '../core/model/view.js';
 import { diagnose } from './diagnose.js';
 import { listFrameworkSymptoms } from './framework-symptoms.js';
 import { limitProblems } from './limits.js';
-import { describeMissingScheduler, findMissingMasters, findSchedulers } from './masters.js';
+import { describeMissingScheduler, findMissingMasters } from './masters.js';
 import { GRACE_SECONDS, type Observation, Onsets, recoveryEndOf } from './observation.js';
 
 export interface ProblemTransition {
@@ -77,13 +78,13 @@ export class TermProblems {
     const before = this.open;
     const observation = { before, now, onsets: this.#onsets, view };
     const hasLease = leaseToken !== undefined;
-    const schedulers = findSchedulers(view, hasLease);
+    const schedulers = [...view.frameworks.values()].filter(({ id }) => isBuiltInFrameworkId(id));
     const isMissing = schedulers.length > 0 && !(hasLease && schedulers.some(({ connected }) => connected));
     this.areAppsUnknown = isMissing || (hasLease && this.#scheduler?.token !== leaseToken);
     if (!hasLease && !isMissing) this.report(SCHEDULER, []);
     const isSilent = this.areAppsUnknown && !isMissing;
     if (isSilent && now - this.#onsets.of('silent', now) >= SOURCE_TIMEOUT_SECONDS) this.report(SCHEDULER, []);
-    this.report('frameworks', listFrameworkSymptoms(observation, schedulers));
+    this.report('frameworks', listFrameworkSymptoms(observation));
     const found = limitProblems([
       ...findMissingMasters(observation, members),
       ...(isMissing ? describeMissingScheduler(observation) : []),

@@ -52,7 +52,7 @@ export interface TermDeps {
   readonly metrics: MasterMetrics;
   readonly registry: Pick<Registry, 'propose'>;
   readonly lineage: ClusterLineage;
-  readonly usageStorage: MasterTermOptions['usageStorage'];
+  readonly usageStore: MasterTermOptions['usageStore'];
   /** Undefined with --no-v0-drivers. */
   readonly drivers: DriverDeps | undefined;
   members(): Promise<RaftMembersView>;
@@ -94,7 +94,7 @@ export function createTerm(owner: MasterShell, deps: TermDeps): MasterTerm {
     allocator,
     registry: deps.registry,
     lineage: deps.lineage,
-    usageStorage: deps.usageStorage,
+    usageStore: deps.usageStore,
     responseCache: deps.responseCache,
     visibilityFilters: deps.visibilityFilters,
     nextConnectionId: () => owner.nextConnectionId(),

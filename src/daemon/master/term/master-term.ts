@@ -50,7 +50,7 @@ export interface MasterTermOptions {
   readonly masterInfo: mesos.MasterInfo;
   readonly core: MasterCore;
   readonly allocator: Allocator;
-  readonly usageStorage: Pick<UsageTrackerOptions, 'registry' | 'store'>;
+  readonly usageStore: UsageTrackerOptions['store'];
   readonly registry: Pick<Registry, 'propose'>;
   /** The clusters that this one was restored from. If undefined, no agent is accepted on that basis. */
   readonly lineage?: Pick<ClusterLineage, 'clusterId' | 'includes'> | undefined;
@@ -94,7 +94,7 @@ export class MasterTerm {
     const { config, clock, core, registry } = options;
     this.#options = options;
     this.usage = new UsageTracker({
-      ...options.usageStorage,
+      store: options.usageStore,
       clock,
       logger: options.logger,
       principalOf: (id) => (core.view.frameworks.get(id) ?? core.view.completedFrameworks.get(id))?.info.principal,

@@ -4,10 +4,9 @@ import { getErrorMessage } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { pause } from '../../../base/system/pause.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
+import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type { Amounts, Load, Report, Usage_Workload } from '../../../wire/gen/mesoctl-usage.js';
 import { addAmounts, DAY_MS, emptyAmounts, emptyLoad, parseUsageKey } from '../../../wire/usage.js';
-import { SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
-import type { Registry } from '../registry/registry.js';
 import type { InternalStore } from '../store/internal-store.js';
 import { addTotal, type DayTotals } from './day-totals.js';
 import { UsageLedger } from './usage-ledger.js';
@@ -16,7 +15,6 @@ export interface UsageTrackerOptions {
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'warn'>;
   readonly store: Pick<InternalStore, 'read' | 'write'>;
-  readonly registry: Pick<Registry, 'queryStore'>;
   principalOf(frameworkId: string): string | undefined;
 }
 
@@ -82,13 +80,12 @@ export class UsageTracker {
   }
 
   /** Returns the current load of the built-in scheduler's apps and jobs. */
-  async listWorkloads(isVisible: (frameworkId: string, role: string) => boolean): Promise<Usage_Workload[]> {
-    const builtInId = await this.#readBuiltInFrameworkId();
+  listWorkloads(isVisible: (frameworkId: string, role: string) => boolean): Usage_Workload[] {
     this.#expireLoads();
     const workloads = new Map<string, Usage_Workload>();
     for (const { agents, load, owner } of this.#groups.values()) {
       const { frameworkId, role, workload: id } = owner;
-      if (agents === 0 || frameworkId !== builtInId || !isVisible(frameworkId, role)) continue;
+      if (agents === 0 || !isBuiltInFrameworkId(frameworkId) || !isVisible(frameworkId, role)) continue;
       const sum = workloads.get(`${role} ${id}`) ?? { id, role, load: emptyLoad() };
       workloads.set(`${role} ${id}`, sum);
       // Rounding removes the floating-point error from subtracting earlier loads.
@@ -102,8 +99,7 @@ export class UsageTracker {
   updateLedger(): Promise<void> {
     return this.#ledgerLock.run(async () => {
       if (this.#groups.size === 0) return;
-      const builtInId = await this.#readBuiltInFrameworkId();
-      await this.ledger.add(Math.floor(this.options.clock.now().unixMs / DAY_MS), () => this.#takePending(builtInId));
+      await this.ledger.add(Math.floor(this.options.clock.now().unixMs / DAY_MS), () => this.#takePending());
     });
   }
 
@@ -132,7 +128,7 @@ export class UsageTracker {
     return group;
   }
 
-  #takePending(builtInId: string | undefined): DayTotals {
+  #takePending(): DayTotals {
     this.#expireLoads();
     const totals: DayTotals = new Map();
     for (const [key, group] of this.#groups) {
@@ -140,7 +136,9 @@ export class UsageTracker {
       if (group.pending === undefined) continue;
       const { account, frameworkId, role, workload } = group.owner;
       const project = (workload.startsWith('/') ? /^\/([^/]+)\// : /^([^.]+)\./).exec(workload)?.[1] ?? '';
-      const names = frameworkId === builtInId ? [role, account, project, workload] : [role, group.principal, '', ''];
+      const names = isBuiltInFrameworkId(frameworkId)
+        ? [role, account, project, workload]
+        : [role, group.principal, '', ''];
       addTotal(totals, names.join('\n'), group.pending);
       group.pending = undefined;
     }
@@ -151,17 +149,6 @@ export class UsageTracker {
     const { monotonicMs } = this.options.clock.now();
     for (const [agentId, loads] of this.#agents)
       if (loads.expiresAtMs < monotonicMs && this.#agents.delete(agentId)) applyLoads(loads, -1);
-  }
-
-  /**
-   * Reads the built-in scheduler's framework id from its store record (a format byte, then JSON). The framework's name
-   * would not identify it, because any framework can take that name.
-   */
-  async #readBuiltInFrameworkId(): Promise<string | undefined> {
-    const { entries } = await this.options.registry.queryStore({
-      read: { namespace: SERVICES_NAMESPACE, prefix: 'framework' },
-    });
-    return /"id":"([^"]+)"/.exec(Buffer.from(entries?.entries?.[0]?.value ?? []).toString())?.[1];
   }
 }
 

@@ -93,7 +93,7 @@ class LazyTaskRow implements TaskRow {
     return hostnameOf(this.view, this.record.agentId);
   }
   get owner() {
-    return taskOwner(this, { name: this.framework.info.name, driver: this.framework.pid });
+    return taskOwner(this);
   }
 }
 

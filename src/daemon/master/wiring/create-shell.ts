@@ -97,7 +97,7 @@ export function createShell(
     metrics,
     registry: metrics.measureRegistry(registry),
     lineage: registry.lineage,
-    usageStorage: { registry, store: store.internal },
+    usageStore: store.internal,
     members: () => registry.members(),
     masterAuthenticator: master.context.masterAuthenticator,
     drivers: transport && {

@@ -4,11 +4,12 @@ import { isRejection } from '../../../base/rejection.js';
 import { pause } from '../../../base/system/pause.js';
 import type { OperatorClient } from '../../../client/operator-client.js';
 import { type Address, parseAddresses } from '../../../net/address.js';
-import { SCHEDULER_LEASE, SERVICES_FRAMEWORK_NAME } from '../../../wire/validation/store-call.js';
-
-export { SERVICES_FRAMEWORK_NAME };
+import { FRAMEWORK_ID_PREFIX, isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
+import { SCHEDULER_LEASE } from '../../../wire/validation/store-call.js';
 
 const POLL_INTERVAL_MS = 200;
+/** The masters' limit for FIND. */
+const MAX_MATCHES = 100;
 
 /** Returns the scheduler's address, or undefined if no scheduler is running. */
 export async function lookUpSchedulerAddress(
@@ -26,11 +27,13 @@ export async function hasScheduler(
   signal: AbortSignal,
 ): Promise<boolean> {
   if ((await lookUpSchedulerAddress(client, signal)) !== undefined) return true;
-  const { matches = [] } = await client.find({ kind: 'FRAMEWORKS', reference: SERVICES_FRAMEWORK_NAME }, { signal });
-  // A connected framework of that name without the lease is a real Marathon.
+  const request = { kind: 'FRAMEWORKS', reference: FRAMEWORK_ID_PREFIX, complete: true, limit: MAX_MATCHES } as const;
+  const { matches = [] } = await client.find(request, { signal });
   return matches.some(
     ({ framework }) =>
-      framework?.name === SERVICES_FRAMEWORK_NAME && ['DISCONNECTED', 'RECOVERED'].includes(framework.state),
+      framework !== undefined &&
+      isBuiltInFrameworkId(framework.framework_id.value) &&
+      !['REMOVING', 'COMPLETED'].includes(framework.state),
   );
 }
 

@@ -3,7 +3,7 @@
  * nothing frees them until an operator deletes them. Pure.
  */
 
-import { FRAMEWORK_ID_PREFIX } from '../../../wire/app-reservations.js';
+import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../../api/records/instance-id.js';
 import { listReservedVolumes } from '../../placement/reservation-sizing.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
@@ -55,5 +55,5 @@ function orphanOf(state: OrphanSources, entry: InventoryEntry): OrphanedReservat
 /** Whether the services made the reservation, possibly under an earlier framework id. Marathon uses the same labels. */
 function isOwn({ framework }: OrphanSources, { frameworkId = '', instanceId }: InventoryEntry): boolean {
   const isInstanceId = parseTaskId(formatContainerTaskId({ instanceId, incarnation: 1 })) !== undefined;
-  return isInstanceId && (frameworkId === framework.id || frameworkId.startsWith(FRAMEWORK_ID_PREFIX));
+  return isInstanceId && (frameworkId === framework.id || isBuiltInFrameworkId(frameworkId));
 }

@@ -48,7 +48,7 @@ function fieldsOf(row: TaskRow, match: TaskFindMatch): DetailField[] {
   const { agent_id, executor_id, message, name, reason, role } = task;
   const id = task.task_id.value;
   const health = taskHealthText(match);
-  const owner = taskOwner(row, match.framework);
+  const owner = taskOwner(row);
   return detailFields([
     ['ID', id, 'headline'],
     name === id ? ['Name', name, 'headline'] : ['Name', name],

@@ -1,21 +1,12 @@
 /** Finds the app or job that a task belongs to. Pure. */
-import { SERVICES_FRAMEWORK_NAME } from '../../../services/api/connection/find-services.js';
 import { appIdFromInstanceId, parseTaskId } from '../../../services/api/records/instance-id.js';
 import { jobIdFromRunId, runIdFromTaskId } from '../../../services/api/records/run-id.js';
-import type { Framework } from '../../../wire/gen/mesoctl-api.js';
+import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type { TaskRow } from '../rows.js';
 
-/** Whether this is the built-in scheduler. A real Marathon has the same name, but connects with the legacy driver. */
-export function isBuiltInScheduler(framework: Pick<Framework, 'name' | 'driver'> | undefined): boolean {
-  return framework?.name === SERVICES_FRAMEWORK_NAME && framework.driver === undefined;
-}
-
-/** Returns the app or job that owns a task. Undefined unless `framework` is the built-in scheduler. */
-export function taskOwner(
-  { task }: Pick<TaskRow, 'task'>,
-  framework: Pick<Framework, 'name' | 'driver'> | undefined,
-): TaskRow['owner'] {
-  if (!isBuiltInScheduler(framework)) return undefined;
+/** Returns the app or job that owns a task. Undefined unless the task is the built-in scheduler's. */
+export function taskOwner({ task }: Pick<TaskRow, 'task'>): TaskRow['owner'] {
+  if (!isBuiltInFrameworkId(task.framework_id.value)) return undefined;
   const instanceId = parseTaskId(task.task_id.value)?.instanceId;
   if (instanceId !== undefined) return { table: 'apps', key: appIdFromInstanceId(instanceId) };
   const runId = runIdFromTaskId(task.task_id.value);
@@ -23,8 +14,8 @@ export function taskOwner(
 }
 
 /** Returns `app /shop/web` or `job report`, or undefined like `taskOwner`. */
-export function taskOwnerName(row: Pick<TaskRow, 'task'>, framework: Framework | undefined): string | undefined {
-  const owner = taskOwner(row, framework);
+export function taskOwnerName(row: Pick<TaskRow, 'task'>): string | undefined {
+  const owner = taskOwner(row);
   return owner && `${owner.table === 'apps' ? 'app' : 'job'} ${owner.key}`;
 }
 

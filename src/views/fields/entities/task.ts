@@ -5,6 +5,7 @@
 
 import { formatCpus, formatScalar } from '../../../base/text/format.js';
 import { hostAndPort } from '../../../net/address.js';
+import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../wire/task-state.js';
@@ -103,6 +104,7 @@ export const TASK_FIELDS: readonly Field<TaskRow>[] = [
   }),
   hiddenField('agent_id', ({ task }) => task.agent_id?.value),
   hiddenField('framework_id', ({ task }) => task.framework_id.value),
+  hiddenField('built_in', ({ task }) => String(isBuiltInFrameworkId(task.framework_id.value))),
   severityField,
   // The released order of `task list`, in which failed tasks precede running ones.
   { ...problemsFirstSortField<TaskRow>(({ task }) => task.since), key: 'worst', isHidden: true },

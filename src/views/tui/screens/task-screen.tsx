@@ -44,7 +44,7 @@ export function TaskScreen({ taskKey }: { readonly taskKey: string }) {
   }
 
   const framework = model.tables.frameworks.get(row.task.framework_id.value)?.framework;
-  const owner = taskOwner(row, framework);
+  const owner = taskOwner(row);
   const ownerHints = owner === undefined ? [] : [{ key: 'a', label: owner.table === 'apps' ? 'app' : 'job' }];
   const mayChange = !isGone && !isTerminal(row.task.state) && top.changesDisabledReason() === undefined;
   const screen: PageProps = {

@@ -274,7 +274,7 @@ const FAILURE_COLUMNS = [
 
 /** With apps, it leaves out their framework: their failures are listed above, under their own names. */
 function Failures({ hasApps }: { readonly hasApps: boolean }) {
-  const filter = hasApps ? 'severity=bad !framework==marathon' : 'severity=bad';
+  const filter = hasApps ? 'severity=bad built_in==false' : 'severity=bad';
   const payload = useSubscription({
     part: 'table',
     table: 'tasks',

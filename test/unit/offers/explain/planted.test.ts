@@ -502,9 +502,9 @@ const SITUATIONS: Readonly<Record<string, Scenario>> = {
     plant: () =>
       new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
-        .framework('marathon', ['ops'])
+        .framework('services-0123456789ab', ['ops'])
         .allocate()
-        .launch('marathon', 'a', 'cpus:3;mem:4096')
+        .launch('services-0123456789ab', 'a', 'cpus:3;mem:4096')
         .framework('f'),
     ask: { frameworkId: 'f', wanted: res('cpus:2') },
     cause: 'IN_USE',

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { waitForSchedulerAddress } from '../../../../src/services/api/connection/find-services.js';
+import { hasScheduler, waitForSchedulerAddress } from '../../../../src/services/api/connection/find-services.js';
 import type * as extension from '../../../../src/wire/gen/mesoctl-api.js';
+import { FakeCluster } from '../../commands/support/fake-cluster.js';
 
 const holding = (answer: Omit<extension.Response, 'type'>) => ({
   callExtension: () => Promise.resolve({ type: 'LEASE_GET', ...answer } as extension.Response),
@@ -28,3 +29,17 @@ test('waits for the lease while the services are starting', async () => {
   expect(await waitForSchedulerAddress(client, signal, 1_000)).toEqual({ host: 'node-1', port: 8080 });
   await expect(waitForSchedulerAddress(client, signal, 200)).rejects.toMatchObject({ code: 'NO_LEADER' });
 });
+
+test.each([
+  ['m1-0000', 'RECOVERED', false],
+  ['m1-0000', 'DISCONNECTED', false],
+  ['services-production', 'DISCONNECTED', false],
+  ['services-0123456789ab', 'RECOVERED', true],
+  ['services-0123456789ab', 'COMPLETED', false],
+] as const)(
+  'with a free lease and the framework marathon (%s, %s), expects a scheduler: %s',
+  async (value, state, expected) => {
+    const cluster = new FakeCluster({ frameworks: [{ framework_id: { value }, name: 'marathon', state }] });
+    expect(await hasScheduler({ ...holding({}), find: (request) => cluster.find(request) }, signal)).toBe(expected);
+  },
+);

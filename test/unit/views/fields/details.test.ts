@@ -11,10 +11,14 @@ it.each([
   ['pod.instance-9f.sidecar.1', {}, { table: 'apps', key: '/pod' }],
   ['db.backup.20260102T030400Z-ab12cd.1', {}, { table: 'jobs', key: 'db.backup' }],
   ['web.11d0', {}, undefined],
-  ['web.instance-9f._app.2', { name: 'spark' }, undefined],
-  ['web.instance-9f._app.2', { driver: 'scheduler@10.0.0.1:4000' }, undefined],
+  ['web.instance-9f._app.2', { framework_id: { value: 'm1-0000' } }, undefined],
 ])('links the task %s of the framework %j to %j', (id, overrides, link) => {
-  const framework: Framework = { framework_id: { value: 'f' }, name: 'marathon', state: 'ACTIVE', ...overrides };
+  const framework: Framework = {
+    framework_id: { value: 'services-0123456789ab' },
+    name: 'marathon',
+    state: 'ACTIVE',
+    ...overrides,
+  };
   const task: Task = { framework_id: framework.framework_id, task_id: { value: id }, state: 'TASK_RUNNING' };
   const { fields } = taskDetails(taskRow({ task, framework }, 0), { framework });
   expect(fields.find(({ label }) => label === 'App' || label === 'Job')?.value).toEqual(

@@ -413,17 +413,20 @@ describe("the master's clock", () => {
   });
 });
 
+const BUILT_IN = 'services-0123456789ab';
+
 it('names the app of a failed task', () => {
-  const driver = new ModelDriver().sync({ agents: [agent('a1')], frameworks: [framework('f1', { name: 'marathon' })] });
+  const driver = new ModelDriver().sync({ agents: [agent('a1')], frameworks: [framework(BUILT_IN)] });
   const instance = 'shop_web.instance-7f3a2c91-0000-4000-8000-000000000001';
-  driver.tasks(task(`${instance}._app.1`, 'TASK_FAILED'), task(`${instance}._app.2`, 'TASK_FAILED'));
+  const framework_id = { value: BUILT_IN };
+  driver.tasks(...[1, 2].map((number) => ({ ...task(`${instance}._app.${number}`, 'TASK_FAILED'), framework_id })));
   expect(driver.log()[0]).toMatch(/^app \/shop\/web instance 7f3a2c91 FAILED/);
 });
 
 it('counts neither the built-in scheduler nor a removed framework as another framework', () => {
-  const driver = new ModelDriver().sync({ frameworks: [framework('f1', { name: 'marathon' })] });
+  const driver = new ModelDriver().sync({ frameworks: [framework(BUILT_IN)] });
   expect(driver.model.hasOtherFrameworks).toBe(false);
-  expect(driver.framework('SUBSCRIBED', framework('f2')).model.hasOtherFrameworks).toBe(true);
+  expect(driver.framework('SUBSCRIBED', framework('f2', { name: 'marathon' })).model.hasOtherFrameworks).toBe(true);
   driver.send({
     type: 'FRAMEWORK_REMOVED',
     framework_removed: { framework_id: { value: 'f2' }, reason: 'FAILOVER_TIMEOUT' },

@@ -33,14 +33,15 @@ function createCluster(naming: Naming = 'display', taskId = `${INSTANCE}._app.1`
   };
   const removeAgent = (value: string) =>
     apply({ type: 'AGENT_REMOVED', agent_removed: { agent_id: { value }, reason: 'GONE' } });
-  const framework_id = { value: 'f' };
+  const framework_id = { value: 'services-0123456789ab' };
   const task: api.Task = { framework_id, agent_id: { value: '1' }, task_id: { value: taskId }, state: 'TASK_RUNNING' };
   const framework: api.Framework = { framework_id, name: 'marathon', state: 'ACTIVE' };
   // The task arrives first, so its row must follow both names.
   apply({ type: 'TASKS_UPDATED', tasks_updated: [task] });
   apply({ type: 'FRAMEWORKS_UPDATED', frameworks_updated: { reason: 'SUBSCRIBED', frameworks: [framework] } });
   putAgent('1');
-  const row = () => assertPresent(model.tables.tasks.get(`f/${taskId}`), 'the task must have a row');
+  const row = () =>
+    assertPresent(model.tables.tasks.get(`${framework_id.value}/${taskId}`), 'the task must have a row');
   return { model, putAgent, removeAgent, row, shown: () => new RowSerializer('tasks', { facts: 'all' }).write(row()) };
 }
 
@@ -84,6 +85,7 @@ it.each([
 
 it.each([
   [`host==oak host==10.0.0.1 owner==/shop/web framework==marathon task=${INSTANCE}`, true],
+  ['built_in==true', true],
   ['host!=oak', false],
   ['!host:oak', false],
   ["Hostname = 'oak'", true],

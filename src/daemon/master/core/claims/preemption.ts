@@ -1,6 +1,7 @@
 /** Kills the victims of a claim, and tracks them until they have terminated. offers/claims/victims.ts selects them. */
 import { planPreemption, searchVictims } from '../../../../offers/claims/victims.js';
-import { type Caller, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
+import type { Caller } from '../../../../security/caller.js';
+import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
 import type { TaskPriority } from '../../../../wire/gen/mesoctl-claims.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import { sendToAgent } from '../events/agent.js';
@@ -101,7 +102,9 @@ function preemptVictim(context: Context, task: TaskRecord, { message, request }:
   const info = context.state.frameworks.get(request.frameworkId)?.info;
   const framework = `framework ${info?.name.slice(0, 255)}`;
   // For the built-in scheduler, omit the framework name from the message: users know only its apps and jobs.
-  const [work, of] = info?.principal === SERVICES_PRINCIPAL ? ['an app or job', ''] : [framework, ` of ${framework}`];
+  const [work, of] = isBuiltInFrameworkId(request.frameworkId)
+    ? ['an app or job', '']
+    : [framework, ` of ${framework}`];
   const owner = `${work} in role ${request.role}`;
   const claimant = message.name ? `${message.name}${of} in role ${request.role}` : owner;
   // The victim's team may not be allowed to view the work of another role.

@@ -1,6 +1,6 @@
 /** Applies team policy to launches. The offer's role determines the team, regardless of the framework and account. */
 import { Resources } from '../../../../offers/resources/resources.js';
-import { type Caller, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
+import type { Caller } from '../../../../security/caller.js';
 import { findExceededRoleShare, shareOf } from '../../../../security/rules/shares.js';
 import {
   type ConfinedTeam,
@@ -9,6 +9,7 @@ import {
   needsOfTask,
 } from '../../../../security/rules/team-policy.js';
 import { isAllocatedUser, teamOf } from '../../../../security/rules/teams.js';
+import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { HOST_NETWORK_LABEL, isCliLaunchFramework } from '../../../../wire/launch-label.js';
 import { rolesOfFramework } from '../../../../wire/validation/framework-info.js';
@@ -119,9 +120,7 @@ export function validateTeamRoles(
   info: mesos.FrameworkInfo,
 ): string | undefined {
   if (caller.roles === undefined || teams.size === 0) return undefined;
-  const inUse = [...state.frameworks.values()].flatMap((one) =>
-    one.info.principal === SERVICES_PRINCIPAL ? [] : one.roles,
-  );
+  const inUse = [...state.frameworks.values()].flatMap((one) => (isBuiltInFrameworkId(one.id) ? [] : one.roles));
   const cause = findExceededRoleShare(teams, inUse, rolesOfFramework(info));
   return cause && `Cannot subscribe to these roles: ${cause}`;
 }

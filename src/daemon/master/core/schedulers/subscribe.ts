@@ -5,7 +5,9 @@
  */
 
 import { isRejection, reject } from '../../../../base/rejection.js';
+import { type Caller, isServicesCaller } from '../../../../security/caller.js';
 import { teamOf, teamsOf } from '../../../../security/rules/teams.js';
+import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
 import { FRAMEWORK_REMOVED_MESSAGE } from '../../../../wire/framework-removed.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { publishChange } from '../events/publish.js';
@@ -60,7 +62,9 @@ export function handleSubscribe(context: Context, event: SubscribeEvent): void {
     return;
   }
   const forbidden =
-    authorizeFrameworkRegistration(context.approver, caller, wanted) ?? validateTeamRoles(context, caller, wanted);
+    authorizeFrameworkRegistration(context.approver, caller, wanted) ??
+    authorizeFrameworkId(caller, given) ??
+    validateTeamRoles(context, caller, wanted);
   if (forbidden !== undefined) {
     fail(context, event, forbidden);
     return;
@@ -78,6 +82,14 @@ export function handleSubscribe(context: Context, event: SubscribeEvent): void {
       done,
     ),
   );
+}
+
+/** Reserves the built-in scheduler's ids for the accounts that can run it, because the id identifies it everywhere. */
+function authorizeFrameworkId(caller: Caller, id: string): string | undefined {
+  const isAllowed = (caller.level ?? 'admin') === 'admin' || caller.isRoot === true || isServicesCaller(caller);
+  return isAllowed || !isBuiltInFrameworkId(id)
+    ? undefined
+    : `Not authorized to register framework ${id}: ids of this form are reserved for the built-in scheduler. Subscribe without an id`;
 }
 
 /** Defaults the framework's principal to the authenticated one. Clients without a principal send "". */

@@ -23,7 +23,7 @@ export async function getUsage(
   const interval_seconds = usageIntervalMs(view) / 1000;
   const isSelected = (role: string) => query.role === undefined || isSameRoleOrSubrole(role, query.role);
   if (query.since === undefined) {
-    const workloads = await context
+    const workloads = context
       .usage()
       .listWorkloads(
         (id, role) => isSelected(role) && (viewer === undefined || viewer.ofFramework(id)?.includesRole(role) === true),
