@@ -9,6 +9,7 @@ import { MesoError } from '../../base/error.js';
 import { shortId } from '../../base/text/format.js';
 import { taskStateLabel } from '../../views/fields/entities/task.js';
 import { replaceControlChars } from '../../views/text/width.js';
+import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import type { Kind, Response_Match } from '../../wire/gen/mesoctl-api.js';
 import { qualifiedMachineName } from '../../wire/machine-name.js';
 import { isTerminalOrCompleted } from '../../wire/task-state.js';
@@ -151,6 +152,9 @@ function pickPreferredMatch(
   const living = [isDestructive ? those('alive', 'unreachable') : those('alive'), those('unreachable')].find(
     ({ length }) => length > 0,
   );
+  // The name of a removed Marathon must not fall through to the built-in scheduler, which is not its successor.
+  const isBuiltIn = (match: Response_Match) => of.kind === 'FRAMEWORKS' && isBuiltInFrameworkId(of.idOf(match) ?? '');
+  if (isDestructive && living?.some(isBuiltIn) && !matches.every(isBuiltIn)) return undefined;
   if (living !== undefined) return living.length === 1 ? living[0] : undefined;
   return [...matches].sort((a, b) => (of.sinceOf(b) ?? 0) - (of.sinceOf(a) ?? 0))[0];
 }

@@ -4,6 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { outcomeUnknownError } from '../../client/outcome-unknown.js';
+import { describeFrameworkName } from '../../wire/framework-names.js';
 import type { Framework, Response_Find } from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
 import { fetchClusterDisplayName } from '../cluster/cluster-name.js';
@@ -33,7 +34,10 @@ const TASKS_SHOWN = 10;
 export async function teardownFramework(options: TeardownOptions, session: ClusterSession): Promise<number> {
   const { client, console } = session;
   const { framework, tasks } = await withinTimeout(session.timeoutMs, 'the framework', async (signal) => {
-    const match = await resolveReference(client, FRAMEWORK_REFERENCE_KIND, options.reference, { signal });
+    const match = await resolveReference(client, FRAMEWORK_REFERENCE_KIND, options.reference, {
+      signal,
+      isDestructive: true,
+    });
     return {
       framework: match.framework,
       tasks: await client.find(
@@ -101,5 +105,7 @@ function liveTasks({ matches = [] }: Response_Find): readonly string[] {
 }
 
 function nameOf({ framework_id, name }: Framework): string {
-  return name === undefined || name === '' ? framework_id.value : `${name} (${framework_id.value})`;
+  return name === undefined || name === ''
+    ? framework_id.value
+    : `${describeFrameworkName(framework_id.value, name)} (${framework_id.value})`;
 }

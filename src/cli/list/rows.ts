@@ -3,10 +3,11 @@ import { MesoError } from '../../base/error.js';
 import { formatCount, shortIdFormatter } from '../../base/text/format.js';
 import { type CellFormatContext, type Column, plainCellFormatContext } from '../../views/fields/field.js';
 import { getTableColumns, getTableFields } from '../../views/fields/index.js';
-import type { AgentRow, RowByTable, TableName } from '../../views/fields/rows.js';
+import type { AgentRow, OfferRow, RowByTable, TableName, TaskRow } from '../../views/fields/rows.js';
 import type { ClusterModel, ClusterTotals, SortedView, SortOrder } from '../../views/model/cluster-model.js';
 import { findIncompleteFilterTerm } from '../../views/model/filter.js';
 import type { EntityType } from '../cluster/entity-types.js';
+import { isMarathon, withFrameworkLabels } from './framework-column.js';
 import type { ListOptions } from './list-options.js';
 
 /** Priority of the version column, close to that of the hostname. */
@@ -54,16 +55,22 @@ function* idsOf<R>(rows: readonly R[], idOf: (row: R) => string): Generator<stri
 
 /**
  * Returns the columns to print. Unless `isUntruncated` is set, an agent list gains a GPU column if a row has GPUs, and
- * a version column while any agent's version differs from the leader's.
+ * a version column while any agent's version differs from the leader's. Beside Marathon, the built-in scheduler is relabelled.
  */
 export function selectColumnsToPrint<N extends TableName>(
   { table }: EntityType<N>,
   rows: () => readonly RowByTable[N][],
   { columns, isUntruncated }: ListOptions<RowByTable[N]>,
-  { cluster }: ClusterModel,
+  { cluster, tables }: ClusterModel,
   /** The versions of all matching agents, if `rows` has only the first ones. */
   agentVersions?: readonly string[],
 ): readonly Column<RowByTable[N]>[] {
+  if (table === 'tasks' || table === 'offers') {
+    const frameworks = tables.frameworks.open();
+    const hasMarathon = frameworks.window(0, frameworks.size).some(({ framework }) => isMarathon(framework));
+    frameworks.close();
+    return hasMarathon ? withFrameworkLabels(columns, (row) => frameworkIdOf(row as TaskRow | OfferRow)) : columns;
+  }
   const version = getTableColumns(table).find(({ key }) => key === 'version');
   if (table !== 'agents' || isUntruncated || version === undefined) return columns;
   const agents = rows() as readonly AgentRow[];
@@ -77,6 +84,10 @@ export function selectColumnsToPrint<N extends TableName>(
   // Build versions differ at the end, so never truncate this column. Narrow terminals drop resource columns first.
   const { maxWidth: _cut, isWide: _wide, ...whole } = version;
   return [...columns, { ...whole, priority: RELEASE_PRIORITY }, ...gpu];
+}
+
+function frameworkIdOf(row: TaskRow | OfferRow): string {
+  return ('task' in row ? row.task : row.offer).framework_id.value;
 }
 
 /** Returns the message for an empty list, with the filter if there is one. */

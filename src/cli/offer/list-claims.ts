@@ -3,18 +3,21 @@ import { formatAmounts } from '../../offers/resources/amount-text.js';
 import { Resources } from '../../offers/resources/resources.js';
 import { column } from '../../views/fields/field.js';
 import type { Severity } from '../../views/fields/rows.js';
+import { labelFramework } from '../../wire/framework-names.js';
 import type { ClaimStatus } from '../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { SERVICES_FRAMEWORK_NAME } from '../../wire/validation/store-call.js';
 import { withinTimeout, withSession } from '../cluster/session.js';
+import { isMarathon } from '../list/framework-column.js';
 import { createListPrinter, type ServicesListFlags } from '../services/print-list.js';
 
-type Row = ClaimStatus & { readonly severity: Severity };
+type Row = ClaimStatus & { readonly severity: Severity; readonly frameworkLabel: string | undefined };
 
 const MAX_LISTED_AGENTS = 3;
 
 const COLUMNS = [
   column<Row>('role', 'text', ({ claim }) => claim.role, { priority: 1, width: 4, maxWidth: 24 }),
-  column<Row>('framework', 'text', (row) => row.framework_name, { priority: 5, width: 9, maxWidth: 24 }),
+  column<Row>('framework', 'text', (row) => row.frameworkLabel, { priority: 5, width: 9, maxWidth: 24 }),
   column<Row>('name', 'text', ({ claim }) => claim.name, { priority: 1, width: 4, isFlexible: true }),
   column<Row>('priority', 'number', ({ claim }) => claim.priority, { priority: 8, width: 8 }),
   column<Row>('needs', 'text', ({ claim }) => `${claim.count} x ${formatAmounts(amountsOf(claim.resources))}`, {
@@ -41,9 +44,15 @@ export function listClaims(flags: ServicesListFlags): Promise<void> {
     const { claims = [] } = await withinTimeout(session.timeoutMs, 'the list of claims', (signal) =>
       session.client.callExtension({ type: 'LIST_CLAIMS' }, { signal }),
     );
-    const rows = claims.map(
-      (status): Row => ({ ...status, severity: status.state === 'READY' ? 'normal' : 'waiting' }),
+    const { matches = [] } = await withinTimeout(session.timeoutMs, 'the list of frameworks', (signal) =>
+      session.client.find({ kind: 'FRAMEWORKS', reference: SERVICES_FRAMEWORK_NAME }, { signal }),
     );
+    const hasMarathon = matches.some(({ framework }) => framework !== undefined && isMarathon(framework));
+    const rows = claims.map((status): Row => {
+      const { claim, framework_name: name, state } = status;
+      const frameworkLabel = hasMarathon ? labelFramework(claim.framework_id.value, name ?? '') : name;
+      return { ...status, frameworkLabel, severity: state === 'READY' ? 'normal' : 'waiting' };
+    });
     await print(rows, session);
   });
 }

@@ -4,6 +4,7 @@ import { formatCount, roundToThousandths, shortId } from '../../base/text/format
 import type { WhyExplanation } from '../../views/fields/health/problems.js';
 import { toJsonTimestamp } from '../../views/fields/json.js';
 import { replaceControlChars } from '../../views/text/width.js';
+import { labelFramework } from '../../wire/framework-names.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { formatTable } from '../output/table.js';
@@ -47,7 +48,10 @@ function findingLines({ findings = [], agents = 0, reasons = [] }: WhyExplanatio
   const rows = findings.map((finding) => [
     replaceControlChars(
       listsFrameworks
-        ? (finding.framework_name ?? shortId(finding.framework_id?.value ?? ''))
+        ? labelFramework(
+            finding.framework_id?.value ?? '',
+            finding.framework_name ?? shortId(finding.framework_id?.value ?? ''),
+          )
         : (finding.hostname ?? shortId(finding.agent_id.value)),
     ),
     ...(listsFrameworks ? [finding.role ?? ''] : []),

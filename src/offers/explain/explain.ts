@@ -14,6 +14,7 @@
 import { assertPresent } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
+import { labelFramework } from '../../wire/framework-names.js';
 import type { FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { compileConstraintGroups } from '../allocator/offer-constraints.js';
 import { visibleFreeResources } from './blocking-reasons.js';
@@ -212,7 +213,10 @@ class Report {
     const { query, masterState } = this.#context;
     const frameworkId = client?.frameworkId ?? query.frameworkId;
     if (frameworkId !== undefined && frameworkId !== '')
-      return { subjectName: masterState.findFrameworkName(frameworkId) ?? frameworkId, frameworkId };
+      return {
+        subjectName: labelFramework(frameworkId, masterState.findFrameworkName(frameworkId) ?? frameworkId),
+        frameworkId,
+      };
     const isRole = query.role !== undefined;
     return { subjectName: isRole ? `role ${query.role}` : 'the framework', frameworkId: undefined, isRole };
   }

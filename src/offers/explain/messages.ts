@@ -3,6 +3,7 @@
 import { formatCountWithNoun, formatElapsedMs, formatShare, shortId } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
+import { describeFrameworkName } from '../../wire/framework-names.js';
 import { formatAmounts, formatExactAmounts } from '../resources/amount-text.js';
 import { fromMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
@@ -405,7 +406,7 @@ function rankText(rank: ShareRank): string {
 }
 
 function rankName({ role, frameworkId, frameworkName }: ShareRank): string {
-  const framework = frameworkName ?? shortId(frameworkId);
+  const framework = describeFrameworkName(frameworkId, frameworkName ?? shortId(frameworkId));
   return role === undefined ? framework : `role ${role}${framework === '' ? '' : ` (${framework})`}`;
 }
 
@@ -491,7 +492,8 @@ function isBuiltIn({ frameworkId = '' }: Pick<ResourceHolder, 'frameworkId'>): b
 }
 
 function holderName({ frameworkName, frameworkId, role }: ResourceHolder): string {
-  return frameworkName ?? (frameworkId === undefined ? `role ${role}` : shortId(frameworkId));
+  if (frameworkId === undefined) return frameworkName ?? `role ${role}`;
+  return describeFrameworkName(frameworkId, frameworkName ?? shortId(frameworkId));
 }
 
 function offerText(holder: ResourceHolder | undefined): string {

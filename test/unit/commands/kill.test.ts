@@ -218,6 +218,18 @@ describe('framework teardown', () => {
     expect(cluster.tornDown).toEqual([]);
   });
 
+  it('names the built-in scheduler, and does not select it by the name of a removed Marathon', async () => {
+    const { console, session } = setUp();
+    const builtIn = frameworkOf(2, { name: 'marathon', framework_id: { value: 'services-0123456789ab' } });
+    const tearDown = (...frameworks: (typeof builtIn)[]) =>
+      teardownFramework({ ...options, reference: 'marathon' }, { ...session, client: new FakeCluster({ frameworks }) });
+    await expect(tearDown(builtIn, frameworkOf(1, { name: 'marathon', state: 'COMPLETED' }))).rejects.toMatchObject({
+      code: 'AMBIGUOUS',
+    });
+    await tearDown(builtIn);
+    expect(console.stdout).toMatch(/^Tore down the built-in scheduler /);
+  });
+
   it('rejects a completed framework', async () => {
     const { session } = setUp();
     const client = new FakeCluster({ frameworks: [frameworkOf(1, { name: 'shop', state: 'COMPLETED' })] });

@@ -58,6 +58,21 @@ describe('list', () => {
     expect(stderr).toBe('');
   });
 
+  it.each([
+    ['ACTIVE', 'services'],
+    ['COMPLETED', 'marathon'],
+  ] as const)('beside a Marathon that is %s, calls the built-in scheduler %s', async (state, label) => {
+    const framework_id = { value: 'services-0123456789ab' };
+    const frameworks = [
+      frameworkOf(1, { name: 'marathon', state }),
+      frameworkOf(2, { name: 'marathon', framework_id }),
+    ];
+    const things = { ...CLUSTER_STATE, frameworks, tasks: [taskOf('a'), taskOf('b', { framework_id })] };
+    const { stdout } = await list({ columns: 'task,framework', sort: 'task', 'no-header': true }, {}, things);
+    expect(stdout).toMatch(new RegExp(`^a +marathon\nb +${label}\n$`));
+    expect((await list({ json: true }, {}, things)).stdout).not.toContain('"services"');
+  });
+
   it('sorts, filters, limits, chooses columns', async () => {
     expect((await list({ output: 'name', sort: '-mem' })).stdout.split('\n')[0]).toBe('etl.44');
     expect((await list({ output: 'name', filter: 'state=RUNNING host=node-1' })).stdout).toBe('web.7f3a\n');

@@ -226,3 +226,12 @@ function pairAgent(harness: Harness): string {
   const [id] = harness.core.view.agents.keys();
   return assertPresent(id, 'there is an agent');
 }
+
+it('distinguishes the built-in scheduler from Marathon', () => {
+  const id = { value: 'services-0123456789ab' };
+  const { harness, why } = pairOf((_, ...rest) => offeredPair({ name: 'marathon', id }, ...rest));
+  const marathon = harness.scheduler({ name: 'marathon' });
+  marathon.subscribe();
+  expect(why({ frameworkId: marathon.id }).summary).toContain('is offered to the built-in scheduler in role');
+  expect(why({ frameworkId: id.value }).summary).toContain('is already offered to services');
+});

@@ -4,6 +4,7 @@
  */
 
 import { formatCount, formatCountWithNoun, shortId } from '../../../base/text/format.js';
+import { labelFramework } from '../../../wire/framework-names.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import { taskStateLabel } from '../../fields/entities/task.js';
 import { ownerOrFrameworkName } from '../../fields/entities/task-owner.js';
@@ -52,7 +53,8 @@ export function confirmTeardown(row: FrameworkRow, isGone: boolean, context: Scr
   const why = context.changesDisabledReason();
   if (why !== undefined) return [{ kind: 'toast', text: why, isBad: true }];
   const { framework } = row;
-  const name = replaceControlChars(framework.name ?? framework.framework_id.value);
+  const id = framework.framework_id.value;
+  const name = replaceControlChars(labelFramework(id, framework.name ?? id));
   if (isGone || framework.state === 'COMPLETED')
     return [{ kind: 'toast', text: `Framework ${name} has already been removed.` }];
   const tasks = row.usage.tasks ?? 0;
@@ -62,11 +64,11 @@ export function confirmTeardown(row: FrameworkRow, isGone: boolean, context: Scr
       question: {
         title: `Tear down framework ${name}`,
         lines: [
-          `${shortId(framework.framework_id.value)}  ${name}  roles ${replaceControlChars((framework.roles ?? []).join(','))}  ${framework.state}`,
+          `${shortId(id)}  ${name}  roles ${replaceControlChars((framework.roles ?? []).join(','))}  ${framework.state}`,
           `This kills ${formatCountWithNoun(tasks, 'task')}. The framework cannot re-subscribe with this ID.`,
         ],
         question: `Tear down ${name} with ${formatCountWithNoun(tasks, 'task')} on ${clusterLabel(context)}?`,
-        commands: [{ kind: 'teardown-framework', frameworkId: framework.framework_id.value }],
+        commands: [{ kind: 'teardown-framework', frameworkId: id }],
       },
     },
   ];

@@ -1,6 +1,7 @@
 /** Framework detail page: why it gets no offers, its allocation, offer statistics, recent calls, and teardown. */
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
+import { describeFrameworkName } from '../../../wire/framework-names.js';
 import { ConfirmButton } from '../components/confirm-button.js';
 import { EmptyState, LoadingSkeleton } from '../components/empty-state.js';
 import { OfferExplanation } from '../components/offer-explanation.js';
@@ -59,7 +60,9 @@ function KnownFramework({ entity, row, cluster }: KnownFrameworkProps) {
       lead={hasEnded ? 'Showing its last known state.' : leadOf(record, row.severity)}
       crumbs={<Link to="/frameworks">Frameworks</Link>}
       command={shellCommand(['mesoctl', ...(state === 'ACTIVE' ? ['why', 'framework'] : ['framework', 'show']), name])}
-      actions={!hasEnded && <TeardownButton id={id} name={name} tasks={tasks} cluster={cluster} />}
+      actions={
+        !hasEnded && <TeardownButton id={id} name={describeFrameworkName(id, name)} tasks={tasks} cluster={cluster} />
+      }
     >
       <div className="cols">
         <div className="w8">
