@@ -1,6 +1,7 @@
 // The leader's list of problems, on the state of a real master core.
 
 import { describe, expect, it } from 'vitest';
+import { createWhyHandler } from '../../../src/daemon/master/http/extension/why.js';
 import { findIncidents } from '../../../src/daemon/master/notifications/incidents.js';
 import { type ProblemViewer, renderProblems, viewerOfRole } from '../../../src/daemon/master/problems/render.js';
 import { TermProblems } from '../../../src/daemon/master/problems/term-problems.js';
@@ -8,9 +9,11 @@ import type { RaftMemberView } from '../../../src/raft/node/protocol.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
 import { unavailableRegistryLabel } from '../../../src/wire/failure-cause.js';
 import type { Symptom } from '../../../src/wire/gen/mesoctl-problems.js';
+import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { taskInfo } from './support/fake-scheduler.js';
 import { Harness } from './support/harness.js';
 import { realAllocator } from './support/real-allocator.js';
-import { runningPair } from './support/scenarios.js';
+import { offeredPair, runningPair } from './support/scenarios.js';
 
 const BUILT_IN = { value: 'services-0123456789ab' };
 
@@ -165,6 +168,96 @@ it("announces another framework's failures only from the third", () => {
     return `${list()[0]?.severity} ${findIncidents([{ time: 0, until: 300, states }], 0).length}`;
   });
   expect(outcomes).toEqual(['WARNING 0', 'WARNING 0', 'CRITICAL 1']);
+});
+
+describe("another framework's jobs", () => {
+  function setUp() {
+    const allocator = realAllocator();
+    const { agent, harness, scheduler } = offeredPair({}, { allocator, config: { agentPingTimeoutMs: 1e9 } });
+    const leader = leaderOf(harness);
+    let launches = 0;
+    const launch = (fields: Partial<mesos.TaskInfo>) => {
+      scheduler.call({ type: 'REVIVE' });
+      harness.advance(1000);
+      const [offer, ...others] = scheduler.takeOffers() as [mesos.Offer, ...mesos.Offer[]];
+      const id = `t${++launches}`;
+      scheduler.launch(offer, taskInfo(offer, id, fields));
+      if (others.length > 0) scheduler.decline(others);
+      return id;
+    };
+    const run = (name: string, state: mesos.TaskState = 'TASK_FAILED', seconds = 0) => {
+      const id = launch({ name });
+      harness.advance(seconds * 1000);
+      agent.update(id, state, { message: `${name} exited` });
+      scheduler.acknowledge(scheduler.lastUpdate);
+    };
+    const listAfter = (seconds: number) => {
+      leader.advance(seconds);
+      const failures = leader.list().filter(({ id }) => id.startsWith('failed/'));
+      return failures.map(({ reason, severity, title }) => `${severity} ${title.replace(/^.* has /, '')} (${reason})`);
+    };
+    return { allocator, harness, launch, listAfter, run, scheduler };
+  }
+
+  it('have separate problems for crash loops, and share one that quotes each of their other failures', () => {
+    const { listAfter, run } = setUp();
+    for (const name of ['web', 'web', 'web', 'api', 'db']) run(name);
+    expect(listAfter(1)).toEqual([
+      'CRITICAL 3 failed tasks in a row: web (web exited)',
+      'WARNING 2 failed tasks in 5m (db: db exited; api: api exited)',
+    ]);
+  });
+
+  it('stay critical while their scheduler backs off, until the failures stop', () => {
+    const { listAfter, run } = setUp();
+    run('web');
+    const seen = [30, 60, 120, 240, 320, 320].map((pause) => {
+      const before = listAfter(pause);
+      run('web');
+      return before[0]?.split(' ')[0];
+    });
+    expect(seen).toEqual(['WARNING', 'WARNING', 'CRITICAL', 'CRITICAL', 'CRITICAL', 'CRITICAL']);
+    expect(listAfter(900)).toEqual([]);
+  });
+
+  it.each([
+    ['TASK_FINISHED', 0],
+    ['TASK_FAILED', 301],
+  ] as const)('are in no crash loop if a task in between ends with %s after %i s', (state, seconds) => {
+    const { listAfter, run } = setUp();
+    run('web');
+    run('web');
+    listAfter(300);
+    run('web', state, seconds);
+    run('web');
+    expect(listAfter(1)).toEqual([expect.stringMatching(/^WARNING/)]);
+  });
+
+  it('are listed and explained with the reason if the master refuses their launches', async () => {
+    const { allocator, harness, launch, listAfter, scheduler } = setUp();
+    for (const name of ['a', 'b', 'c']) launch({ name, command: undefined });
+    const { message, state } = scheduler.lastUpdate;
+    expect([state, ...listAfter(1)]).toEqual(['TASK_ERROR', `CRITICAL 3 refused launches in 5m (${message})`]);
+    const context = {
+      clock: { now: () => harness.now() },
+      leader: () => ({ kind: 'leading' }) as never,
+      view: () => harness.core.view,
+      explainInSlices: allocator.explainInSlices.bind(allocator),
+    };
+    const why = async () =>
+      JSON.stringify(await createWhyHandler()(context, { framework_id: { value: scheduler.id } }, () => false));
+    expect(await why()).toContain('The master refused the launch t3 1s ago');
+    expect(listAfter(300)).toEqual([]);
+    expect(await why()).not.toContain('refused');
+  });
+
+  it('are listed for a refused operation, but not for a launch on an offer that has ended', () => {
+    const { listAfter, scheduler } = setUp();
+    const offer = scheduler.takeOffer();
+    scheduler.accept([offer], [{ type: 'RESERVE', reserve: { resources: offer.resources } }]);
+    scheduler.launch(offer, taskInfo(offer, 'late'));
+    expect(listAfter(1)).toEqual([expect.stringMatching(/^WARNING a refused operation: RESERVE/)]);
+  });
 });
 
 it.each([

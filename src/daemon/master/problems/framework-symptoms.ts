@@ -1,7 +1,7 @@
 /** Derives the symptoms of roles, and of the frameworks that report none themselves. Pure. */
 
 import { groupBy } from '../../../base/group-by.js';
-import { formatCountWithNoun } from '../../../base/text/format.js';
+import { formatCount, formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { listRoleAndAncestors } from '../../../offers/resources/roles.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
@@ -9,8 +9,8 @@ import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { isDetachedCliLaunch } from '../../../wire/launch-label.js';
 import { OVERDUE_THRESHOLD_SECONDS, offerOverdueAt } from '../../../wire/overdue.js';
 import { isStarting } from '../../../wire/task-state.js';
-import { FAILURE_WINDOW_SECONDS } from '../core/model/task-evidence.js';
-import type { OfferView } from '../core/model/view.js';
+import { CRITICAL_FAILURES, FAILURE_WINDOW_SECONDS, isRecentFailure } from '../core/model/task-evidence.js';
+import type { OfferView, TaskFailureGroup } from '../core/model/view.js';
 import { GRACE_SECONDS, type Observation, recoveryEndOf } from './observation.js';
 
 /**
@@ -19,11 +19,9 @@ import { GRACE_SECONDS, type Observation, recoveryEndOf } from './observation.js
  */
 type FrameworkSymptom = Omit<Symptom, 'id' | 'subject' | 'title'> & { framework_id: string; key: string; text: string };
 
-/**
- * The number of task failures within the failure window at which a symptom becomes critical. Fewer failures are routine
- * for batch work.
- */
-const CRITICAL_FAILURES = 3;
+/** Limits the problems of one kind of failure. A batch framework may have thousands of task names. */
+const MAX_LOOPS = 10;
+const MAX_QUOTED_FAILURES = 3;
 
 export function listFrameworkSymptoms(observation: Observation): Symptom[] {
   const { completedFrameworks, frameworks } = observation.view;
@@ -78,30 +76,66 @@ function* ofConnections({ now, onsets, view }: Observation): Generator<Framework
   }
 }
 
+/** Gives each crash loop its own symptom, so that other failures cannot hide it. The rest of a kind share one. */
 function* ofFailures({ now, view }: Observation): Generator<FrameworkSymptom> {
-  const start = now - FAILURE_WINDOW_SECONDS;
-  for (const [key, group] of view.taskEvidence.failures) {
-    const { agentId, at, frameworkId, isAgentLost, role, taskId, user } = group;
-    // Skip old failures. Also skip tasks lost with an agent that is not listed as unreachable, because that agent is
-    // assumed to have been removed on purpose.
-    if (at <= start || (isAgentLost && !view.unreachableAgents.has(agentId))) continue;
-    const recent = [...group.counts].filter(([second]) => second > start);
-    const count = recent.reduce((sum, [, one]) => sum + one, 0);
-    yield {
-      framework_id: frameworkId,
-      key,
-      role,
-      user,
-      code: 'failed',
-      severity: count >= CRITICAL_FAILURES ? 'CRITICAL' : 'WARNING',
-      text: count === 1 ? `has a failed task: ${taskId}` : `has ${formatCountWithNoun(count, 'failed task')} in 5m`,
-      since: recent[0]?.[0] ?? at,
-      reason: group.message,
-      advice: adviseOnTask(taskId),
-      task_id: taskId,
-      ...(isAgentLost ? { agent_ids: [agentId] } : { failed_agent_id: agentId }),
-    };
+  // Skip tasks lost with an agent that is not listed as unreachable, because that agent is assumed to have been removed
+  // on purpose.
+  const current = [...view.taskEvidence.failures.values()].filter(
+    (group) => isRecentFailure(group, now) && (!group.isAgentLost || view.unreachableAgents.has(group.agentId)),
+  );
+  for (const [kind, groups] of groupBy(current, (group) => group.kind)) {
+    const loops = groups
+      .filter(({ isAgentLost, loop }) => loop !== undefined && !isAgentLost)
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
+      .slice(0, MAX_LOOPS);
+    for (const group of loops) yield describeFailures(`${kind}/${group.name}`, [group], now);
+    const [latest, ...earlier] = groups.filter((group) => !loops.includes(group)).reverse();
+    if (latest !== undefined) yield describeFailures(kind, [latest, ...earlier], now);
   }
+}
+
+/** `groups` starts with the latest failure. */
+function describeFailures(
+  key: string,
+  groups: readonly [TaskFailureGroup, ...TaskFailureGroup[]],
+  now: number,
+): FrameworkSymptom {
+  const [{ agentId, at, frameworkId, isAgentLost, loop, message, name, refused, role, taskId, user }] = groups;
+  const recent = groups.flatMap(({ counts }) =>
+    [...counts].filter(([second]) => second > now - FAILURE_WINDOW_SECONDS),
+  );
+  const count = recent.reduce((sum, [, one]) => sum + one, 0);
+  const noun = refused === undefined ? 'failed task' : `refused ${refused}`;
+  const countOf = (number: number) => `${formatCount(number)} ${noun}${refused === 'launch' ? 'es' : 's'}`;
+  const inWindow = count === 1 ? `has a ${noun}: ${taskId}` : `has ${countOf(count)} in 5m`;
+  const isLoop = groups.length === 1 && loop !== undefined;
+  const quoted = groups.slice(0, MAX_QUOTED_FAILURES).filter((group) => group.message);
+  const isUniform = quoted.every((group) => group.message === message);
+  return {
+    framework_id: frameworkId,
+    key,
+    role,
+    user,
+    code: 'failed',
+    severity: count >= CRITICAL_FAILURES || groups.some((group) => group.loop) ? 'CRITICAL' : 'WARNING',
+    text: isLoop ? `has ${countOf(loop.count)} in a row: ${name || taskId}` : inWindow,
+    since: recent.reduce((first, [second]) => Math.min(first, second), at),
+    reason: isUniform ? message : quoted.map((group) => `${group.name || group.taskId}: ${group.message}`).join('; '),
+    ...(refused === undefined
+      ? {
+          advice: adviseOnTask(taskId),
+          task_id: taskId,
+          ...(isAgentLost ? { agent_ids: [agentId] } : { failed_agent_id: agentId }),
+        }
+      : { advice: adviseOnRefusal(frameworkId) }),
+  };
+}
+
+export function adviseOnRefusal(frameworkId: string): { text: string; commands: string[] } {
+  return {
+    text: 'Correct what the framework requests, or have an administrator allow it.',
+    commands: [sh`mesoctl framework show ${frameworkId} --calls`],
+  };
 }
 
 function* ofUnreadyTasks({ now, onsets, view }: Observation): Generator<FrameworkSymptom> {

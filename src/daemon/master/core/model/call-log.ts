@@ -206,7 +206,7 @@ export function summarizeCallSubjects<T>(
  * Truncates text without splitting a surrogate pair. The result is copied, because a V8 slice would retain the whole
  * string.
  */
-function truncate(text: string, maxChars: number): string {
+export function truncate(text: string, maxChars: number): string {
   if (text.length <= maxChars) return text;
   const isHalf = (text.codePointAt(maxChars - 2) ?? 0) > 0xffff;
   return `${Array.from(text.slice(0, isHalf ? maxChars - 2 : maxChars - 1)).join('')}…`;

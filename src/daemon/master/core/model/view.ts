@@ -64,10 +64,14 @@ export interface TaskView extends Revisioned {
   readonly lastStatus: mesos.TaskStatus | undefined;
 }
 
-/**
- * Task failures that share a framework, role, user and reason. All fields except `counts` describe the latest failure.
- */
-export interface TaskFailureGroup extends Pick<TaskView, 'agentId' | 'frameworkId' | 'user'> {
+/** Task failures that share a `kind` and a task name. All fields except `counts` describe the latest failure. */
+export interface TaskFailureGroup extends Pick<TaskView, 'agentId' | 'frameworkId' | 'name' | 'user'> {
+  /** Equal for failures that share a framework, role, user and reason. */
+  readonly kind: string;
+  /** Set if the master refused the request, so that no task exists. An operation has its type as `name` and `taskId`. */
+  readonly refused?: 'launch' | 'operation' | undefined;
+  /** Set if tasks of this name keep failing soon after their launch. The next failure is due before `until`. */
+  readonly loop?: { readonly count: number; readonly until: number } | undefined;
   readonly role: string | undefined;
   readonly taskId: string;
   readonly message: string | undefined;

@@ -23,7 +23,11 @@ export function applyResourceOperation(scope: AcceptCallContext, operation: meso
   const info = normalizeOperation(operation, scope.role);
   const conversion = isRejection(info) ? info : coveredConversion(scope, info);
   if (isRejection(info) || isRejection(conversion)) {
-    refuseOperation(context, framework, operation, rejectionOf(info, conversion).message);
+    const { message } = rejectionOf(info, conversion);
+    refuseOperation(context, framework, operation, message);
+    const name = operation.type ?? 'UNKNOWN';
+    const ids = { agentId: agent.id, frameworkId: framework.id, role: scope.role, taskId: name };
+    context.taskEvidence.onRefusal({ ...ids, message, name, refused: 'operation' }, context.now.unixMs);
     return;
   }
   const { consumed, converted } = conversion;

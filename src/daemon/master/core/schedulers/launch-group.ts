@@ -21,7 +21,7 @@ export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Ope
   const group = operation.launch_group;
   if (group === undefined) return;
   const given = group.task_group.tasks ?? [];
-  const refuseAll = (message: string, reason: Parameters<typeof refuseTask>[2] = 'REASON_TASK_GROUP_INVALID') => {
+  const refuseAll = (message: string, reason: mesos.TaskStatus_Reason = 'REASON_TASK_GROUP_INVALID') => {
     for (const task of given) refuseTask(scope, task, reason, message);
   };
   if (operation.id !== undefined) {

@@ -181,15 +181,17 @@ function holds(remaining: Resources, { kind, count, allocationRole }: ResourceEn
   );
 }
 
-type Unauthorized = 'REASON_TASK_UNAUTHORIZED' | 'REASON_TASK_GROUP_UNAUTHORIZED';
-
+/** Rejects a launch through the framework's own fault, unlike one whose offer has just been rescinded. */
 export function refuseTask(
-  { context, framework }: AcceptCallContext,
+  { agent, context, framework, role }: AcceptCallContext,
   task: mesos.TaskInfo,
-  reason: 'REASON_TASK_INVALID' | 'REASON_TASK_GROUP_INVALID' | Unauthorized,
+  reason: mesos.TaskStatus_Reason,
   message: string,
+  cause?: MasterTaskStatusFields['cause'],
 ): void {
-  refuseLaunch(context, framework, task, { state: 'TASK_ERROR', reason, message });
+  refuseLaunch(context, framework, task, { state: 'TASK_ERROR', reason, message, cause });
+  const ids = { agentId: agent.id, frameworkId: framework.id, taskId: task.task_id.value };
+  context.taskEvidence.onRefusal({ ...ids, message, name: task.name, refused: 'launch', role }, context.now.unixMs);
 }
 
 /**
@@ -202,8 +204,7 @@ export function refuseForImages(
 ): boolean {
   const message = tasks.map((task) => validateClusterImages(scope, task)).find(Boolean);
   if (message === undefined) return false;
-  for (const task of tasks)
-    refuseLaunch(scope.context, scope.framework, task, { state: 'TASK_ERROR', reason, message, cause: 'image' });
+  for (const task of tasks) refuseTask(scope, task, reason, message, 'image');
   return true;
 }
 

@@ -7,6 +7,7 @@
  */
 import type { Clock, Instant } from '../../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
+import { formatAgeSince } from '../../../../base/text/format.js';
 import type {
   ExplainEntry,
   ExplainQuery,
@@ -21,8 +22,10 @@ import { Resources } from '../../../../offers/resources/resources.js';
 import { validateResources } from '../../../../offers/resources/validation.js';
 import { shareOf } from '../../../../security/rules/shares.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import { isRecentFailure } from '../../core/model/task-evidence.js';
 import type { MasterView } from '../../core/model/view.js';
 import { createExplainMasterState } from '../../core/read/explain-context.js';
+import { adviseOnRefusal } from '../../problems/framework-symptoms.js';
 import type { MasterHandlerContext } from '../handler-context.js';
 
 export type WhyContext = Pick<MasterHandlerContext, 'clock' | 'leader' | 'view' | 'explainInSlices'>;
@@ -101,13 +104,37 @@ async function explainOffers(
   const work = context.explainInSlices({ ...first, viewer }, context.clock.now(), createExplainMasterState(view));
   for (let resumedAt: Instant | undefined; ; resumedAt = context.clock.now()) {
     const result = runSlice(context.clock, work, resumedAt);
-    if (result !== undefined) return describeResult(result);
+    if (result !== undefined)
+      return describeResult(withRefusal(result, view, { ...first, viewer }, context.clock.now()));
     await new Promise((resolve) => setImmediate(resolve));
     if (context.view() !== view) return LEADER_CHANGED;
     // The queried framework or agent may have been removed between slices.
     const stop = findAbortReason() ?? queryOf(view, call);
     if (isRejection(stop)) return stop;
   }
+}
+
+/** Puts a recent refusal of the queried framework first, because no offer helps while its requests are refused. */
+function withRefusal(result: ExplainResult, view: MasterView, query: ExplainQuery, now: Instant): ExplainResult {
+  const { frameworkId, viewer } = query;
+  if (frameworkId === undefined) return result;
+  const latest = [...view.taskEvidence.failures.values()].findLast(
+    (group) =>
+      group.frameworkId === frameworkId &&
+      group.refused !== undefined &&
+      isRecentFailure(group, now.unixMs / 1000) &&
+      viewer?.seesOffer({ frameworkId, role: group.role ?? '' }) !== false,
+  );
+  if (latest === undefined) return result;
+  const { at, message = '', refused, taskId } = latest;
+  const age = formatAgeSince(at, now.unixMs / 1000);
+  const { commands, text } = adviseOnRefusal(frameworkId);
+  return {
+    ...result,
+    summary: `The master refused the ${refused} ${taskId} ${age} ago: ${message.replace(/\.$/, '')}. ${result.summary}`,
+    firstStep: `${text} About its offers: ${result.firstStep}`,
+    commands: [...commands, ...result.commands],
+  };
 }
 
 function runSlice(clock: Clock, work: IncrementalExplain, resumedAt: Instant | undefined): ExplainResult | undefined {
