@@ -352,7 +352,14 @@ function offeredStep(context: ReasonMessageContext): { readonly text: string; re
   const { detail, best } = context;
   const [holder] = detail.holders ?? [];
   const command = sh`mesoctl offer list --filter host==${best}`;
-  if (detail.isOwn === true) return step(`${subjectOf(context)} must accept or decline the offer it holds.`, command);
+  if (detail.isOwn === true) {
+    const size = holder === undefined ? '' : ` It has ${formatResourceAmounts(holder.resources)}.`;
+    return step(
+      `${subjectOf(context)} can launch tasks on the offer it holds, or keep it for later.${size} If its tasks need more, check what uses the rest of ${best}.`,
+      sh`mesoctl agent show ${best}`,
+      command,
+    );
+  }
   const name = holder === undefined ? 'the other framework' : holderName(holder);
   if (holder?.untilUnixMs !== undefined)
     return step(`Wait until ${name} accepts or declines, or --offer-timeout rescinds the offer.`, command);

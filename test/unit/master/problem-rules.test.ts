@@ -10,6 +10,7 @@ import { TermProblems } from '../../../src/daemon/master/problems/term-problems.
 import type { RaftMemberView } from '../../../src/raft/node/protocol.js';
 import type { Problem, Symptom } from '../../../src/wire/gen/mesoctl-problems.js';
 import { CLI_LAUNCH_LABEL_KEY } from '../../../src/wire/launch-label.js';
+import { res } from '../offers/fixtures.js';
 
 const BUILT_IN = 'services-0123456789ab';
 const START = 10_000;
@@ -21,6 +22,7 @@ function viewOf(fields: object = {}, evidence: object = {}): MasterView {
   return {
     ...{ agents: mapOf(), recoveredAgents: mapOf(), unreachableAgents: mapOf(), lostAgents: mapOf() },
     ...{ deactivatedAgents: mapOf(), machines: mapOf(), offers: mapOf(), quotas: mapOf(), roles: () => [] },
+    ...{ isOfferAwaited: () => true, claimHolds: () => [] },
     ...{ frameworks: mapOf(), completedFrameworks: mapOf(), electedAtUnixMs: START_MS },
     taskEvidence: { unready: [], failures: mapOf(), registries: mapOf(), losses: mapOf(), ...evidence },
     ...fields,
@@ -242,9 +244,14 @@ describe('another framework', () => {
     [undefined, 60],
     [START_MS + 80_000, 40],
   ])('may hold an offer that expires at %s for %i s', (expiresAtUnixMs, seconds) => {
-    const offers = mapOf({ o: { frameworkId: 'F', role: 'eng', madeAtUnixMs: START_MS, expiresAtUnixMs } });
-    expect(list(seconds - 1, { offers })).toEqual([]);
-    expect(list(seconds, { offers })).toMatchObject([{ code: 'held', severity: 'WARNING', role: 'eng', since: START }]);
+    const agents = mapOf({ n1: { total: res('cpus:1'), allocated: () => res('mem:1') } });
+    const offers = mapOf({
+      o: { agentId: 'n1', frameworkId: 'F', role: 'eng', madeAtUnixMs: START_MS, expiresAtUnixMs },
+    });
+    expect(list(seconds - 1, { agents, offers })).toEqual([]);
+    expect(list(seconds, { agents, offers })).toMatchObject([
+      { code: 'held', severity: 'WARNING', role: 'eng', since: START },
+    ]);
   });
 
   it.each<[object, number, string]>([

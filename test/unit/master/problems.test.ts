@@ -10,8 +10,9 @@ import { createApprover } from '../../../src/security/rules/create-approver.js';
 import { unavailableRegistryLabel } from '../../../src/wire/failure-cause.js';
 import type { Symptom } from '../../../src/wire/gen/mesoctl-problems.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { ClaimCluster } from './support/claim-cluster.js';
 import { taskInfo } from './support/fake-scheduler.js';
-import { Harness } from './support/harness.js';
+import { cpusMem, Harness } from './support/harness.js';
 import { realAllocator } from './support/real-allocator.js';
 import { offeredPair, runningPair } from './support/scenarios.js';
 
@@ -404,3 +405,50 @@ it('lists a Marathon that does not return to a new leader, beside the built-in s
   advance(105);
   expect(list()).toMatchObject([{ id: `disconnected/${marathon.id}`, severity: 'CRITICAL' }]);
 });
+
+it.each([
+  [3, false, []],
+  [3, true, ['held']],
+  [4, true, []],
+])(
+  'lists an offer that is held beside a task of %i of 4 cpus, with another framework: %s, as %j',
+  (cpus, hasOther, codes) => {
+    const options = { allocator: realAllocator(), config: { agentPingTimeoutMs: 1e9 } };
+    const { agent, harness, scheduler } = offeredPair({}, options, { resources: cpusMem(4, 4096) });
+    const offer = scheduler.takeOffer();
+    scheduler.launch(offer, taskInfo(offer, 't', { resources: cpusMem(cpus, 128) }));
+    agent.update('t', 'TASK_RUNNING');
+    harness.advance(10_000);
+    if (hasOther) harness.scheduler({ name: 'other' }).subscribe();
+    const { advance, list } = leaderOf(harness);
+    advance(70);
+    expect([harness.core.view.offers.size, list().map(({ symptoms }) => symptoms?.[0]?.code)]).toEqual([1, codes]);
+  },
+);
+
+it.each([
+  [true, ['role a keeps resources idle for train']],
+  [false, []],
+])(
+  'lists a claim that holds cpus for two minutes, while another framework takes offers: %s, as %j',
+  (takes, titles) => {
+    const cluster = new ClaimCluster(1);
+    cluster.run('b', 0, 't1 t2 t3', { max_completion_time: { nanoseconds: 600e9 } });
+    for (const task of ['t1', 't2', 't3']) cluster.agent(0).update(task, 'TASK_RUNNING');
+    const { advance, list } = leaderOf(cluster.harness);
+    const listAfter = (seconds: number) => {
+      for (let second = 0; second < seconds; second += 2) {
+        cluster.claim('a', 4, { name: 'train' });
+        for (const scheduler of cluster.harness.schedulers)
+          for (const offer of scheduler.takeOffers()) scheduler.decline([offer], 0);
+        advance(1);
+      }
+      return list().map(({ title }) => title);
+    };
+    expect(listAfter(2)).toEqual([]);
+    if (takes) cluster.scheduler('b').call({ type: 'REVIVE' });
+    expect([listAfter(110), listAfter(20)]).toEqual([[], titles]);
+    const states = list().map((problem) => ({ problem, time: 0, until: 300 }));
+    expect(findIncidents([{ time: 0, until: 300, states }], 0)).toEqual([]);
+  },
+);

@@ -235,3 +235,8 @@ it('distinguishes the built-in scheduler from Marathon', () => {
   expect(why({ frameworkId: marathon.id }).summary).toContain('is offered to the built-in scheduler in role');
   expect(why({ frameworkId: id.value }).summary).toContain('is already offered to services');
 });
+
+it('does not blame a framework for an offer that may be too small for its tasks', () => {
+  const { scheduler, why } = pairOf(offeredPair);
+  expect(why({ frameworkId: scheduler.id }).firstStep).toMatch(/It has cpus \d.* If its tasks need more, check/);
+});

@@ -57,13 +57,13 @@ export function findIncidents(episodes: readonly Episode[], createdAt: number): 
 }
 
 /**
- * Whether a problem is planned downtime or an isolated batch failure. Routine problems appear in the problem list, but
- * trigger no notification.
+ * Whether a problem is planned downtime, an isolated batch failure or a waiting claim. Routine problems appear in the
+ * problem list, but trigger no notification.
  */
 function isRoutine({ cause, symptoms }: Problem): boolean {
   const { code, planned, severity } = symptoms?.[0] ?? {};
   const isIsolatedFailure = severity === 'WARNING' && (code === 'failed' || code === 'run-failed');
-  return cause === 'OTHER' && (planned === true || isIsolatedFailure);
+  return cause === 'OTHER' && (planned === true || isIsolatedFailure || code === 'idle-claim');
 }
 
 /** Returns the incidents, with their statuses, for a receiver that was last notified at the time `position`. */

@@ -7,10 +7,11 @@ import { listRoleAndAncestors } from '../../../offers/resources/roles.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { isDetachedCliLaunch } from '../../../wire/launch-label.js';
-import { OVERDUE_THRESHOLD_SECONDS, offerOverdueAt } from '../../../wire/overdue.js';
+import { OVERDUE_THRESHOLD_SECONDS } from '../../../wire/overdue.js';
 import { isStarting } from '../../../wire/task-state.js';
 import { CRITICAL_FAILURES, FAILURE_WINDOW_SECONDS, isRecentFailure } from '../core/model/task-evidence.js';
-import type { OfferView, TaskFailureGroup } from '../core/model/view.js';
+import type { TaskFailureGroup } from '../core/model/view.js';
+import { blocksOthers, listIdleClaims, listOverdueOffers } from './idle-resources.js';
 import { GRACE_SECONDS, type Observation, recoveryEndOf } from './observation.js';
 
 /**
@@ -43,7 +44,7 @@ export function listFrameworkSymptoms(observation: Observation): Symptom[] {
       title: `framework ${name} ${text}`,
     };
   });
-  return [...named, ...ofRoles(observation)];
+  return [...named, ...ofRoles(observation), ...listIdleClaims(observation)];
 }
 
 function* ofConnections({ now, onsets, view }: Observation): Generator<FrameworkSymptom> {
@@ -175,16 +176,11 @@ function adviseOnTask(taskId: string): Symptom['advice'] {
   return { text: "Check the task's status and logs for the cause.", commands: [sh`mesoctl why task ${taskId}`] };
 }
 
-function* ofOffers({ now, view }: Observation): Generator<FrameworkSymptom> {
-  const held: OfferView[] = [];
-  // Offers are ordered oldest first, so stop at the first offer that is not overdue.
-  for (const offer of view.offers.values()) {
-    const { expiresAtUnixMs, madeAtUnixMs } = offer;
-    if (now < offerOverdueAt({ made_at: madeAtUnixMs / 1000, expires_at: expiresAtUnixMs && expiresAtUnixMs / 1000 }))
-      break;
-    held.push(offer);
-  }
-  for (const [key, offers] of groupBy(held, ({ frameworkId, role }) => `${frameworkId}/${role}`)) {
+/** Some schedulers keep offers on purpose, so a held offer is a symptom only if it delays another framework. */
+function* ofOffers(observation: Observation): Generator<FrameworkSymptom> {
+  const held = groupBy(listOverdueOffers(observation), ({ frameworkId, role }) => `${frameworkId}/${role}`);
+  for (const [key, offers] of held) {
+    if (!offers.some((offer) => blocksOthers(observation.view, offer))) continue;
     const [{ frameworkId, madeAtUnixMs, role }] = offers;
     yield {
       framework_id: frameworkId,
@@ -194,9 +190,9 @@ function* ofOffers({ now, view }: Observation): Generator<FrameworkSymptom> {
       severity: 'WARNING',
       text: `has held ${formatCountWithNoun(offers.length, 'offer')} for too long`,
       since: madeAtUnixMs / 1000,
-      reason: 'its scheduler neither accepts nor declines them',
+      reason: 'its scheduler neither accepts nor declines them, and another framework waits for their resources',
       advice: {
-        text: 'Check its scheduler, or start the masters with a shorter --offer-timeout.',
+        text: 'Shorten the time for which its scheduler holds offers, or start the masters with --rescind-held-offers-after.',
         commands: ['mesoctl offer list'],
       },
     };

@@ -5,6 +5,7 @@
  */
 
 import type { AllocatorSnapshot, InverseOfferStatuses, RoleUsage } from '../../../../offers/allocator/allocator.js';
+import type { ClaimRequest } from '../../../../offers/claims/types.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as maintenance from '../../../../wire/gen/maintenance.js';
 import type { FirewallBlock } from '../../../../wire/gen/mesoctl-link.js';
@@ -284,6 +285,12 @@ export interface FrameworkView extends Revisioned {
   offered(): Resources;
 }
 
+/** The resources that one claim keeps idle on one agent. */
+export interface ClaimHoldView extends Pick<ClaimRequest, 'frameworkId' | 'id' | 'name' | 'role'> {
+  readonly agentId: string;
+  readonly held: Resources;
+}
+
 export interface MasterView {
   readonly masterInfo: mesos.MasterInfo;
   readonly startedAtUnixMs: number;
@@ -334,6 +341,10 @@ export interface MasterView {
   /** Returns the frameworks' responses to inverse offers, by agent. */
   inverseOfferStatuses(): InverseOfferStatuses;
   allocator(): AllocatorSnapshot;
+  /** Whether another framework waits for some of the offer's resources. O(frameworks without offers). */
+  isOfferAwaited(offer: OfferView): boolean;
+  /** Returns what claims hold. Empty in a view that is filtered by permissions. O(claimed agents). */
+  claimHolds(): readonly ClaimHoldView[];
   /** Returns the resource usage of every role. O(roles). */
   roles(): readonly RoleUsage[];
   /** Returns the scalar resource totals of all agents, in natural units. */

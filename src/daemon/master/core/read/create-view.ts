@@ -49,6 +49,13 @@ export function createMasterView(context: Context, options: MasterCoreOptions): 
     offerIdOf: (offer) => state.offerIdOf(offer),
     inverseOfferStatuses: () => context.allocator.inverseOfferStatuses(),
     allocator: () => context.allocator.snapshot(),
+    isOfferAwaited: (offer) => context.allocator.isAwaited(offer, context.now.monotonicMs),
+    claimHolds: () =>
+      [...state.claims].flatMap(({ request }) => {
+        const { frameworkId, id, name, role } = request;
+        const agents = context.allocator.claims.status(request)?.agents ?? [];
+        return agents.map(({ agentId, held }) => ({ agentId, frameworkId, held, id, name, role }));
+      }),
     roles: () => context.allocator.roles(),
     totals: () => context.allocator.totals(),
     get allocationRuns() {

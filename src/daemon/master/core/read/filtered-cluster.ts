@@ -276,6 +276,8 @@ const wrapCluster = defineFilteredView<Omit<MasterView, 'maintenanceSchedule'>, 
     gaugesOfFrameworks: () => () => [],
     offerIdOf: (view) => (offer) => view.offerIdOf(offer),
     allocator: (view) => () => view.allocator(),
+    isOfferAwaited: (view) => (offer) => view.isOfferAwaited(offer),
+    claimHolds: () => () => [],
     totals: (view) => () => view.totals(),
   },
 );

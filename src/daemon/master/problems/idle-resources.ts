@@ -1,0 +1,74 @@
+/** Finds the offers and claims that keep resources idle while other work may need them. Pure. */
+
+import { groupBy } from '../../../base/group-by.js';
+import { formatResourceAmounts } from '../../../offers/explain/messages.js';
+import { Resources } from '../../../offers/resources/resources.js';
+import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
+import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
+import { offerOverdueAt } from '../../../wire/overdue.js';
+import type { MasterView, OfferView } from '../core/model/view.js';
+import type { Observation } from './observation.js';
+
+const IDLE_CLAIM_SECONDS = 120;
+
+export function listOverdueOffers({ now, view }: Observation): OfferView[] {
+  const overdue: OfferView[] = [];
+  // Offers are ordered oldest first, so stop at the first offer that is not overdue.
+  for (const offer of view.offers.values()) {
+    const { expiresAtUnixMs, madeAtUnixMs } = offer;
+    if (now < offerOverdueAt({ made_at: madeAtUnixMs / 1000, expires_at: expiresAtUnixMs && expiresAtUnixMs / 1000 }))
+      break;
+    overdue.push(offer);
+  }
+  return overdue;
+}
+
+/** Whether the offer delays another framework. On an agent whose CPUs are all in use, the tasks do that instead. */
+export function blocksOthers(view: MasterView, offer: OfferView): boolean {
+  const agent = view.agents.get(offer.agentId);
+  if (agent === undefined || !view.isOfferAwaited(offer)) return false;
+  return agent.allocated().quantityMilli('cpus') < agent.total.quantityMilli('cpus');
+}
+
+/**
+ * Returns a symptom for each claim that has held CPUs or GPUs for minutes while another framework takes offers. The
+ * built-in scheduler does not count as one, because it reports its waiting work itself.
+ */
+export function listIdleClaims({ now, onsets, view }: Observation): Symptom[] {
+  const takers = [...view.frameworks.values()].filter(
+    ({ active, id, roles, suppressedRoles }) =>
+      active && !isBuiltInFrameworkId(id) && roles.some((role) => !suppressedRoles.has(role)),
+  );
+  const idle = (takers.length === 0 ? [] : view.claimHolds()).flatMap((hold) => {
+    const { agentId, frameworkId, held, id = 0, role } = hold;
+    const taker = takers.find((framework) => framework.id !== frameworkId);
+    if (taker === undefined || held.scalar('cpus') + held.scalar('gpus') === 0) return [];
+    const key = `idle-claim/${frameworkId}/${role}/${id}`;
+    // A launch restarts the time, because the claim of a busy array always holds some remainder.
+    let since = onsets.of(`${key}/${agentId}`, now);
+    for (const task of view.agents.get(agentId)?.allocations.get(frameworkId)?.tasks.values() ?? [])
+      if (task.resources.allocationRole === role) since = Math.max(since, (task.launchedAtUnixMs ?? 0) / 1000);
+    return now - since < IDLE_CLAIM_SECONDS ? [] : { ...hold, key, since };
+  });
+  return Array.from(
+    groupBy(idle, ({ key }) => key),
+    ([id, holds]): Symptom => {
+      const [{ name, role }] = holds;
+      const amounts = formatResourceAmounts(Resources.sum(holds.map(({ held }) => held)));
+      return {
+        id,
+        subject: { kind: 'role', id: role },
+        code: 'idle-claim',
+        severity: 'WARNING',
+        title: `role ${role} keeps resources idle for ${name || 'a claim'}`,
+        since: Math.min(...holds.map(({ since }) => since)),
+        reason: `its claim holds ${amounts} until the rest is free, and other frameworks cannot use them`,
+        role,
+        advice: {
+          text: 'If another framework has waiting tasks, stop the work that made the claim, or give that framework a role with a guarantee.',
+          commands: ['mesoctl offer claims'],
+        },
+      };
+    },
+  );
+}
