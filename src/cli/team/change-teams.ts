@@ -16,7 +16,7 @@ import { applyAmountChanges, parseAmountChanges } from '../quota/quota-amounts.j
 import type { ServicesSessionFlags } from '../services/services-session.js';
 import { fetchQuota, fetchTeams, withTeams } from './read-teams.js';
 import { DEFAULT_NETWORK, readTeamFiles, toTeamDocument } from './team-file.js';
-import { listNewViolations, readWorkloads, type TeamSession } from './team-workloads.js';
+import { listNewViolations, readFrameworkUsers, readWorkloads, type TeamSession } from './team-workloads.js';
 
 type Flags = ServicesSessionFlags & { readonly json: boolean };
 type ChangeFlags = Flags & { readonly force: boolean; readonly 'dry-run': boolean };
@@ -159,6 +159,11 @@ async function checkWorkloads(
   const keepsGrants = ({ name }: Team) =>
     hasSame(before.get(name), after.get(name), (document) => ({ ...document, ci: 0, members: 0, quota: 0, share: 0 }));
   if (teams.every(keepsGrants)) return;
+  const users = listNewViolations(await readFrameworkUsers(session), before, after);
+  if (users.length > 0)
+    session.console.printMessage(
+      `mesoctl: warning: these frameworks cannot launch tasks that name no user until their schedulers subscribe with the team's host_user:${formatList(users)}`,
+    );
   const violations = listNewViolations(await readWorkloads(flags, session), before, after);
   if (violations.length === 0) return;
   const effect = 'Their tasks and routes would stay, but new tasks that break a rule could not start';

@@ -14,6 +14,8 @@ import type { WorkloadNeeds } from '../../services/api/reports.js';
 import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import type * as master from '../../wire/gen/master.js';
 import type { Team } from '../../wire/gen/mesoctl-teams.js';
+import { isCliLaunchFramework } from '../../wire/launch-label.js';
+import { rolesOfFramework } from '../../wire/validation/framework-info.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { findServicesSession, type ServicesSessionFlags, send } from '../services/services-session.js';
 import { DEFAULT_NETWORK } from './team-file.js';
@@ -32,6 +34,21 @@ export async function readWorkloads(
   if (definitions === undefined)
     throw new MesoError('REFUSED', 'the scheduler of apps and jobs runs a release without teams. Upgrade it first');
   return [...definitions, ...needsOfTasks(state)];
+}
+
+/**
+ * Returns the user of each other framework in each of its roles. Only tasks that name no user need it, and their
+ * scheduler may launch none.
+ */
+export async function readFrameworkUsers(session: TeamSession): Promise<readonly WorkloadNeeds[]> {
+  const { get_frameworks } = await withinTimeout(session.timeoutMs, 'the frameworks', (signal) =>
+    session.client.call({ type: 'GET_FRAMEWORKS' }, { signal }),
+  );
+  return (get_frameworks?.frameworks ?? []).flatMap(({ framework_info: info }) => {
+    if (isBuiltInFrameworkId(info.id?.value ?? '') || isCliLaunchFramework(info.labels)) return [];
+    const needs = [{ key: 'host_user', name: info.user }] as const;
+    return Array.from(rolesOfFramework(info), (role) => ({ name: `framework ${info.name}`, role, needs, routes: [] }));
+  });
 }
 
 /** Returns the grants that the tasks need. Local fetch URIs are missing, because masters do not store commands. */

@@ -16,12 +16,15 @@ const quota = { guarantees: { cpus: { value: 1 } }, limits: { cpus: { value: 2 }
 const SHOP: Team = { name: 'shop', quota, policy: { networks: ['bridge', 'host'] } };
 
 /** Scripts a cluster with the team `shop` and an app of `role` on the host network. `files` are variants of that team. */
-function cluster({ files = [{}], role = 'shop', user = {} }) {
+function cluster({ files = [{}], role = 'shop', user = {}, frameworks = [] as object[] }) {
   const change = vi.fn().mockResolvedValue({});
   const teams = [{ ...SHOP, policy: { ...SHOP.policy, host_user: 'www' } }];
   const users = [{ name: 'ann', level: 'OPERATE', roles: ['blog'], ...user }];
   const client = {
-    call: async () => ({ get_quota: { status: { configs: [{ role: 'other' }, { role: 'blog', ...quota }] } } }),
+    call: async () => ({
+      get_frameworks: { frameworks },
+      get_quota: { status: { configs: [{ role: 'other' }, { role: 'blog', ...quota }] } },
+    }),
     callExtension: async ({ delete_team, set_team }: Record<string, unknown>) =>
       set_team || delete_team ? change(set_team ?? delete_team) : { teams, users },
   };
@@ -118,4 +121,15 @@ test.each([
   ['blog', false, 'not found'],
 ])('print of %s with --adopt: %s fails', async (name, adopt, message) => {
   await expect(printTeam(name, { adopt } as never, cluster({}).session)).rejects.toThrow(message);
+});
+
+test.each([
+  ['root', 1],
+  ['www', 0],
+])('apply changes the team of a framework with the user %s, after %i warnings', async (user, warnings) => {
+  const frameworks = [{ framework_info: { name: 'Aurora', role: 'blog', user } }];
+  const { console, sent } = cluster({ files: [{ name: 'blog', policy: { host_user: 'www' } }], frameworks });
+  await applyTeams([], {} as never);
+  expect(console.printMessage.mock.calls).toEqual(Array(warnings).fill([expect.stringMatching(/framework Aurora: /)]));
+  expect(sent()).toHaveLength(1);
 });

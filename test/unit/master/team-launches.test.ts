@@ -190,3 +190,36 @@ it.each([
   expect(successor.types()[0]).toBe(expected);
   expect(second.core.view.frameworks.get(original.id)?.info.user).toBe(USER);
 });
+
+it.each([
+  ['shop', USER, USER],
+  ['shop', 'daemon', 'may not run as the host user "daemon"'],
+  ['other', 'daemon', 'root'],
+])('launches for a framework of root in role %s that resubscribes as %s: %s', (role, user, outcome) => {
+  const { command, container } = allowedProgram();
+  const program = { command: { ...command, user: undefined }, container };
+  const launches: [Partial<mesos.TaskInfo>, mesos.ExecutorInfo?][] = [
+    [program],
+    [{ command: undefined, executor: { ...EXECUTOR, ...program } }],
+    [
+      { ...program, container: { ...container, type: 'MESOS', network_infos: undefined } },
+      { ...EXECUTOR, type: 'DEFAULT', container: { type: 'MESOS', network_infos: container?.network_infos } },
+    ],
+  ];
+  for (const args of launches) {
+    const { agent, harness, launch, scheduler } = setUp({ role, user: 'root' });
+    scheduler.info = { ...scheduler.info, user };
+    scheduler.subscribe();
+    expect(harness.effects).toContainEqual(
+      expect.objectContaining({ level: 'warn', fields: expect.objectContaining({ requestedUser: user }) }),
+    );
+    const update_framework = { framework_info: scheduler.info };
+    expect(scheduler.call({ type: 'UPDATE_FRAMEWORK', update_framework })).toEqual({ status: 200 });
+    harness.settle();
+    const refusal = launch(...args);
+    const [sent] = agent.received('run_tasks');
+    const effective = sent?.tasks?.[0]?.command?.user ?? sent?.executor?.command?.user ?? sent?.framework_info.user;
+    expect(effective ?? refusal).toContain(outcome);
+    expect(harness.core.view.frameworks.get(scheduler.id)?.info.user).toBe('root');
+  }
+});

@@ -59,6 +59,8 @@ export class FrameworkRecord extends AllocationOwner implements FrameworkView {
   stream: SchedulerStream | undefined;
   /** The driver UPID of the most recent stream. Undefined for HTTP schedulers. */
   pid: string | undefined;
+  /** The user of the latest subscription, if it differs from `info.user`. Every new leader gets it from the scheduler. */
+  requestedUser: string | undefined;
   /** Whether the driver was aborted. The framework then gets no offers on this stream. */
   deactivated = false;
   recovered = false;

@@ -15,6 +15,7 @@ import { validateAgentSupport } from './docker-semantics.js';
 import { authorizeTask, recordExecutorIfNew, recordLaunchedTask, refuseForImages, refuseTask } from './launch.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
 import { teamOfLaunch, validateTeamPorts, withTeamDefaults, withTeamMemoryLimit } from './launch-teams.js';
+import { withRequestedUser } from './requested-user.js';
 
 export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
   const { context, framework, agent, role } = scope;
@@ -28,7 +29,7 @@ export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Ope
     refuseAll('LAUNCH_GROUP does not support operation ids');
     return;
   }
-  const requested = withTeamDefaults(scope, group.executor);
+  const requested = withRequestedUser(scope, withTeamDefaults(scope, group.executor));
   const executor = normalizeExecutor(requested, framework.id, role);
   if (isRejection(executor)) {
     refuseAll(executor.message);
@@ -36,10 +37,12 @@ export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Ope
   }
   const tasks: NormalizedTask[] = [];
   for (const task of given) {
-    const prepared = scope.normalizer.prepare({
-      ...withTeamDefaults(scope, withPinnedClusterImage(scope, task), true),
-      executor: task.executor ?? requested,
-    });
+    const prepared = scope.normalizer.prepare(
+      withRequestedUser(scope, {
+        ...withTeamDefaults(scope, withPinnedClusterImage(scope, task), true),
+        executor: task.executor ?? requested,
+      }),
+    );
     if (isRejection(prepared)) {
       refuseAll(prepared.message);
       return;

@@ -35,6 +35,7 @@ import {
   withTeamDefaults,
   withTeamMemoryLimit,
 } from './launch-teams.js';
+import { withRequestedUser } from './requested-user.js';
 
 export function launchTasks(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
   const tasks = operation.launch?.task_infos ?? [];
@@ -42,9 +43,10 @@ export function launchTasks(scope: AcceptCallContext, operation: mesos.Offer_Ope
     for (const task of tasks) refuseTask(scope, task, 'REASON_TASK_INVALID', 'LAUNCH does not support operation ids');
     return;
   }
-  const prepared = tasks.map((task) =>
-    scope.normalizer.prepare(withDefaultHostUser(scope, withTeamDefaults(scope, withPinnedClusterImage(scope, task)))),
-  );
+  const prepared = tasks.map((task) => {
+    const completed = withDefaultHostUser(scope, withTeamDefaults(scope, withPinnedClusterImage(scope, task)));
+    return scope.normalizer.prepare(withRequestedUser(scope, completed));
+  });
   const invalid = prepared.find(isRejection);
   if (invalid !== undefined) {
     for (const task of tasks) refuseTask(scope, task, 'REASON_TASK_INVALID', invalid.message);

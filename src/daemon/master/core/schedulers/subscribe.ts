@@ -111,7 +111,7 @@ function processSubscription(context: Context, subscription: Subscription, done:
   }
   const settings = withImmutableFields(state.frameworks.get(frameworkId), frameworkId, subscription.settings);
   persistConnectedFramework(context, frameworkId, settings.info, (refused) => {
-    if (refused === undefined) accept(context, { ...subscription, settings });
+    if (refused === undefined) accept(context, { ...subscription, settings }, subscription.settings.info);
     else failQueued(context, subscription, `the registry refused the framework: ${refused}`);
     done();
   });
@@ -169,7 +169,29 @@ function withImmutableFields(
   return { ...settings, info: { ...settings.info, id: { value: frameworkId }, user, checkpoint } };
 }
 
-function accept(context: Context, subscription: Subscription): void {
+/** Logs what `withImmutableFields` has ignored, and keeps the user for `withRequestedUser`. */
+function noteIgnoredFields(context: Context, framework: FrameworkRecord, requested: mesos.FrameworkInfo): void {
+  const { checkpoint = false, user } = framework.info;
+  const frameworkId = framework.id;
+  framework.requestedUser = requested.user === user ? undefined : requested.user;
+  if (framework.requestedUser !== undefined)
+    context.outbox.log(
+      'warn',
+      'framework keeps its user; tasks get the requested user only where the old one is not allowed',
+      {
+        frameworkId,
+        user,
+        requestedUser: requested.user,
+      },
+    );
+  if ((requested.checkpoint ?? false) !== checkpoint)
+    context.outbox.log('warn', "ignoring a change of the framework's checkpoint setting; it needs a new framework id", {
+      frameworkId,
+      checkpoint,
+    });
+}
+
+function accept(context: Context, subscription: Subscription, requested: mesos.FrameworkInfo): void {
   const { requestId, connectionId, streamId, call, driver, frameworkId, settings } = subscription;
   context.outbox.acceptStream(requestId, connectionId);
   const known = context.state.frameworks.get(frameworkId);
@@ -184,6 +206,7 @@ function accept(context: Context, subscription: Subscription): void {
     ...(driver === undefined ? {} : { driver: driver.pid }),
   });
   const framework = context.state.frameworks.get(frameworkId);
+  if (framework !== undefined) noteIgnoredFields(context, framework, requested);
   framework?.calls.addDone(summarizeCall(call), context.now.unixMs);
   framework?.count('calls');
   framework?.count('calls/subscribe');

@@ -24,6 +24,7 @@ export function handleUpdateFramework(
 ): void {
   const info: mesos.FrameworkInfo = { ...update.framework_info, id: { value: framework.id } };
   if ((info.principal ?? '') === '') info.principal = framework.info.principal;
+  if (info.user === framework.requestedUser) info.user = framework.info.user;
   const checked =
     fixedFieldsRejection(framework.info, info) ??
     parseFrameworkSettings(context.config, info, update.suppressed_roles, update.offer_constraints);
