@@ -15,7 +15,7 @@ import {
   taskRow,
   taskStatusHistory,
 } from '../../views/fields/entities/task-detail.js';
-import { isTaskFailure } from '../../views/fields/health/health.js';
+import { isEvicted, isTaskFailure } from '../../views/fields/health/health.js';
 import type { WhyExplanation } from '../../views/fields/health/problems.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
@@ -86,13 +86,19 @@ interface Step {
 function firstStep(match: TaskFindMatch): Step {
   const { task, agent } = match;
   const id = task.task_id.value;
-  const logs = [sh`mesoctl task logs ${id} --tail 50`];
+  const logs = logCommands(task);
   const host = agent?.hostname ?? agent?.agent_id.value;
   const onAgent = host === undefined ? ['mesoctl agent list'] : [sh`mesoctl agent show ${host}`];
   if (task.state === 'TASK_FINISHED')
     return { text: 'No action needed: the task finished successfully.', commands: logs };
   if (task.state === 'TASK_KILLED' && isTaskFailure(task))
     return { text: 'Check its logs to see why it was unhealthy.', commands: logs };
+  if (isEvicted(task)) return afterEnd(task, logs, onAgent);
+  if (task.state === 'TASK_KILLED' && task.reason === 'REASON_FRAMEWORK_REMOVED')
+    return {
+      text: 'Its framework was torn down, or stayed disconnected beyond its failover timeout.',
+      commands: [sh`mesoctl framework show ${task.framework_id.value}`],
+    };
   const culprit = task.state === 'TASK_KILLED' ? findFailedGroupTask(task) : undefined;
   if (culprit !== undefined)
     return {
@@ -118,6 +124,16 @@ function firstStep(match: TaskFindMatch): Step {
     return { text: 'Wait: its agent is still downloading.', commands: [sh`mesoctl task show ${id}`] };
   if (taskNeverStarted(task)) return { text: 'Wait; after a minute, check its agent.', commands: onAgent };
   return { text: 'Wait; after a minute, check its logs and its agent.', commands: [...logs, ...onAgent] };
+}
+
+/** Thermos, Aurora's executor, writes the output of each process to its own files, which `task logs` does not read. */
+function logCommands({ executor_id, task_id: { value: id } }: Task): readonly string[] {
+  return executor_id?.value.startsWith('thermos-') === true
+    ? [
+        sh`mesoctl task files ${id} sandbox/.logs -r`,
+        `${sh`mesoctl task get ${id}`} sandbox/.logs/PROCESS/0/stderr -o -`,
+      ]
+    : [sh`mesoctl task logs ${id} --tail 50`];
 }
 
 function startAgent(host: string | undefined): string {

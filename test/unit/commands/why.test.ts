@@ -320,12 +320,32 @@ describe('explainTask', () => {
       'Check why db.1 failed: its failure killed the task group.',
     ],
     [
+      { state: 'TASK_KILLED', reason: 'REASON_CONTAINER_PREEMPTED' },
+      'web.1 terminated 100s ago on node-1: KILLED, preempted (REASON_CONTAINER_PREEMPTED).',
+      'Launch it again. If it must not be preempted, use non-revocable resources and a role that is not preemptible.',
+    ],
+    [
+      { state: 'TASK_KILLED', reason: 'REASON_AGENT_DRAINING' },
+      'web.1 terminated 100s ago on node-1: KILLED, draining (REASON_AGENT_DRAINING).',
+      'Launch it again, and check the agent that it ran on.',
+    ],
+    [
+      { state: 'TASK_KILLED', reason: 'REASON_FRAMEWORK_REMOVED' },
+      'web.1 terminated 100s ago on node-1: KILLED (REASON_FRAMEWORK_REMOVED).',
+      'Its framework was torn down, or stayed disconnected beyond its failover timeout.',
+    ],
+    [
       { state: 'TASK_KILLING' },
       'web.1 has been KILLING for 100s on node-1.',
       'Wait for the task to exit within its grace period.',
     ],
   ])('explains a task with %j', (facts, summary, step) => {
     expect(say(facts)).toEqual([summary, step]);
+  });
+
+  it('points to the log files of a Thermos process', () => {
+    const task = taskOf('web.1', { state: 'TASK_FAILED', executor_id: { value: 'thermos-web.1' } });
+    expect(explainTask({ task }, NOW).commands).toContain('mesoctl task get web.1 sandbox/.logs/PROCESS/0/stderr -o -');
   });
 
   it('reports the last check result of a task that was killed as unhealthy', () => {

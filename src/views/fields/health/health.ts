@@ -87,10 +87,18 @@ const GONE: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
   'TASK_UNKNOWN',
 ]);
 
+/** Whether the cluster killed the task to free its resources or its agent, without a request of its framework. */
+export function isEvicted(task: api.Task): boolean {
+  // The master decodes the reason on demand, so test the state first.
+  if (task.state !== 'TASK_KILLED') return false;
+  return task.reason === 'REASON_CONTAINER_PREEMPTED' || task.reason === 'REASON_AGENT_DRAINING';
+}
+
 export function assessTaskHealth(task: api.Task, now: number): TimedHealthAssessment {
   const { state } = task;
   if (isTaskFailure(task)) return { severity: 'bad', note: taskCauseLabel(task), dueAt: undefined };
   if (GONE.has(state)) return { severity: 'unknown', note: taskCauseLabel(task), dueAt: undefined };
+  if (isEvicted(task)) return { ...NORMAL, note: taskCauseLabel(task) };
   if (state === 'TASK_KILLING') return { severity: 'waiting', note: 'killing', dueAt: undefined };
   if (isStarting(state)) return assessStartingTask(task, now);
   if (state === 'TASK_RUNNING' && task.healthy === false)
