@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
+import { createApprover } from '../../../src/security/rules/create-approver.js';
 import { Harness } from './support/harness.js';
 
 describe('SUBSCRIBE', () => {
@@ -162,6 +163,15 @@ describe('SUBSCRIBE', () => {
     scheduler.caller = caller;
     scheduler.subscribe();
     expect(scheduler.types()[0]).toBe(type);
+  });
+
+  it("names the account's roles to a framework that has set none", () => {
+    const scheduler = new Harness({ approver: createApprover({ hasAccounts: true }) }).scheduler();
+    scheduler.caller = { proof: 'token', principal: 'aurora', level: 'framework', roles: ['legacy'] };
+    scheduler.subscribe();
+    expect(scheduler.events[0]?.error?.message).toBe(
+      "Not authorized to register framework  with roles { * }. Set the framework's role to one of: legacy",
+    );
   });
 
   it('refuses a framework that was removed', () => {

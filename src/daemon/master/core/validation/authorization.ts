@@ -76,12 +76,19 @@ export function authorizeFrameworkRegistration(
       : roles.map((value) => ['register_frameworks', { value }] as const);
   return hasAllPermissions(approver, resolveSchedulerCaller(caller, info), required)
     ? undefined
-    : `Not authorized to register framework ${info.id?.value ?? ''} with roles { ${[...roles].sort().join(', ')} }${launchHint(info, '--role', roles, caller.roles)}`;
+    : `Not authorized to register framework ${info.id?.value ?? ''} with roles { ${[...roles].sort().join(', ')} }${launchHint(info, '--role', roles, caller.roles) || missingRoleHint(roles, caller)}`;
+}
+
+/** Names the account's roles for a framework that has set none, whose operator may not know that it needs one. */
+function missingRoleHint(roles: readonly string[], { roles: allowed = [] }: Caller): string {
+  const isMissing =
+    allowed.length > 0 && !allowed.includes(DEFAULT_ROLE) && roles.every((role) => role === DEFAULT_ROLE);
+  return isMissing ? `. Set the framework's role to one of: ${allowed.join(', ')}` : '';
 }
 
 /**
- * Names the flag of `task launch` to change, and the account's values that were not refused. Other frameworks get
- * exactly the message of Mesos.
+ * Names the flag of `task launch` to change, and the account's values that were not refused. Other frameworks do
+ * not have that flag.
  */
 function launchHint(
   info: mesos.FrameworkInfo,
