@@ -63,6 +63,7 @@ export function restoreVolumes(reference: string, id: string | undefined, flags:
             transfer.report(
               `Restoring ${volume.slice(1)} from backup ${backup} of ${formatLocalDateTime(timeMs / 1000)}.`,
             );
+            if (snapshot.name !== name) transfer.report(`Warning: that backup is of the volume "${snapshot.name}".`);
             const archive = transfer.count(
               restic.stream(['dump', '--no-lock', snapshotId, `/${snapshot.name}.tar`]),
               bytes,

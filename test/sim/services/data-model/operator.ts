@@ -161,10 +161,11 @@ export class Operator {
         return scaleApp(name, Number(argument), flags);
       case 'app set':
         return this.#setImage(line);
+      case 'app promote':
       case 'app pause':
       case 'app resume':
       case 'app abort':
-        return controlRollout(name, command.slice('app '.length) as 'pause' | 'resume' | 'abort', flags);
+        return controlRollout(name, command.slice('app '.length) as Parameters<typeof controlRollout>[1], flags);
       case 'app restart':
         return restartApp(name, flags);
       case 'app rollback':
