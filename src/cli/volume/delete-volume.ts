@@ -5,6 +5,7 @@ import { sh } from '../../base/text/shell-word.js';
 import { instanceReference, type VolumeRow, volumeToJson } from '../../views/fields/services/volume-rows.js';
 import {
   deletionUnitOf,
+  isDeletedWith,
   sendVolumeDeletion,
   volumeDeletionPrompt,
   volumeInUseError,
@@ -47,10 +48,13 @@ async function findDeletable(
   catalog: VolumeCatalog,
 ): Promise<{ readonly first: VolumeRow; readonly rows: readonly VolumeRow[] }> {
   const rows = await catalog.find(reference, agent);
-  const first = requireOne([...new Map(rows.map((row) => [deletionUnitOf(row), row])).values()], reference);
+  const outermost = rows.filter(
+    (row) => !row.isPartial || !rows.some((one) => !one.isPartial && isDeletedWith(one, row)),
+  );
+  const first = requireOne([...new Map(outermost.map((row) => [deletionUnitOf(row), row])).values()], reference);
   if (first.state === 'in-use') throw volumeInUseError(first);
   const siblings = first.appId === undefined ? rows : await catalog.ofApp(first.appId);
-  if (siblings.filter((row) => deletionUnitOf(row) === deletionUnitOf(first)).length > rows.length)
+  if (siblings.filter((row) => deletionUnitOf(row) === deletionUnitOf(first)).length > outermost.length)
     throw new MesoError(
       'REFUSED',
       `cannot delete ${first.reference} alone: an instance's volumes are deleted together`,
@@ -58,5 +62,8 @@ async function findDeletable(
         suggestions: [sh`mesoctl volume delete ${instanceReference(first)}`],
       },
     );
-  return { first, rows };
+  return {
+    first,
+    rows: [...outermost, ...siblings.filter((row) => !first.isPartial && row.isPartial && isDeletedWith(first, row))],
+  };
 }

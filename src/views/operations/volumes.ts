@@ -87,7 +87,12 @@ export function deletionUnitOf({ agentId, id, instanceId, isPartial, role }: Vol
   return `${agentId} ${role} ${isPartial === true ? id : (instanceId ?? id)}`;
 }
 
-/** Describes the deletion of `rows`, which is the deletion unit of `first`. The user confirms it by typing `name`. */
+/** Whether deleting `first` also deletes `other`. An instance takes along the volumes that it no longer mounts. */
+export function isDeletedWith(first: VolumeRow, other: VolumeRow): boolean {
+  return deletionUnitOf(first) === deletionUnitOf(first.isPartial ? other : { ...other, isPartial: undefined });
+}
+
+/** Describes the deletion of `rows`, which are deleted with `first`. The user confirms it by typing `name`. */
 export function volumeDeletionPrompt(first: VolumeRow, rows: readonly VolumeRow[]) {
   // The name of an app confirms the deletion of a shared volume only if no other app mounts it.
   const { appId } = (first.mounts?.every((one) => one.appId === first.mount?.appId) && first.mount) || first;

@@ -1,8 +1,9 @@
 /** Serves the page that lists and deletes persistent volumes. */
 import { MesoError } from '../../../base/error.js';
+import { groupBy } from '../../../base/group-by.js';
 import { sortVolumes, toVolumeRows, type VolumeRow } from '../../fields/services/volume-rows.js';
 import {
-  deletionUnitOf,
+  isDeletedWith,
   sendVolumeDeletion,
   VolumeInventory,
   volumeDeletionPrompt,
@@ -22,13 +23,16 @@ export function subscribeToVolumes(
   const request = { part: 'volumes', text, all } as const;
   return createListSubscription<VolumeListRow>(context, { request, searchable }, async () => {
     const { rows } = await fetchVolumes(context, () => all);
-    const units = new Map(rows.map((row): [string, VolumeRow[]] => [deletionUnitOf(row), []]));
-    for (const row of rows) units.get(deletionUnitOf(row))?.push(row);
+    const byInstance = groupBy(rows, ({ id, instanceId }) => instanceId ?? id);
     return rows.map((row) => {
       const { agentId, appId, backup, host, path, reference, role, size, state } = row;
       const isUnreachable = context.model.tables.agents.get(agentId)?.agent.state === 'UNREACHABLE';
       const { reason, severity } = isUnreachable && row.severity === 'normal' ? AGENT_UNREACHABLE : row;
-      const deletion = volumeDeletionPrompt(row, units.get(deletionUnitOf(row)) ?? []);
+      const siblings = byInstance.get(row.instanceId ?? row.id) ?? [];
+      const deletion = volumeDeletionPrompt(
+        row,
+        siblings.filter((one) => isDeletedWith(row, one)),
+      );
       return {
         key: keyOf(row),
         agentId,
@@ -59,7 +63,7 @@ export async function deleteVolume(
   if (volume.state === 'in-use') throw volumeInUseError(volume);
   const prompt = volumeDeletionPrompt(
     volume,
-    rows.filter((row) => deletionUnitOf(row) === deletionUnitOf(volume)),
+    rows.filter((row) => isDeletedWith(volume, row)),
   );
   if (prompt.items.join() !== items.join())
     throw new MesoError(
