@@ -86,10 +86,18 @@ export function queueResidentInstances(
   const added = configIds.slice(0, homes.length + Math.max(0, missing - spares.length));
   for (const [i, configId] of added.entries()) {
     const home = homes[i];
-    if (home?.isSpare === true) putReservation(context, { ...home, isSpare: undefined });
+    if (home?.isSpare === true) activateSpare(context, home, spares.slice(missing));
     queueInstance(context, appEntry, configId, home);
   }
   return added.length;
+}
+
+/** Older spares that are passed over become the youngest, so that a later scale-down does not return to their data. */
+function activateSpare(context: ServicesContext, spare: Reservation, unused: readonly Reservation[]): void {
+  putReservation(context, { ...spare, isSpare: undefined });
+  for (const one of unused)
+    if (hasCurrentData(one) && compareBySeniority(one, spare) < 0)
+      putReservation(context, { ...one, joinedAt: context.now.unixMs + 1 });
 }
 
 /**
