@@ -13,6 +13,8 @@ import { deployedServiceOf, findProject } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { appStatusOf, shareVolume } from './services.js';
 
+type Evidence = 'hasRun' | 'mayHaveRun';
+
 interface Rollback {
   /** The project definition that the rollback would undo. */
   readonly spec: ProjectSpec;
@@ -29,28 +31,47 @@ interface Rollback {
 export function observeWriters(
   context: ServicesContext,
   release: Release,
-  evidence: 'hasRun' | 'mayHaveRun',
+  evidence: Evidence,
 ): Pick<Release, 'writers' | 'writtenMounts'> {
   const { jobs, state } = context;
   let { writers, writtenMounts } = release;
   for (const id of Object.keys(release.steps)) {
-    const app = deployedServiceOf(state, jobs, id);
+    const superseded = findSupersededWriter(context, id, evidence);
+    const app = superseded ?? deployedServiceOf(state, jobs, id);
     if (app === undefined) continue;
     const mounts = writableMountsOf(app);
     const hasWritten = () =>
       app.kind === 'job'
         ? release.state === 'succeeded' || release.steps[id]?.hasStarted
-        : appStatusOf(context, id)?.[evidence];
+        : superseded !== undefined || appStatusOf(context, id)?.[evidence];
     if (mounts.some(([path, volume]) => writtenMounts?.[id]?.[path] !== volume) && hasWritten())
       writtenMounts = { ...writtenMounts, [id]: Object.fromEntries(mounts) };
     for (const volume of writableVolumesOf(app, release.plan.spec)) {
       const writer = { id, volume, images: imagesOfService(app) };
-      if (writers?.some((one) => isDeepEqual(one, writer)) || !appStatusOf(context, id)?.[evidence]) continue;
+      if (writers?.some((one) => isDeepEqual(one, writer)) || !hasWritten()) continue;
       const others = writers?.filter((one) => one.volume !== volume || (one.id !== id && state.apps.has(one.id)));
       writers = [...(others ?? []), writer];
     }
   }
   return { writers, writtenMounts };
+}
+
+/**
+ * Returns the newest version that runs although a later one, which has not run, has superseded its rollout. An instance
+ * that was waiting for its agent can start that late.
+ */
+function findSupersededWriter(context: ServicesContext, id: string, evidence: Evidence): ServiceSpec | undefined {
+  const appEntry = context.state.appEntry(id);
+  if (appEntry?.rollout === undefined) return undefined;
+  const { from, to } = appEntry.rollout;
+  const configIds = [...appEntry.instanceIndex.configIds()].filter((configId) => {
+    const { ready, unready, waiting } = appEntry.instanceIndex.of(configId);
+    const hasCrashed = () => [...waiting.values()].some(({ failures }) => failures?.code === 'crash-loop');
+    return configId !== from && configId !== to && (ready.size + unready.size > 0 || hasCrashed());
+  });
+  const old = appEntry.appOf(configIds.sort().at(-1) ?? '');
+  if (old === undefined || appStatusOf(context, id)?.[evidence]) return undefined;
+  return { kind: 'app', spec: old.spec, imageDigests: old.imageDigests ?? {}, needs: {} };
 }
 
 /**

@@ -44,6 +44,8 @@ export async function followAdvice(operator: Operator): Promise<void> {
     const why = app && explainAppState(app);
     const texts = [...(why?.commands ?? []), ...(verdict?.try ?? []), why?.first_step, verdict?.advice];
     operator.transcript.push(`mesoctl why  # ${[why?.summary, verdict?.message, ...new Set(texts)].join(' | ')}`);
+    // The advice for a failed release is to deploy a corrected file.
+    if (verdict?.state === 'failed') isDeployed = false;
     const lines = commandsIn(texts);
     for (const line of lines) {
       // Data is deleted only once the same advice has failed without that.
