@@ -2,7 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { definedImageOptionKeys } from '../../services/api/definition-rules.js';
-import type { AppDocument } from '../../services/api/documents.js';
+import type { AppDocument, PodDocument } from '../../services/api/documents.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { parseImageOptions } from '../launch/request/image-request.js';
 import { parseEnvironment } from '../launch/request/task-request.js';
@@ -26,9 +26,9 @@ export interface AppEditInput extends Omit<ContainerInput, 'secrets'>, TaskSecre
 
 /**
  * Parses the flags into a function that returns an edited copy of a document. Parsing and editing both throw BAD_INPUT
- * for an invalid flag. Parsing also throws it if no change is given.
+ * for an invalid flag. Parsing also throws it if no change is given. Editing a pod throws REFUSED for any flag but `--user`.
  */
-export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): (app: AppDocument) => AppDocument {
+export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv) {
   const { alias, image, imageSemantics, route, scope, volumes, volumeSize, words } = input;
   const empty = (['image', 'user'] as const).find((name) => input[name] === '');
   if (empty !== undefined) throw invalidFlagError(`--${empty}`, 'must not be empty');
@@ -38,11 +38,19 @@ export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): (a
   for (const text of route ?? []) parseRouteFlag(text.replace(/-$/, ''));
   const keys = [...Object.keys(parsePlainFlags(input)), ...definedImageOptionKeys(parseImageOptions(input, true))];
   const given = [alias, image, imageSemantics, route, scope, secrets, volumes, volumeSize];
-  if ([...keys, ...env, ...labels, ...words, ...given].every((one) => one === undefined))
+  const changes = [...keys, ...env, ...labels, ...words, ...given].filter((one) => one !== undefined);
+  if (changes.length === 0)
     throw new MesoError('BAD_INPUT', 'nothing to set: specify a change, such as --mem 512 or --env MODE=fast', {
       suggestions: ['mesoctl app set --help'],
     });
-  return (before) => {
+  return (before: AppDocument | PodDocument): AppDocument | PodDocument => {
+    if (before.kind === 'pod') {
+      if (input.user !== undefined && changes.length === 1)
+        return { ...before, marathon: { ...before.marathon, user: input.user } };
+      throw new MesoError('REFUSED', `${before.name} is a pod: change anything but its user in its definition file`, {
+        suggestions: ['mesoctl app deploy FILE'],
+      });
+    }
     const app = structuredClone(before);
     applyContainerFlags(app, { ...input, secrets, canRemove: true }, env);
     if (labels.length > 0) app.labels = withSettings(app.labels, labels);

@@ -1,6 +1,6 @@
 /** Implements `app set`: updates fields of an app from flags, reports what restarts, and waits for the deployment. */
 import { MesoError } from '../../base/error.js';
-import type { AppDocument } from '../../services/api/documents.js';
+import type { AppDocument, PodDocument } from '../../services/api/documents.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 import { readDeployRules } from '../args/deploy-rules.js';
@@ -23,11 +23,7 @@ export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): P
     if (state === 'deleting') throw new MesoError('NOT_FOUND', `${shown} is being deleted`);
     const app = await session.services.native.app({ name: shown }, signal);
     if (app === undefined) throw new MesoError('NOT_FOUND', `${shown} was deleted`);
-    if (app.kind === 'pod')
-      throw new MesoError('REFUSED', `${shown} is a pod: change its containers in its definition file`, {
-        suggestions: ['mesoctl app deploy FILE'],
-      });
-    const document = documentOfFlags(edit(app.definition as AppDocument));
+    const document = documentOfFlags(edit(app.definition as AppDocument | PodDocument));
     const options = { ...applyOptionsOf({ ...flags, ...rules }), if_version: app.version };
     const sizes = applyVolumeFlags(structuredClone(document.value as AppDocument), input);
     const growths = await planGrowth(project, sizes, session, signal);

@@ -7,7 +7,7 @@ import { accessForRole } from '../../client/access.js';
 import { type HttpRequest, type HttpResponse, readBody, sendRequest } from '../../client/http-request.js';
 import { connectionFailureToError, readResponseError } from '../../client/response-error.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
-import { hasDockerSemantics } from '../../services/api/definitions.js';
+import { type AppSpec, hasDockerSemantics } from '../../services/api/definitions.js';
 import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { volumeInUseError } from '../../views/operations/volumes.js';
@@ -108,8 +108,12 @@ export class AgentVolumes {
     chunks: AsyncIterable<Buffer>,
     { replace, signal }: { readonly replace: boolean; readonly signal: AbortSignal },
   ): Promise<VolumeImportResult> {
+    const onSeveralUsers = (users: readonly string[]) =>
+      this.catalog.cluster.console.printMessage(
+        `Warning: the files of ${row.reference} keep their owners, because its containers run as ${users.join(' and ')}. Check that each can open them.`,
+      );
     return this.#json(`the import into ${row.reference}`, {
-      path: `/volumes/import?${await this.#prepareTransfer(row)}&replace=${replace}`,
+      path: `/volumes/import?${await this.#prepareTransfer(row, false, onSeveralUsers)}&replace=${replace}`,
       method: 'PUT',
       headers: { 'Content-Type': TAR_MEDIA_TYPE },
       upload: { chunks, idleTimeoutMs: TRANSFER_IDLE_TIMEOUT_MS + DEADLINE_MARGIN_MS },
@@ -119,7 +123,11 @@ export class AgentVolumes {
   }
 
   /** Checks that the volume is available, and returns the query that names it and the user of its app. */
-  async #prepareTransfer(row: VolumeRow, isLive = false): Promise<URLSearchParams> {
+  async #prepareTransfer(
+    row: VolumeRow,
+    isLive: boolean,
+    onSeveralUsers?: (users: readonly string[]) => void,
+  ): Promise<URLSearchParams> {
     const { appId, id, owner, role, state } = row;
     const { used_by } = await this.describe(row);
     if (used_by !== undefined && !isLive) throw volumeInUseError(row, used_by);
@@ -129,8 +137,11 @@ export class AgentVolumes {
       const spec = sharedVolumeIn(row) ? owner : (await services.app(appId, signal))?.spec;
       if (spec === undefined) return;
       if (hasDockerSemantics(spec)) query.set('host_user', spec.hostUser || (await services.defaultUser(signal)));
-      // The containers of a pod can have different users, so their ids are not translated.
-      else if (!('pod' in spec && spec.pod)) query.set('user', spec.user || (await services.defaultUser(signal)));
+      else {
+        const users = usersOfVolume(spec, row.name, spec.user || (await services.defaultUser(signal)));
+        if (users.length > 1) onSeveralUsers?.(users);
+        else query.set('user', users[0] ?? 'root');
+      }
     });
     if (state === 'orphaned') query.set('presumed', 'true');
     return query;
@@ -159,4 +170,11 @@ export class AgentVolumes {
       throw connectionFailureToError(error, what, request.upload === undefined);
     }
   }
+}
+
+/** Returns the users that need to own the volume's files: those of the containers that mount it, except root. */
+function usersOfVolume({ pod }: Pick<AppSpec, 'pod' | 'user'>, name: string, defaultUser: string): readonly string[] {
+  const mounting = pod?.containers.filter(({ volumeMounts }) => volumeMounts.some((mount) => mount.name === name));
+  const users = mounting?.map(({ user }) => user || defaultUser) ?? [defaultUser];
+  return [...new Set(users)].filter((user) => user !== 'root');
 }

@@ -26,7 +26,7 @@ export default class AppSet extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app history APP · mesoctl app rollback APP',
     exits:
-      '1 failed or rolled back · 2 bad flag · 3 no such app or secret, or ambiguous · 5 no services · 6 another rollout is in progress, or it is a pod · 7 not ready within --timeout (the rollout continues)',
+      '1 failed or rolled back · 2 bad flag · 3 no such app or secret, or ambiguous · 5 no services · 6 another rollout is in progress, or a pod got a flag other than --user · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;
@@ -38,7 +38,10 @@ export default class AppSet extends BaseCommand {
     disk: Flags.string({ summary: 'disk space per instance', helpValue: 'MB' }),
     gpus: Flags.integer({ summary: 'dedicated GPUs per instance', helpValue: 'N', min: 0, max: 1000 }),
     priority: priorityFlag,
-    user: Flags.string({ summary: 'user to run as; with an image, also UID:GID', helpValue: 'USER' }),
+    user: Flags.string({
+      summary: "user to run as, or a pod's default; with an image, also UID:GID",
+      helpValue: 'USER',
+    }),
     ...imageFlags,
     grace: taskFlags.grace,
     volume: Flags.string({

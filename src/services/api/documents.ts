@@ -10,6 +10,7 @@ export type {
   AppDocument,
   BuildKeys,
   JobDocument,
+  PodDocument,
   ProjectDocument,
   ProjectVolumeKeys,
   ScheduleKeys,

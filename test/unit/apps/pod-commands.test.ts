@@ -10,6 +10,7 @@ import { readPod } from '../../../src/services/spec/apps/read-pod.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { instanceTaskId, refuseUnknownContainer } from '../../../src/views/fields/services/pod-containers.js';
 import { reportOf, VERSION } from './fixtures.js';
+import { specOfAppSet } from './flag-specs.js';
 
 const INIT = { name: 'init', exec: { command: { argv: ['fill', 'pages'] } }, resources: { cpus: 0.1, mem: 16 } };
 const WEB = { name: 'web', image: { kind: 'DOCKER', id: 'nginx' }, resources: { cpus: 0.5, mem: 64 } };
@@ -41,6 +42,12 @@ test('app show lists the state of each container of a pod', () => {
   const text = describeApp(report, 0);
   expect(text).toMatch(/init +2 finished +0\.1 +16M +fill pages\n/);
   expect(text).toMatch(/web +1 running, 1 unhealthy +0\.5 +64M +nginx\n/);
+});
+
+test('app set changes the default user of a pod, and nothing else', () => {
+  const pod = podOf({ ...INIT, user: 'daemon' }, WEB);
+  expect(specOfAppSet(pod, { user: 'root' })).toEqual({ ...pod, user: 'root' });
+  expect(() => specOfAppSet(pod, { user: 'root', mem: '1G' })).toThrow('web is a pod: change anything but its user');
 });
 
 test('a pod change names the changed containers and omits derived fields', () => {

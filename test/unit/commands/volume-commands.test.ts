@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { AgentVolumes } from '../../../src/cli/volume/agent-volumes.js';
 import { withImportTarget } from '../../../src/cli/volume/import-target.js';
@@ -94,6 +95,38 @@ test('the export of an orphan presumes the host user of the app with its name', 
   const agent: AgentVolumes = Reflect.construct(AgentVolumes, ['S1', 'h1', { address }, catalog]);
   await (await agent.openExport(row, new AbortController().signal)).toArray();
   expect(paths.at(-1)).toMatch(/&host_user=shop&presumed=true$/);
+});
+
+test.each([
+  [[undefined], 'nobody'],
+  [['daemon', 'daemon'], 'daemon'],
+  [['root', 'daemon'], 'daemon'],
+  [[undefined, 'daemon'], null],
+])('an import into a pod whose containers run as %j gives the files to %s, or warns', async (users, owner) => {
+  const row = chooseVolume(matchVolumes(ROWS, 'db'), 'db');
+  let query = new URLSearchParams();
+  const server = createServer((request, response) => {
+    query = new URL(request.url ?? '', 'http://agent').searchParams;
+    request.resume().on('end', () => response.end(JSON.stringify({ volumes: [row] })));
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
+  const mounting = users.map((user) => ({ user, volumeMounts: [{ name: 'data' }] }));
+  const spec = { pod: { containers: [...mounting, { user: 'proxy', volumeMounts: [] }] } };
+  const printMessage = vi.fn();
+  const catalog = {
+    cluster: { timeoutMs: 60_000, console: { printMessage } },
+    callServices: (call: (client: object) => unknown) =>
+      call({ app: async () => ({ spec }), defaultUser: async () => 'nobody' }),
+  };
+  const agent: AgentVolumes = Reflect.construct(AgentVolumes, ['S1', 'h1', { address }, catalog]);
+  await agent.import(row, Readable.from([Buffer.from('tar')]), {
+    replace: false,
+    signal: new AbortController().signal,
+  });
+  expect(query.get('user')).toBe(owner);
+  expect(printMessage.mock.calls).toEqual(owner ? [] : [[expect.stringContaining('run as nobody and daemon')]]);
 });
 
 /** Plans `volume import REFERENCE --agent S2` for an app with the instance aaaa on S1 and one other volume. */
