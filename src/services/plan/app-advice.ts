@@ -250,9 +250,12 @@ function resizeStep({ obstacle, place, resize = {} }: ReservationStatus): string
  */
 export function adviseOnPlacement({ spec, wait }: Pick<AppReport, 'spec' | 'wait'>): Advice {
   const reasons = relevantRejections(wait?.offers.rejects).map(({ reason }) => reason);
-  if (reasons.includes('UnfulfilledConstraint')) return adviseOnRequirements(spec);
   const [specific] = reasons.flatMap((reason) => REJECTION_ADVICE[reason] ?? []);
-  return specific ?? { text: "Compare what it requests with the free resources and with its role's quota." };
+  const advice = specific ?? { text: "Compare what it requests with the free resources and with its role's quota." };
+  if (!reasons.includes('UnfulfilledConstraint')) return advice;
+  const { commands = [], text } = adviseOnRequirements(spec);
+  if (reasons.length === 1) return { text, commands };
+  return { text: `${advice.text} Otherwise: ${text}`, commands: [...(advice.commands ?? []), ...commands] };
 }
 
 /**

@@ -51,6 +51,8 @@ export interface AppFacts
   /** True if the app has no earlier version. */
   readonly isFirstVersion: boolean;
   readonly isHeldByRestore?: boolean | undefined;
+  /** The id of an app in an earlier step of the deployment, for which a blocked rollout waits. */
+  readonly awaitedAppId?: string | undefined;
   /** For a service of a project, the commands that replace `app rollback` and `app abort`. Empty if none applies. */
   readonly projectUndo?: readonly string[] | undefined;
   /**
@@ -86,7 +88,7 @@ export function isLiveInstance({ allAgents }: AppFacts['spec'], { phase }: Pick<
  * starting.
  */
 export function findObstacle(app: AppFacts, now: number): Obstacle | undefined {
-  const { awaitedSecret, rollout, updateBlocker } = app;
+  const { awaitedAppId, awaitedSecret, rollout, updateBlocker } = app;
   if (awaitedSecret !== undefined)
     return {
       code: 'secret-unavailable',
@@ -96,6 +98,15 @@ export function findObstacle(app: AppFacts, now: number): Obstacle | undefined {
   const ofMachines =
     findRestoreObstacle(app) ?? findSharedVolumeObstacle(app) ?? findVolumeObstacle(app) ?? findAgentObstacle(app);
   if (ofMachines !== undefined) return ofMachines;
+  if (awaitedAppId !== undefined)
+    return {
+      code: 'awaiting-dependency',
+      cause: `it is waiting for ${awaitedAppId.slice(1)}, which is in an earlier step of its deployment`,
+      advice: {
+        text: 'Check that app. Each step of a deployment waits for all apps of the previous one.',
+        commands: [sh`mesoctl why app ${awaitedAppId.slice(1)}`],
+      },
+    };
   if (rollout?.state === 'blocked')
     return {
       code: 'awaiting-dependency',

@@ -75,6 +75,7 @@ function viewOf({
     apps: new Map([[spec.id, app]]),
     instancesOf: () => new Map(instances.map((one, at) => [`i${at}`, { id: `i${at}`, ...ready, ...one }])),
     agents: new Map(),
+    deployments: new Map(),
     projects: new Map(),
     backupRefusals: new Map(),
     backupGaps: new Map(),

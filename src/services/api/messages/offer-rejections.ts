@@ -45,18 +45,21 @@ const REASON_TEXTS: Readonly<Record<OfferRejectionReason, string>> = {
   DeclinedScarceResources: 'came from GPU agents, which are kept for GPU workloads',
 };
 
-/** Describes the most frequent rejection reason, such as "3 of 4 offers had too few cpus". */
+/**
+ * Describes the most frequent rejection reason, such as "3 of 4 offers had too few cpus". Unmet constraints come last,
+ * however frequent they are, because they would hide what the suitable agents lack.
+ */
 export function describeOfferRejections(
   rejects: readonly OfferRejectionCount[],
   spec: AppSpec | RunSpec,
 ): string | undefined {
   const [first] = rejects;
-  const worst = relevantRejections(rejects).reduce<OfferRejectionCount | undefined>(
-    (largest, reject) => (reject.declined > (largest?.declined ?? 0) ? reject : largest),
-    undefined,
-  );
+  const relevant = relevantRejections(rejects).toSorted((a, b) => b.declined - a.declined);
+  const unmet = relevant.find(({ reason }) => reason === 'UnfulfilledConstraint');
+  const worst = relevant.find((reject) => reject !== unmet) ?? unmet;
   if (first === undefined || worst === undefined) return undefined;
-  return `${worst.declined} of ${first.processed} offers ${reasonText(worst.reason, spec)}`;
+  const rest = unmet && unmet !== worst ? `, and ${unmet.declined} ${reasonText(unmet.reason, spec)}` : '';
+  return `${worst.declined} of ${first.processed} offers ${reasonText(worst.reason, spec)}${rest}`;
 }
 
 /**

@@ -9,6 +9,7 @@ import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent
 import { findHeldInstance } from '../decisions/restart-blockers.js';
 import { isHeldByRestore, projectUndoOf } from '../model/releases.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
+import { findAwaitedApp } from '../rollouts/deployments.js';
 import { summarizeInstances } from './instance-summary.js';
 import { findSecretAwaitedByApp } from './secret-reports.js';
 
@@ -33,6 +34,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     isFirstVersion: (app.number ?? view.versionsOf(spec.id).length) === 1,
     orphanedCopy: view.orphanedCopyOf(app.spec),
     isHeldByRestore: isHeldByRestore(view, app),
+    awaitedAppId: rollout?.state === 'blocked' ? findAwaitedApp(view, rollout.deploymentId) : undefined,
     projectUndo: projectUndoOf(view, app),
     deployments: deploymentsOf(view, spec.id),
     instances,

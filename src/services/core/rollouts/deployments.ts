@@ -7,7 +7,8 @@
 
 import { publishCheckChanges } from '../events/health-check-events.js';
 import { publishDeploymentEvent, publishEvent } from '../events/publish.js';
-import type { Deployment, DeploymentAction } from '../model/records.js';
+import type { Deployment } from '../model/records.js';
+import type { ServicesView } from '../model/view.js';
 import type { ServicesContext } from '../step/context.js';
 import { keepReservation, releaseReservation } from '../volumes/reservations.js';
 import type { AppChangeOutcome } from './change-app.js';
@@ -86,7 +87,7 @@ export function advanceDeployment(context: ServicesContext, id: string): void {
     failDeployment(context, deployment, `${failed.appId}: ${failed.reason ?? failed.state}`);
     return;
   }
-  if (!actions.every(({ app, action }) => isDone(context, deployment, app, action))) return;
+  if (!actions.every((action) => isDone(context.state, deployment, action))) return;
   publishStep(context, 'deployment_step_success', deployment);
   if (deployment.step + 1 < deployment.steps.length) {
     const next = { ...deployment, step: deployment.step + 1 };
@@ -99,12 +100,23 @@ export function advanceDeployment(context: ServicesContext, id: string): void {
   publishDeploymentEvent(context, 'deployment_success', deployment);
 }
 
-function isDone(context: ServicesContext, { id }: Deployment, app: string, action: DeploymentAction): boolean {
-  if (action === 'StartApplication') return true;
-  const appEntry = context.state.appEntry(app);
-  if (appEntry === undefined) return true;
-  if (action === 'StopApplication') return false;
-  return appEntry.rollout?.deploymentId !== id;
+/** The number of leading actions of the current step that are done. Without it, listing all blocked apps takes quadratic time. */
+const doneActions = new WeakMap<Deployment, number>();
+
+/** Returns the first app that keeps the deployment in its current step, or undefined if the deployment has ended. */
+export function findAwaitedApp(view: ServicesView, id: string): string | undefined {
+  const deployment = view.deployments.get(id);
+  if (deployment === undefined) return undefined;
+  const actions = deployment.steps[deployment.step] ?? [];
+  let at = doneActions.get(deployment) ?? 0;
+  for (let action = actions[at]; action && isDone(view, deployment, action); action = actions[at]) at++;
+  doneActions.set(deployment, at);
+  return actions[at]?.app;
+}
+
+function isDone(view: ServicesView, { id }: Deployment, { action, app }: Step[number]): boolean {
+  if (action === 'StartApplication' || !view.apps.has(app)) return true;
+  return action !== 'StopApplication' && view.rolloutOf(app)?.deploymentId !== id;
 }
 
 /** Fails a deployment after one of its rollouts has failed. Rollouts that have not started stay blocked. */

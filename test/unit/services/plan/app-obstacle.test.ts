@@ -31,6 +31,15 @@ function expectObstacle(...[, expected, ...parts]: Case): void {
 describe('the obstacle of a waiting app', () => {
   const rejected = (reason: string) => wait({ offers: { rejects: [{ reason, declined: 1, processed: 1 }] } });
   const unmet = rejected('UnfulfilledConstraint');
+  const pinned = (reason: string) =>
+    wait({
+      offers: {
+        rejects: [
+          { reason: 'UnfulfilledConstraint', declined: 2, processed: 3 },
+          { reason, declined: 1, processed: 1 },
+        ],
+      },
+    });
   const quota = wait({ quotaLimit: '1 cpu' });
   const autoscaled = spec({ autoscale: { min: 1, max: 2, cpu: 0.5 } });
   const old = instances({ configId: 'v1', isReady: true }, { phase: 'waiting' });
@@ -44,6 +53,16 @@ describe('the obstacle of a waiting app', () => {
     ['without free ports', /use dynamic ports/, rejected('InsufficientPorts')],
     ['without a suitable agent', /Add a suitable agent. mesoctl agent list$/, unmet],
     ['with constraints', /loosen them/, unmet, spec({ constraints: [['rack', 'UNIQUE']] })],
+    [
+      'pinned to a full agent',
+      /1 of 3 offers had too few cpus, and 2 did not match .* Compare/,
+      pinned('InsufficientCpus'),
+    ],
+    [
+      'pinned to an agent without its port',
+      /too few ports.* use dynamic ports\. Otherwise/,
+      pinned('InsufficientPorts'),
+    ],
     ['with a scope', /runs as root.* upgrade check$/, unmet, spec({ scope: 'shop' })],
     ['with files', /upgrade check$/, unmet, spec({ files: { a: { content: '' } } })],
     ['at a quota', /^over-quota .*: 1 cpu Request less/, quota, ROLLING, old],
