@@ -2,16 +2,20 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { CommandHost } from '../e2e/cli-process.js';
 import {
+  API_POLL,
   requestApi,
   running,
   type ServicesCluster,
+  SLEEP,
   startServicesCluster,
   waitForScheduler,
 } from '../e2e/services-fixture.js';
+import { startMaster } from '../harness/cluster.mjs';
 import { type FakeMarathon, startFakeMarathon } from '../harness/fake-marathon.js';
+import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 
 interface Item {
@@ -139,6 +143,46 @@ describe('app import', () => {
     const withFile = [marathon.url.replace('//', '//admin@'), '--password-file', saved, '--dry-run'];
     expect(await fails(...withFile)).toMatch(/^6 0 definitions would be imported/);
   });
+});
+
+test('--only limits a forced import, which warns of what it stops and reverts', async () => {
+  const path = join(directory, 'moved.json');
+  const save = (instances: number) =>
+    writeFileSync(path, JSON.stringify(['one', 'two'].map((id) => ({ id, ...SLEEP, instances }))));
+  save(1);
+  expect(await mesoctl(['app', 'import', path], env)).toMatchObject({ status: 0 });
+  await running(api, '/one', 1);
+  expect(await mesoctl(['app', 'set', 'one', '--label', 'a=b', '--detach'], env)).toMatchObject({ status: 0 });
+  save(0);
+  expect(await mesoctl(['app', 'import', path, '--only', 'three'], env)).toMatchObject({ status: 3 });
+  const { status, stderr } = await mesoctl(['app', 'import', path, '--only', 'one', '--force'], env);
+  expect(status, stderr).toBe(0);
+  expect(stderr).toContain('warning: overwriting app one stops its 1 instance, and reverts every change');
+  await running(api, '/one', 0);
+  await running(api, '/two', 1);
+});
+
+test('why app names the app of an earlier step that holds up a deployment', async () => {
+  const apps = [
+    { id: '/steps/db', ...SLEEP },
+    { id: '/steps/worker', ...SLEEP, dependencies: ['/steps/db'] },
+    { id: '/steps/big', ...SLEEP, cpus: 640 },
+  ];
+  await requestApi(api, '/v2/apps', apps, 'PUT');
+  const why = async () => (await mesoctl(['why', 'app', 'steps/worker'], env)).stdout.replace(/\s+/g, ' ');
+  await until('why names big', async () => (await why()).includes('waiting for steps/big'), API_POLL);
+  expect(await why()).toContain('mesoctl why app steps/big');
+});
+
+test('a dry run works in a cluster without the services scheduler, and a real import does not', async () => {
+  const master = await startMaster({ scratchDir: directory, args: ['--no-services'] });
+  onTestFinished(async () => void (await master.stop()));
+  const run = (...flags: string[]) =>
+    mesoctl(['app', 'import', login(), '--only', 'host', ...flags], { MESOCTL_MASTER: master.address });
+  const [dry, real] = await Promise.all([run('--dry-run'), run()]);
+  expect(dry).toMatchObject({ status: 0, stdout: 'app host: new, 1 instance.\n' });
+  expect(dry.stderr).toContain('No services scheduler is running');
+  expect(real.status).toBe(5);
 });
 
 test('converts virtual hosts to routes, and imports an app without them if another role has the host', async () => {

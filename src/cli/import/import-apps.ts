@@ -9,69 +9,113 @@ import { hasFiles } from '../../services/api/definitions.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { submitDocuments } from '../../views/operations/submit-documents.js';
+import { VolumeInventory } from '../../views/operations/volumes.js';
 import { replaceControlChars } from '../../views/text/width.js';
+import { invalidFlagError } from '../args/bad-flag.js';
 import { parseTimeoutFlag } from '../args/client-flags.js';
-import { withinTimeout } from '../cluster/session.js';
-import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
-import { extractDefinitions, type Json } from './extract-definitions.js';
+import { withinTimeout, withSession } from '../cluster/session.js';
+import {
+  findServicesSession,
+  type ServicesSession,
+  type ServicesSessionFlags,
+  withServicesSession,
+} from '../services/services-session.js';
+import { describeCopySteps } from './copy-steps.js';
+import { extractDefinitions, type ImportedDefinition, type Json } from './extract-definitions.js';
 import {
   documentOf,
+  type ExistingDefinitions,
   type ImportItem,
   isToBeImported,
   orderJobs,
   planImport,
+  runsAsDefaultUser,
+  selectItems,
   splitIntoDeployments,
 } from './import-plan.js';
 import { withMarathonLbRoutes } from './marathon-lb.js';
 import { readMarathonSource } from './marathon-source.js';
 
 export interface ImportFlags extends ServicesSessionFlags {
+  readonly 'await-data'?: boolean | undefined;
   readonly 'dry-run': boolean;
   readonly force: boolean;
   readonly json: boolean;
+  readonly only?: readonly string[] | undefined;
   readonly 'password-file'?: string | undefined;
+  readonly user?: string | undefined;
 }
 
 /** Exit status when some definitions are not imported. */
 const INCOMPLETE = 6;
+const NO_SCHEDULER =
+  "No services scheduler is running, so the definitions are not checked against this cluster's apps, roles and permissions. The import itself needs masters with --services.";
 
 /** Imports the definitions and returns the exit status. */
 export async function importApps(from: string, flags: ImportFlags): Promise<number> {
+  if (flags.user === '') throw invalidFlagError('--user', 'must not be empty');
   const timeoutMs = parseTimeoutFlag(flags.timeout);
   const { documents, name, warnings } = await withinTimeout(timeoutMs, 'the definitions', (signal) =>
     readMarathonSource(from, { passwordFile: flags['password-file'], signal }),
   );
   const found = documents.flatMap((document) => extractDefinitions(document, name));
   if (found.length === 0) throw new MesoError('NOT_FOUND', [`${name} has no apps and no jobs`, ...warnings].join('. '));
-  return withServicesSession(flags, async (session) => {
-    const { console, services } = session;
-    for (const warning of warnings) console.printMessage(warning);
-    const present = await withinTimeout(timeoutMs, 'the existing definitions', async (signal) => ({
-      ...(await readExisting(session, new Set(found.map(({ id }) => id)), signal)),
-      groups: await services.groups(signal),
-      defaultUser: await services.defaultUser(signal),
-      defaults: await services.accountDefaults(signal),
-      nowMs: session.nowMs(),
-    }));
-    const plain = orderJobs(
-      found.map((one) => planImport(one, present)),
-      present.jobs,
-      flags.force,
-    );
-    const routed = withMarathonLbRoutes(plain, present.apps, flags.force);
-    const withNewRoutes = routed.filter(({ json }, i) => json !== plain[i]?.json);
-    const items = (await acceptsRoutes(withNewRoutes, session, flags)) ? routed : plain;
-    const due = items.filter((item) => isToBeImported(item, flags.force));
-    if (!flags.json) await console.print(items.map((item) => `${lineOf(item, flags)}\n`).join(''));
-    await send(due, session, { force: flags.force, isDryRun: flags['dry-run'], timeoutMs });
-    if (flags.json) await console.print(`${JSON.stringify(items.map((item) => recordOf(item, due)))}\n`);
-    console.printMessage(sumOf(items, due, flags));
-    const defaultUser = present.defaults.user ?? present.defaultUser;
-    // By default, Marathon runs tasks as the user that started Marathon.
-    if (defaultUser !== 'root' && due.some(runsAsDefaultUser))
-      console.printMessage(describeDefaultUser(defaultUser, due.filter(runsAsDefaultUser)));
-    return items.some((item) => item.fate !== 'same' && !due.includes(item)) ? INCOMPLETE : 0;
+  const mayLackScheduler =
+    flags['dry-run'] && (await withSession(flags, (cluster) => findServicesSession(flags, cluster))) === undefined;
+  const source = { found, warnings };
+  return withServicesSession(flags, (session) => importInto(session.cluster, session, source, flags)).catch((error) => {
+    if (!mayLackScheduler || !(error instanceof MesoError) || error.code !== 'NO_LEADER') throw error;
+    return withSession(flags, (cluster) => importInto(cluster, undefined, source, flags));
   });
+}
+
+/** `session` is undefined for a dry run in a cluster without a services scheduler. */
+async function importInto(
+  cluster: ServicesSession['cluster'],
+  session: ServicesSession | undefined,
+  { found, warnings }: { readonly found: readonly ImportedDefinition[]; readonly warnings: readonly string[] },
+  flags: ImportFlags,
+): Promise<number> {
+  const { console, timeoutMs } = cluster;
+  const { force, only = [] } = flags;
+  for (const warning of warnings) console.printMessage(warning);
+  if (session === undefined) console.printMessage(NO_SCHEDULER);
+  const ids = new Set(found.map(({ id }) => id));
+  const present: ExistingDefinitions =
+    session === undefined
+      ? { apps: [], jobs: [], groups: [], defaultUser: 'nobody', nowMs: cluster.nowMs() }
+      : await withinTimeout(timeoutMs, 'the existing definitions', (signal) => readExisting(session, ids, signal));
+  const planned = found.map((one) => planImport(one, present, { user: flags.user, awaitsData: flags['await-data'] }));
+  const plain = orderJobs(selectItems(planned, only), present.jobs, force);
+  const routed = withMarathonLbRoutes(plain, present.apps, force);
+  const withNewRoutes = routed.filter(({ json }, i) => json !== plain[i]?.json);
+  const items = session === undefined || (await acceptsRoutes(withNewRoutes, session, flags)) ? routed : plain;
+  const due = items.filter((item) => isToBeImported(item, force));
+  if (!flags.json) await console.print(items.map((item) => `${lineOf(item, flags)}\n`).join(''));
+  for (const { losses = [], ...item } of due)
+    if (losses.length > 0) console.printMessage(`warning: overwriting ${nameOf(item)} ${losses.join(', and ')}.`);
+  if (session !== undefined) await send(due, session, { force, isDryRun: flags['dry-run'], timeoutMs });
+  if (flags.json) await console.print(`${JSON.stringify(items.map((item) => recordOf(item, due)))}\n`);
+  console.printMessage(sumOf(items, due, flags));
+  const defaultUser = present.defaults?.user ?? present.defaultUser;
+  // By default, Marathon runs tasks as the user that started Marathon.
+  if (defaultUser !== 'root' && due.some(runsAsDefaultUser))
+    console.printMessage(describeDefaultUser(defaultUser, due.filter(runsAsDefaultUser), flags));
+  await printCopySteps(items, cluster, session);
+  return items.some((item) => item.fate !== 'same' && !due.includes(item)) ? INCOMPLETE : 0;
+}
+
+async function printCopySteps(
+  items: readonly ImportItem[],
+  cluster: ServicesSession['cluster'],
+  session: ServicesSession | undefined,
+): Promise<void> {
+  if (items.every(({ heldInstances }) => heldInstances === undefined)) return;
+  const inventory = new VolumeInventory(cluster, session?.services);
+  const foreign = await inventory.ofOtherFrameworks(await inventory.report());
+  for (const { heldInstances, spec } of items)
+    if (heldInstances !== undefined && spec !== undefined)
+      cluster.console.printMessage(describeCopySteps(spec, heldInstances, foreign));
 }
 
 /**
@@ -98,24 +142,32 @@ async function acceptsRoutes(
   }
 }
 
-/** Lists the apps and jobs. Lists omit file contents, so a definition with files is fetched separately if its id is in `ids`. */
-async function readExisting({ services }: ServicesSession, ids: ReadonlySet<string>, signal: AbortSignal) {
+/** Reads the cluster's definitions. Lists omit file contents, so a definition with files is fetched separately if its id is in `ids`. */
+async function readExisting(
+  { nowMs, services }: ServicesSession,
+  ids: ReadonlySet<string>,
+  signal: AbortSignal,
+): Promise<ExistingDefinitions> {
   const apps = [];
   for (const app of await services.apps(signal))
     apps.push(ids.has(app.id) && hasFiles(app.spec) ? await services.app(app.id, signal) : app);
   const jobs = [];
   for (const job of await services.jobs(signal))
     jobs.push(ids.has(job.spec.id) && hasFiles(job.spec.run) ? await services.job(job.spec.id, signal) : job);
-  return { apps: apps.filter((app) => app !== undefined), jobs: jobs.filter((job) => job !== undefined) };
+  return {
+    apps: apps.filter((app) => app !== undefined),
+    jobs: jobs.filter((job) => job !== undefined),
+    groups: await services.groups(signal),
+    defaultUser: await services.defaultUser(signal),
+    defaults: await services.accountDefaults(signal),
+    nowMs: nowMs(),
+  };
 }
 
-/**
- * Submits groups first, because apps wait for their groups' dependencies. No app is submitted before the apps
- * that it depends on.
- */
+/** Submits groups first, because apps wait for their groups' dependencies. */
 async function send(
   due: readonly ImportItem[],
-  { services }: ServicesSession,
+  { muteWarnings, services }: ServicesSession,
   { force, isDryRun, timeoutMs }: { readonly force: boolean; readonly isDryRun: boolean; readonly timeoutMs: number },
 ): Promise<void> {
   const call = (request: (signal: AbortSignal) => Promise<unknown>) =>
@@ -135,7 +187,10 @@ async function send(
       ),
     );
   // With several batches, validates all of them in one plan first, so that a rejection cannot leave a partial import.
-  if (batches.length > (isDryRun ? 0 : 1)) await submit('plan', batches.flat());
+  if (batches.length > (isDryRun ? 0 : 1)) {
+    await submit('plan', batches.flat());
+    muteWarnings?.();
+  }
   if (!isDryRun) for (const batch of batches) await submit('apply', batch);
 }
 
@@ -143,22 +198,19 @@ function namedDocument(value: Json): SourceDocument {
   return { value, locate: (at, message) => [value.id, at.join('.'), message].filter(Boolean).join(': ') };
 }
 
-function runsAsDefaultUser({ json, kind, usesImageUser }: ImportItem): boolean {
-  const { user } = (kind === 'job' ? json.run : json) as { readonly user?: unknown };
-  return kind !== 'group' && !usesImageUser && typeof user !== 'string';
-}
-
-/** `app set` changes neither pods nor jobs, so their user must be set in the source. */
-function describeDefaultUser(defaultUser: string, items: readonly ImportItem[]): string {
-  const has = (kind: ImportItem['kind']) => items.some((item) => item.kind === kind);
-  const reimport = 'to root in the source, and import it again with --force.';
+function describeDefaultUser(defaultUser: string, items: readonly ImportItem[], flags: ImportFlags): string {
+  const cause = `Unless they have Docker semantics, definitions without a user run as ${defaultUser} here, but may have run as root in the old cluster.`;
+  if (flags['dry-run']) return `${cause} To keep that, add --user root.`;
   const sentences = [
-    `Unless they have Docker semantics, definitions without a user run as ${defaultUser} here, but may have run as root in the old cluster.`,
-    has('job') && `For a job, set "run.user" ("runAsUser" in Chronos) ${reimport}`,
-    has('pod') && `For a pod, set "user" ${reimport}`,
-    has('app') && 'Try: mesoctl app set APP --user root',
+    cause,
+    items.some(({ kind }) => kind === 'job') && 'For a job, import it again with --only JOB --user root --force.',
+    items.some(({ kind }) => kind !== 'job') && 'Try: mesoctl app set APP --user root',
   ];
   return sentences.filter(Boolean).join(' ');
+}
+
+function nameOf({ id, kind }: Pick<ImportItem, 'id' | 'kind'>): string {
+  return `${kind} ${kind === 'job' ? id : appDisplayName(id)}`;
 }
 
 function lineOf({ fate, id, kind, notes, text }: ImportItem, { force }: ImportFlags): string {
@@ -168,7 +220,7 @@ function lineOf({ fate, id, kind, notes, text }: ImportItem, { force }: ImportFl
       : fate === 'differs' && !force
         ? `differs, skipped: ${text}`
         : text;
-  return replaceControlChars([`${kind} ${kind === 'job' ? id : appDisplayName(id)}: ${what}`, ...notes].join(' | '));
+  return replaceControlChars([`${nameOf({ id, kind })}: ${what}`, ...notes].join(' | '));
 }
 
 function recordOf({ fate, id, kind, notes, text }: ImportItem, due: readonly ImportItem[]): object {
@@ -183,7 +235,8 @@ function sumOf(
   const count = (fate: ImportItem['fate']) => items.filter((item) => item.fate === fate).length;
   const parts = [`${formatCountWithNoun(due.length, 'definition')} ${isDry ? 'would be imported' : 'imported'}`];
   if (count('same') > 0) parts.push(`${count('same')} unchanged`);
-  if (count('differs') > 0 && !force) parts.push(`${count('differs')} conflicting (--force overwrites them)`);
+  if (count('differs') > 0 && !force)
+    parts.push(`${count('differs')} conflicting (--only NAME --force overwrites one)`);
   if (count('impossible') > 0) parts.push(`${count('impossible')} cannot run here`);
   const lists = [
     ...(due.some(({ kind }) => kind !== 'job') ? ['mesoctl app list'] : []),

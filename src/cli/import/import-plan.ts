@@ -3,6 +3,8 @@
  * module is pure.
  */
 
+import { MesoError } from '../../base/error.js';
+import { formatCountWithNoun } from '../../base/text/format.js';
 import {
   convertChronosJob,
   type GroupSettings,
@@ -15,6 +17,7 @@ import {
 import {
   type AccountDefaults,
   type AppSpec,
+  absoluteId,
   cycleMessage,
   describeDockerEngineRequirement,
   formatWarning,
@@ -24,6 +27,8 @@ import {
   isDeepEqual,
   isSpecErrors,
   isWithinGroup,
+  type JobSpec,
+  jobIdOfName,
   type OnWarnings,
   parentsFirst,
   type SpecErrors,
@@ -44,6 +49,13 @@ export interface ExistingDefinitions {
   readonly nowMs: number;
 }
 
+export interface ImportOptions {
+  /** The user for definitions that would otherwise run as the default user. */
+  readonly user?: string | undefined;
+  /** Whether apps with persistent volumes keep their current number of instances, which is 0 for a new one. */
+  readonly awaitsData?: boolean | undefined;
+}
+
 export type ImportStatus =
   | 'new'
   /** An identical definition already exists. */
@@ -60,6 +72,10 @@ export interface ImportItem {
   readonly text: string;
   /** Notes on requirements and on omitted fields. */
   readonly notes: readonly string[];
+  /** What is lost by overwriting the existing definition, as clauses. */
+  readonly losses?: readonly string[];
+  /** The number of instances in the source, if the app stays stopped until its data is copied. */
+  readonly heldInstances?: number | undefined;
   /** The complete definition of an app or pod. */
   readonly spec?: AppSpec;
   /** Whether the image determines the user when the definition names none. */
@@ -69,11 +85,30 @@ export interface ImportItem {
   readonly json: Json;
 }
 
-export function planImport(found: ImportedDefinition, present: ExistingDefinitions): ImportItem {
+const REVERTS = 'reverts every change since the first import that the source lacks';
+
+export function planImport(
+  found: ImportedDefinition,
+  present: ExistingDefinitions,
+  { awaitsData = false, user }: ImportOptions = {},
+): ImportItem {
+  const item = planDefinition(found, present, awaitsData);
+  if (user === undefined || found.kind === 'group' || !runsAsDefaultUser(item)) return item;
+  const ofJob = 'isChronos' in found ? { runAsUser: user } : { run: { ...(found.json.run as Json), user } };
+  const json = { ...found.json, ...(found.kind === 'job' ? ofJob : { user }) };
+  return planDefinition({ ...found, json }, present, awaitsData);
+}
+
+export function runsAsDefaultUser({ fate, json, kind, usesImageUser }: ImportItem): boolean {
+  if (fate === 'impossible' || kind === 'group' || usesImageUser) return false;
+  return typeof ((kind === 'job' ? json.run : json) as Json).user !== 'string';
+}
+
+function planDefinition(found: ImportedDefinition, present: ExistingDefinitions, awaitsData: boolean): ImportItem {
   switch (found.kind) {
     case 'app':
     case 'pod':
-      return planApp(found, present);
+      return planApp(found, present, awaitsData);
     case 'group':
       return planGroup(found, present);
     case 'job':
@@ -82,38 +117,46 @@ export function planImport(found: ImportedDefinition, present: ExistingDefinitio
 }
 
 /**
- * Splits the apps and pods into deployments. Those that use secrets, and those that depend on them, get a second one: they may wait for an
- * operator, and an unfinished deployment locks all of its apps. For the same reason each role gets its own, unless a
- * dependency connects two roles. `groups` has the dependencies that apps inherit.
+ * Splits the apps and pods into deployments. A deployment locks its apps until all are ready, and each of its steps waits
+ * for the previous one, so new apps share one only if they run and dependencies connect them. The overwritten apps of a
+ * role share one and go first, because a port or a route may move between them or to a new app. Apps that use
+ * secrets, and their dependents, are separate from the others, because they may wait for an operator. `groups` has the
+ * dependencies that apps inherit.
  */
 export function splitIntoDeployments(
   apps: readonly ImportItem[],
   groups: readonly Pick<GroupSettings, 'dependencies' | 'id'>[],
 ): readonly (readonly Json[])[] {
-  const needs = apps
-    .map((app) => ({
-      app,
-      ids: [app.spec, ...groups.filter(({ id }) => isWithinGroup(app.id, id))].flatMap(
-        (one) => one?.dependencies ?? [],
-      ),
-    }))
-    .filter(({ ids }) => ids.length > 0);
-  const late = new Set(apps.filter(({ spec }) => spec !== undefined && secretReferencesOf(spec).length > 0));
+  const running = apps.filter(({ spec }) => spec?.instances !== 0);
+  const dependents = new Map(running.map((app) => [app, new Set<ImportItem>()]));
+  for (const app of running)
+    for (const owner of [app.spec, ...groups.filter(({ id }) => isWithinGroup(app.id, id))])
+      for (const id of owner?.dependencies ?? [])
+        for (const [needed, others] of dependents) if (isWithinGroup(needed.id, id)) others.add(app);
+  const late = new Set(running.filter(({ spec }) => spec !== undefined && secretReferencesOf(spec).length > 0));
   // Iterating over a set also visits the items that are added meanwhile.
-  for (const { id } of late)
-    for (const { app, ids } of needs) if (ids.some((needed) => isWithinGroup(id, needed))) late.add(app);
-  const crossesRoles = needs.some(({ app, ids }) =>
-    apps.some((other) => roleOf(other) !== roleOf(app) && ids.some((needed) => isWithinGroup(other.id, needed))),
-  );
-  const roles = [...new Set(apps.map(roleOf))];
-  return [apps.filter((app) => !late.has(app)), [...late]]
-    .flatMap((items) => (crossesRoles ? [items] : roles.map((role) => items.filter((app) => roleOf(app) === role))))
-    .filter(({ length }) => length > 0)
-    .map((items) => items.map(documentOf));
-}
-
-function roleOf({ spec }: ImportItem): string | undefined {
-  return spec?.role;
+  for (const needed of late) for (const app of dependents.get(needed) ?? []) late.add(app);
+  const deploymentOf = new Map<ImportItem, ImportItem[]>();
+  const deployments = new Map<string, ImportItem[]>();
+  for (const app of new Set([
+    ...apps.filter(({ fate }) => fate !== 'new'),
+    ...apps.filter((one) => !late.has(one)),
+    ...late,
+  ])) {
+    const key = app.fate === 'new' ? app.id : `${late.has(app)} ${app.spec?.role}`;
+    const deployment = deployments.get(key) ?? [];
+    deployment.push(app);
+    deployments.set(key, deployment);
+    deploymentOf.set(app, deployment);
+  }
+  for (const [needed, others] of dependents)
+    for (const app of others) {
+      const [first = [], second = []] = [deploymentOf.get(needed), deploymentOf.get(app)];
+      if (first === second || late.has(app) !== late.has(needed)) continue;
+      first.push(...second);
+      for (const moved of second) deploymentOf.set(moved, first);
+    }
+  return Array.from(new Set(deploymentOf.values()), (items) => items.map(documentOf));
 }
 
 /**
@@ -129,14 +172,18 @@ type DefinitionOf<Kind extends ImportedDefinition['kind']> = Extract<ImportedDef
 function planApp(
   { enforceRole, id, ignored, json, kind }: DefinitionOf<'app' | 'pod'>,
   { apps, defaults, defaultUser }: ExistingDefinitions,
+  awaitsData: boolean,
 ): ImportItem {
   const before = apps.find((app) => app.id === id && app.state !== 'deleting');
   let warnings: readonly string[] = [];
   const onWarnings: OnWarnings = (found) => {
     warnings = found.map((warning) => `warning: ${formatWarning(warning)}`);
   };
-  const spec = readAppOrPod(json, { existing: before?.spec, isPartial: false, enforceRole, defaults, onWarnings });
-  if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
+  const read = readAppOrPod(json, { existing: before?.spec, isPartial: false, enforceRole, defaults, onWarnings });
+  if (isSpecErrors(read)) return impossible({ kind, id }, read);
+  const keepsCount = awaitsData && hasPersistentVolumes(read);
+  const spec = keepsCount ? { ...read, instances: before?.spec.instances ?? 0 } : read;
+  const heldInstances = keepsCount && spec.instances === 0 ? read.instances : undefined;
   const { hasChanges, text } = describeChange(before, spec);
   const left = ignored.length === 0 ? [] : [`ignored keys: ${ignored.join(', ')}`];
   const fate = before === undefined ? 'new' : hasChanges ? 'differs' : 'same';
@@ -145,21 +192,43 @@ function planApp(
     id,
     fate,
     text,
-    notes: [...needsOf(spec), ...secretNotes(spec), ...userNotes(spec, defaultUser), ...left, ...warnings],
+    notes: [
+      ...needsOf(spec),
+      ...(heldInstances === undefined ? dataNotes(spec, before?.spec) : ['stopped until its data is copied']),
+      ...secretNotes(spec),
+      ...userNotes(spec, defaultUser),
+      ...left,
+      ...warnings,
+    ],
+    losses: before !== undefined && hasChanges ? lossesOf(before, spec) : [],
+    heldInstances,
     usesImageUser: hasDockerSemantics(spec),
     spec,
     json,
   };
 }
 
+function lossesOf({ versions, wanted }: AppReport, spec: AppSpec): readonly string[] {
+  const stops = wanted > 0 && spec.instances === 0;
+  return [
+    ...(stops ? [`stops its ${formatCountWithNoun(wanted, 'instance')}`] : []),
+    ...((versions[0]?.number ?? versions.length) > 1 ? [REVERTS] : []),
+  ];
+}
+
+/** An existing app keeps the data of its volumes. */
+function dataNotes(spec: AppSpec, before: AppSpec | undefined): readonly string[] {
+  if (!hasPersistentVolumes(spec) || (before !== undefined && hasPersistentVolumes(before))) return [];
+  return ['its data is not migrated: its persistent volumes start empty, unless you pass --await-data'];
+}
+
 function needsOf(spec: AppSpec): readonly string[] {
-  const { container, networks } = spec;
+  const { networks } = spec;
   const engine = describeDockerEngineRequirement(spec);
   const names = networks.flatMap(({ mode, name }) => (mode === 'container' && name !== undefined ? [name] : []));
   return [
     ...(engine === undefined ? [] : [`its ${engine}`]),
     ...(names.length === 0 ? [] : [`needs agents with the network ${names.join(' and ')}`]),
-    ...(hasPersistentVolumes({ container }) ? ['its data is not migrated: its persistent volumes start empty'] : []),
   ];
 }
 
@@ -218,11 +287,14 @@ function planJob(
   };
   if (before === undefined) return { kind, id, fate: 'new', text: 'new.', ...complete };
   const isEqual = isDeepEqual(before.spec, spec);
+  const isScheduled = ({ schedules }: JobSpec) => schedules.some(({ enabled }) => enabled);
+  const stops = isScheduled(before.spec) && !isScheduled(spec) ? ['disables its schedules'] : [];
   return {
     kind,
     id,
     fate: isEqual ? 'same' : 'differs',
     text: isEqual ? 'no changes.' : 'different definition.',
+    losses: isEqual ? [] : [...stops, REVERTS],
     ...complete,
   };
 }
@@ -232,6 +304,25 @@ function planChronosJob({ id, json, kind }: DefinitionOf<'job'>, present: Existi
   if (isSpecErrors(converted)) return impossible({ kind, id }, converted);
   const item = planJob({ kind, id, json: converted.json }, present);
   return { ...item, notes: [...item.notes, ...converted.warnings.map((one) => `warning: ${formatWarning(one)}`)] };
+}
+
+/**
+ * Keeps the definitions that `names` select, or all if there are no names. A group selects everything below it. The new
+ * groups above a selected app are kept too, because it inherits their settings. Throws NOT_FOUND for an unknown name.
+ */
+export function selectItems(items: readonly ImportItem[], names: readonly string[]): readonly ImportItem[] {
+  if (names.length === 0) return items;
+  const matches = ({ id, kind }: ImportItem, name: string) =>
+    name !== '' && (kind === 'job' ? id === jobIdOfName(name) : isWithinGroup(id, absoluteId(name)));
+  const unknown = names.find((name) => !items.some((item) => matches(item, name)));
+  if (unknown !== undefined)
+    throw new MesoError('NOT_FOUND', `the source has no app, pod, group or job "${unknown}": nothing was imported`, {
+      suggestions: ['--dry-run without --only to list its definitions'],
+    });
+  const selected = new Set(items.filter((item) => names.some((name) => matches(item, name))));
+  const isInherited = ({ fate, id, kind }: ImportItem) =>
+    kind === 'group' && fate === 'new' && [...selected].some((item) => isWithinGroup(item.id, id));
+  return items.filter((item) => selected.has(item) || isInherited(item));
 }
 
 export function isToBeImported({ fate }: ImportItem, force: boolean): boolean {

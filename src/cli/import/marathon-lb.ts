@@ -44,7 +44,9 @@ export function withMarathonLbRoutes(
       : { ...routed, notes, fate: 'differs', text: describeChange(reports.get(item.id), spec).text };
   };
   // marathon-lb skips an app without tasks, so a stopped app must not take the host of a running one.
-  const running = items.map((item) => (item.spec?.instances === 0 ? undefined : addRoutes(item)));
+  const running = items.map((item) =>
+    (item.heldInstances ?? item.spec?.instances) === 0 ? undefined : addRoutes(item),
+  );
   return items.map((item, i) => running[i] ?? addRoutes(item));
 }
 

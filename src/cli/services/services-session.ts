@@ -24,6 +24,8 @@ export interface ServicesSession {
   readonly cluster: ClusterSession<OperatorClient>;
   readonly console: ClusterSession['console'];
   readonly nowMs: () => number;
+  /** Stops printing the scheduler's warnings, for requests that a plan has already covered. */
+  readonly muteWarnings?: () => void;
 }
 
 const FIND_MS = 15_000;
@@ -78,8 +80,12 @@ async function connect(
   const waitsForTakeover = given === undefined;
   // Each warning is printed once, although the plan and the apply response of a change may both contain it.
   const printed = new Set<string>();
+  let isMuted = false;
+  const muteWarnings = () => {
+    isMuted = true;
+  };
   const onWarning = (warning: string) => {
-    if (!printed.has(warning)) cluster.console.printMessage(`mesoctl: warning: ${warning}`);
+    if (!isMuted && !printed.has(warning)) cluster.console.printMessage(`mesoctl: warning: ${warning}`);
     printed.add(warning);
   };
   const { access } = cluster;
@@ -93,7 +99,7 @@ async function connect(
     waitsForTakeover,
     onWarning,
   });
-  return { services, cluster, console: cluster.console, nowMs: cluster.nowMs };
+  return { services, cluster, console: cluster.console, nowMs: cluster.nowMs, muteWarnings };
 }
 
 /** Sends one request within the command's timeout. */

@@ -35,6 +35,8 @@ export function deleteVolume(reference: string, flags: DeleteFlags): Promise<num
         ? `${shown} is removed from the cluster. If the disk of ${first.host} returns, the volume becomes an orphan.`
         : `${shown} will be deleted from ${first.host}.`,
     );
+    if (first.framework !== undefined)
+      console.printMessage(`Its reservation stays. See: ${sh`mesoctl framework reservations ${first.framework.id}`}`);
     if (warning !== undefined) console.printMessage(warning);
     if (flags.json) await console.print(`${JSON.stringify(rows.map(volumeToJson))}\n`);
     return 0;

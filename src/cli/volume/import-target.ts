@@ -36,9 +36,16 @@ const CREATE_TIMEOUT_MS = 90_000;
 export async function withImportTarget<T>(
   {
     agent: agentName,
+    isNewInstance,
     reference,
     signal,
-  }: { readonly reference: string; readonly agent: string | undefined; readonly signal: AbortSignal },
+  }: {
+    readonly reference: string;
+    readonly agent: string | undefined;
+    /** Adds an instance on `agent`, instead of moving one there. */
+    readonly isNewInstance?: boolean | undefined;
+    readonly signal: AbortSignal;
+  },
   catalog: VolumeCatalog,
   fill: (target: ImportTarget) => Promise<T>,
 ): Promise<T> {
@@ -50,7 +57,8 @@ export async function withImportTarget<T>(
   const { appId, instance, volumeName } = await resolveMovedVolume(reference, matches, catalog);
   const readRows = async () => (await catalog.ofApp(appId)).filter(({ name }) => name === volumeName);
   const agent = await AgentVolumes.find(agentName, catalog);
-  const { existing, replaced } = planMove(await readRows(), { agentId: agent.agentId, instance, reference });
+  const candidates = (await readRows()).filter(({ state }) => !isNewInstance || state === 'importing');
+  const { existing, replaced } = planMove(candidates, { agentId: agent.agentId, instance, reference });
   if (replaced?.state === 'in-use') throw volumeInUseError(replaced);
   if (existing !== undefined) return fill({ row: existing, agent, replaced });
   return withNewReservation({ agent, appId, insteadOf: replaced?.instanceId, signal }, catalog, (rows) =>

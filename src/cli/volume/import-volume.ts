@@ -24,6 +24,7 @@ import { isCurrent } from './volume-reference.js';
 interface ImportFlags extends VolumeFlags {
   readonly replace: boolean;
   readonly finish: boolean;
+  readonly 'new-instance'?: boolean | undefined;
 }
 
 /** Reads `file`, or stdin for `-`. Returns the exit status. */
@@ -73,19 +74,24 @@ export async function importArchive(
     agent,
     data,
     finish,
+    'new-instance': isNewInstance,
     replace,
     signal,
-  }: Pick<ImportFlags, 'agent' | 'finish' | 'replace'> & {
+  }: Pick<ImportFlags, 'agent' | 'finish' | 'new-instance' | 'replace'> & {
     readonly signal: AbortSignal;
     readonly data?: ArchivedVersion | undefined;
   },
   catalog: VolumeCatalog,
 ) {
   const { chunks, readVersion } = watchVersion(archive);
-  const { result, target } = await withImportTarget({ reference, agent, signal }, catalog, async (target) => ({
-    target,
-    result: await target.agent.import(target.row, chunks, { replace, signal }),
-  }));
+  const { result, target } = await withImportTarget(
+    { reference, agent, isNewInstance, signal },
+    catalog,
+    async (target) => ({
+      target,
+      result: await target.agent.import(target.row, chunks, { replace, signal }),
+    }),
+  );
   const version = data ?? (await readVersion());
   const { messages, row } = await handOverToApp(target, finish, version, catalog);
   return {

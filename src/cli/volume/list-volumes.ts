@@ -6,7 +6,13 @@ import { sh } from '../../base/text/shell-word.js';
 import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import { detailFields } from '../../views/fields/details/details.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
-import { sortVolumes, VOLUME_COLUMNS, type VolumeRow, volumeToJson } from '../../views/fields/services/volume-rows.js';
+import {
+  formatReservationOwner,
+  sortVolumes,
+  VOLUME_COLUMNS,
+  type VolumeRow,
+  volumeToJson,
+} from '../../views/fields/services/volume-rows.js';
 import type { AgentVolume } from '../../wire/volume-transfer.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
 import { createListPrinter, type ServicesListFlags } from '../services/print-list.js';
@@ -61,6 +67,8 @@ export function showVolume(reference: string, flags: VolumeFlags & Pick<Services
       console.hint(
         `\nThis copy may have writes that its replacement lacks. Next: ${sh`mesoctl volume export ${row.reference} FILE`}`,
       );
+    if (row.state === 'unused' && row.framework?.isRemoved === false)
+      console.hint('\nNo task runs on this volume now, but its framework may start one, for example after a drain.');
     if (row.state === 'orphaned')
       console.hint(
         `\nNo app uses this volume. Next: ${sh`mesoctl volume export ${row.reference} FILE`} · ${sh`mesoctl volume delete ${row.reference}`}`,
@@ -83,6 +91,10 @@ async function readUsage(row: VolumeRow, catalog: VolumeCatalog): Promise<Volume
 function formatVolume(row: VolumeRow, { directory, error, size_bytes, used_by, usedBytes }: VolumeUsage): string {
   const fields = detailFields([
     [sharedVolumeIn(row) ? 'Shared as' : 'App', row.appId && appDisplayName(row.appId)],
+    [
+      'Framework',
+      row.framework && `${formatReservationOwner(row.framework)}${row.framework.isRemoved ? ', removed' : ''}`,
+    ],
     ['Instance', row.instanceId],
     ['Path', row.path],
     ['Size', row.size === undefined ? undefined : formatMegabytes(row.size)],

@@ -13,6 +13,7 @@ export default class AppImport extends BaseCommand {
   ].join('\n');
   static override examples = [
     'mesoctl app import http://marathon:8080 --dry-run',
+    'mesoctl app import http://marathon:8080 --user root --await-data',
     'mesoctl app import https://admin@marathon:8443 --password-file secret',
     'curl http://marathon:8080/v2/groups | mesoctl app import -',
   ];
@@ -20,7 +21,7 @@ export default class AppImport extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app list · mesoctl why app APP',
     exits:
-      '2 invalid source data · 4 source authentication failed · 5 source unreachable, or no services · 6 import incomplete',
+      '2 invalid source data · 3 no such definition · 4 source authentication failed · 5 source unreachable, or no services · 6 import incomplete',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;
@@ -28,7 +29,15 @@ export default class AppImport extends BaseCommand {
     source: Args.string({ description: 'Marathon URL (http://HOST:PORT) or a file; - reads stdin', required: true }),
   };
   static override flags = {
-    force: Flags.boolean({ summary: 'overwrite existing apps and jobs' }),
+    only: Flags.string({
+      summary: 'import only this app, pod, group or job',
+      helpValue: 'NAME',
+      multiple: true,
+      multipleNonGreedy: true,
+    }),
+    user: Flags.string({ summary: 'user for definitions that have none, except Docker images', helpValue: 'USER' }),
+    'await-data': Flags.boolean({ summary: 'do not start apps with volumes; print how to copy their data' }),
+    force: Flags.boolean({ summary: 'overwrite existing apps and jobs, including their instance counts' }),
     'password-file': Flags.string({
       summary: 'file with the password for the user in the URL; - reads stdin',
       helpValue: 'FILE',

@@ -27,6 +27,10 @@ export default class VolumeImport extends BaseCommand {
   static override flags = {
     replace: Flags.boolean({ summary: 'delete the files that the volume holds now' }),
     agent: Flags.string({ summary: 'move the instance to this agent; its old data is kept', helpValue: 'AGENT' }),
+    'new-instance': Flags.boolean({
+      summary: 'add an instance on --agent instead of moving one',
+      dependsOn: ['agent'],
+    }),
     finish: Flags.boolean({ summary: 'mark the last import of an instance that moves with several volumes' }),
   };
 

@@ -64,6 +64,13 @@ export function declaredPortsOf(spec: AppSpec): readonly (PortDefinition | PortM
   return isOnHostNetwork(spec) ? spec.portDefinitions : (spec.container?.portMappings ?? []);
 }
 
+/** Returns the ports that every instance needs on its agent. */
+export function fixedHostPortsOf(spec: AppSpec): readonly number[] {
+  const ofHost = spec.requirePorts ? spec.portDefinitions.map(({ port }) => port) : [];
+  const mapped = spec.container?.portMappings?.map(({ hostPort = 0 }) => hostPort) ?? [];
+  return (isOnHostNetwork(spec) ? ofHost : mapped).filter((port) => port > 0);
+}
+
 /** Whether the app has local persistent volumes, which pin its instances to their agents. */
 export function hasPersistentVolumes({ container }: { readonly container?: AppContainer | undefined }): boolean {
   return container?.volumes.some((volume) => 'persistent' in volume) ?? false;

@@ -13,6 +13,7 @@ import { withAppWarnings } from './app-warnings.js';
 import { describePrivatePorts, explainBlockedBridge } from './blocked-bridge.js';
 import { explainAppPlacement } from './explain-placement.js';
 import { type ExplainClient, explainVerdict, withEvidence } from './explanation.js';
+import { explainForeignReservations } from './foreign-reservations.js';
 import { explainImpairedTasks } from './impaired-tasks.js';
 import { explainOccupiedReservation } from './occupied-reservation.js';
 import { explainSilentAgents } from './silent-agents.js';
@@ -35,7 +36,8 @@ export async function explainApp(
     ),
     explainBlockedBridge(client, [report], signal),
   ]);
-  return withEvidence(explainAppState(report), ofMaster, ofAgents.find(Boolean), ofPorts);
+  const ofReservations = await explainForeignReservations(client, report, ofMaster, signal);
+  return withEvidence(explainAppState(report), ofMaster, ofReservations, ofAgents.find(Boolean), ofPorts);
 }
 
 /** Explains an app from its report alone. Pure. */

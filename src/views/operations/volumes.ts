@@ -11,7 +11,13 @@ import type { ServicesClient } from '../../services/api/services-client.js';
 import type * as master from '../../wire/gen/master.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { appDisplayName } from '../fields/services/app-name.js';
-import { instanceReference, toVolumeRows, type VolumeRow } from '../fields/services/volume-rows.js';
+import {
+  formatReservationOwner,
+  instanceReference,
+  toVolumeRows,
+  type VolumeRow,
+} from '../fields/services/volume-rows.js';
+import { withFrameworks } from './reservations.js';
 import type { MasterSession } from './session.js';
 
 type VolumeSession = MasterSession<'call' | 'getAgents'>;
@@ -49,9 +55,12 @@ export class VolumeInventory<Session extends VolumeSession = VolumeSession> {
     const agents = await withinTimeout(timeoutMs, 'the list of agents', (signal) => client.getAgents({ signal }));
     const reported = new Set(report?.volumes.map(({ agentId, id }) => `${agentId} ${id}`));
     const rows = agents.flatMap(volumesOfAgent).filter(({ agentId, id }) => !reported.has(`${agentId} ${id}`));
-    const frameworkOf = ({ resource }: VolumeRow) => resource && reservingFrameworkOf(resource);
+    const labelled = rows.map((row) => ({ ...row, frameworkId: row.resource && reservingFrameworkOf(row.resource) }));
     // A volume that the scheduler has created since its report must not appear as unused.
-    return rows.filter((row) => report?.frameworkId === undefined || frameworkOf(row) !== report.frameworkId);
+    const others = labelled.filter(
+      ({ frameworkId }) => frameworkId === undefined || frameworkId !== report?.frameworkId,
+    );
+    return withFrameworks(others, this.cluster);
   }
 }
 
@@ -102,8 +111,11 @@ export function volumeDeletionPrompt(first: VolumeRow, rows: readonly VolumeRow[
   const isNewest =
     first.hasNewerWrites ?? (['spare', 'waiting', 'orphaned'].includes(first.state) && first.path !== '');
   const warning = isNewest ? 'It may have writes that no other volume has.' : undefined;
+  const { framework } = first;
+  const owner =
+    framework?.isRemoved === false ? ` The framework ${formatReservationOwner(framework)} may still need it.` : '';
   return {
-    text: `Delete the data of ${shown}?${first.hasNewerWrites ? ` ${warning}` : ''}`,
+    text: `Delete the data of ${shown}?${first.hasNewerWrites ? ` ${warning}` : owner}`,
     items,
     name,
     shown,

@@ -55,7 +55,7 @@ export const HEARTBEAT_TASK = {
 /** The fields by which Marathon distinguishes the heartbeat response from a task's status update. */
 export const HEARTBEAT_RESPONSE = { ...HEARTBEAT_TASK, source: 'SOURCE_MASTER', reason: 'REASON_RECONCILIATION' };
 
-const instanceOf = (name: string) => `${name}.instance-${UUID}`;
+export const instanceOf = (name: string, uuid = UUID): string => `${name}.instance-${uuid}`;
 
 /** An app with one port, and a health check of the protocol MESOS_HTTP. */
 export function app(offer: mesos.Offer, cmd: string): mesos.TaskInfo {
@@ -92,16 +92,24 @@ export function app(offer: mesos.Offer, cmd: string): mesos.TaskInfo {
  * Builds the operations of one ACCEPT for an app with the persistent volume `data`. Marathon launches the task on a
  * later offer that contains all of these resources.
  */
-export function reserve(frameworkId: mesos.FrameworkID): mesos.Offer_Operation[] {
-  const marks = labels({ marathon_framework_id: frameworkId.value, marathon_task_id: instanceOf('db') });
-  const reserved = (amounts: Readonly<Record<string, number>>) =>
-    scalars(amounts, ROLE).map((one) => ({ ...one, reservation: { principal: PRINCIPAL, labels: marks } }));
+export function reserve(
+  frameworkId: mesos.FrameworkID,
+  name = 'db',
+  uuid = UUID,
+  ports: readonly number[] = [],
+): mesos.Offer_Operation[] {
+  const marks = labels({ marathon_framework_id: frameworkId.value, marathon_task_id: instanceOf(name, uuid) });
+  const reserved = (amounts: Readonly<Record<string, number>>, fixed: readonly number[] = []) =>
+    [...scalars(amounts, ROLE), ...fixed.map((port) => portResource(port, ROLE))].map((one) => ({
+      ...one,
+      reservation: { principal: PRINCIPAL, labels: marks },
+    }));
   const disk: mesos.Resource_DiskInfo = {
-    persistence: { id: `db#data#${UUID}`, principal: PRINCIPAL },
+    persistence: { id: `${name}#data#${uuid}`, principal: PRINCIPAL },
     volume: { container_path: 'data', mode: 'RW' },
   };
   return [
-    { type: 'RESERVE', reserve: { resources: reserved({ cpus: 1, mem: 128, disk: 10 }) } },
+    { type: 'RESERVE', reserve: { resources: reserved({ cpus: 1, mem: 128, disk: 10 }, ports) } },
     { type: 'CREATE', create: { volumes: reserved({ disk: 10 }).map((one) => ({ ...one, disk })) } },
   ];
 }

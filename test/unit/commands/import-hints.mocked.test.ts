@@ -26,7 +26,12 @@ async function importDocuments(...documents: readonly object[]): Promise<string>
     defaultUser: async () => 'nobody',
     accountDefaults: async () => ({}),
   };
-  const session = { console, services, nowMs: () => Date.UTC(2026, 0, 1) } as unknown as ServicesSession;
+  const session = {
+    cluster: { console, timeoutMs: 30_000 },
+    console,
+    services,
+    nowMs: () => Date.UTC(2026, 0, 1),
+  } as unknown as ServicesSession;
   vi.mocked(readMarathonSource).mockResolvedValue({ documents, name: 'source.json', warnings: [] });
   vi.mocked(withServicesSession).mockImplementation((_, use) => use(session));
   expect(await importApps('source.json', { timeout: '30s' } as ImportFlags), console.stdout).toBe(0);
@@ -35,7 +40,7 @@ async function importDocuments(...documents: readonly object[]): Promise<string>
 
 test('suggests no app commands after importing only a job', async () => {
   const messages = await importDocuments(JOB);
-  expect(messages).toMatch(/See: mesoctl job list\..*"runAsUser" in Chronos/s);
+  expect(messages).toMatch(/See: mesoctl job list\..*--only JOB --user root --force/s);
   expect(messages).not.toContain('mesoctl app');
 });
 
@@ -43,10 +48,10 @@ test('gives no hint about the user for a job that sets runAsUser', async () => {
   expect(await importDocuments({ ...JOB, runAsUser: 'root' })).not.toContain('without a user');
 });
 
-test('does not suggest app set for a pod', async () => {
+test('suggests app set for a pod, and no forced import', async () => {
   const messages = await importDocuments(PODS);
-  expect(messages).toContain('For a pod, set "user" to root');
-  expect(messages).not.toContain('app set');
+  expect(messages).toContain('mesoctl app set APP --user root');
+  expect(messages).not.toContain('--force');
 });
 
 test('suggests the commands for both kinds after importing apps and jobs', async () => {

@@ -9,6 +9,13 @@ import type { Severity } from '../rows.js';
 import { appDisplayName } from './app-name.js';
 import { shortInstanceId } from './app-volumes.js';
 
+/** The framework that the labels of a reservation name. The masters forget the name of a removed one after some time. */
+export interface ReservationOwner {
+  readonly id: string;
+  readonly name: string | undefined;
+  readonly isRemoved: boolean;
+}
+
 export interface VolumeRow extends Omit<VolumeReport, 'appId' | 'instanceId' | 'state'> {
   /** Undefined for the volume of another framework, as is `instanceId`. */
   readonly appId?: string | undefined;
@@ -16,6 +23,7 @@ export interface VolumeRow extends Omit<VolumeReport, 'appId' | 'instanceId' | '
   readonly state: VolumeReport['state'] | 'unused';
   /** The resource of another framework's volume. */
   readonly resource?: mesos.Resource | undefined;
+  readonly framework?: ReservationOwner | undefined;
   /** The mount by which a command selected this shared volume. Its app and path are shown as the volume's. */
   readonly mount?: NonNullable<VolumeReport['mounts']>[number] | undefined;
   /** The name by which commands accept this volume. */
@@ -36,7 +44,12 @@ export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
   textColumn('backup', 3, ({ backup }, { now }) =>
     backup?.lastAt ? formatAgeSince(backup.lastAt / 1000, now) : backup ? 'never' : '-',
   ),
+  textColumn('framework', 2, ({ framework }) => (framework?.name || framework?.id) ?? '-'),
 ];
+
+export function formatReservationOwner({ id, name }: ReservationOwner): string {
+  return name ? `${name} (${id})` : id;
+}
 
 export function toVolumeRows(reports: readonly VolumeReport[]): readonly VolumeRow[] {
   const counts = new Map<string, number>();
@@ -69,6 +82,7 @@ export function volumeToJson({
   agentId,
   appId,
   backup,
+  framework,
   host,
   id,
   instanceId,
@@ -91,6 +105,7 @@ export function volumeToJson({
     path: mount?.path ?? path,
     size_mb: size ?? null,
     state,
+    ...(framework && { framework: { id: framework.id, name: framework.name ?? null, removed: framework.isRemoved } }),
     ...(mounts && { mounts: mounts.map((one) => ({ app: one.appId, path: one.path })) }),
     ...(backup && {
       backup: { job: backup.jobId, last_at: backup.lastAt ? new Date(backup.lastAt).toISOString() : null },

@@ -302,13 +302,16 @@ it('imports apps with secrets and their dependents in a second deployment', () =
 });
 
 it.each([
-  ['/a', [['/a', '/c'], ['/b']]],
-  ['/b', [['/a', '/b', '/c']]],
-])('imports each role separately unless a dependency, here on %s, connects them', (needed, expected) => {
+  ['/a', [['/a', '/c'], ['/b'], ['/big'], ['/stopped']]],
+  ['/b', [['/a'], ['/b', '/c'], ['/big'], ['/stopped']]],
+  ['/stopped', [['/a'], ['/b'], ['/c'], ['/big'], ['/stopped']]],
+])('imports each app separately unless a dependency, here on %s, connects running ones', (needed, expected) => {
   const definitions = [
     app({ id: '/a', role: 'shop' }),
     app({ id: '/b', role: 'blog' }),
     app({ id: '/c', role: 'shop', dependencies: [needed] }),
+    app({ id: '/big', role: 'shop', cpus: 64 }),
+    app({ id: '/stopped', role: 'shop', instances: 0 }),
   ];
   const present = { apps: [], groups: [], jobs: [], defaultUser: 'root', nowMs: 0 };
   const items = extractDefinitions(definitions, 'file').map((one) => planImport(one, present));
