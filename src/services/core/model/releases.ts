@@ -11,6 +11,7 @@ import {
 } from '../../api/records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { digestOf, imagesOf } from '../../spec/image-digests.js';
+import { holdsData, listMounts } from '../../spec/mounts.js';
 import { assignServicePorts } from '../../spec/network/service-ports.js';
 import {
   type NeedCondition,
@@ -84,17 +85,19 @@ export function choosesImages({ acceptsDataRisk, action }: Pick<ReleasePlan, 'ac
 }
 
 /**
- * Whether a snapshot restore blocks this configuration's tasks, because the restored images may be older than the data
- * in the volumes.
+ * Whether a snapshot restore blocks this configuration's tasks, because its images may be older than the data in its
+ * volumes, or its volumes may have been abandoned since.
  */
 export function isHeldByRestore({ projects }: Projects, { imageDigests, spec }: App): boolean {
   const project = projects.get(projectNameOf(spec.id) ?? '');
   const restore = project?.[0].restore;
   if (project === undefined || !restore?.unverified.includes(spec.id)) return false;
   const images = imagesOfService({ kind: 'app', spec, imageDigests: imageDigests ?? {}, needs: {} });
+  const dataMountsOf = (one: ServiceSpec['spec']) => listMounts(one).filter(holdsData);
   return !project.some(({ number, plan }) => {
     const service = findService(plan.spec, spec.id);
-    return number > restore.release && choosesImages(plan) && service !== undefined && hasImages(service, images);
+    if (number <= restore.release || !choosesImages(plan) || service === undefined) return false;
+    return hasImages(service, images) && isDeepEqual(dataMountsOf(service.spec), dataMountsOf(spec));
   });
 }
 

@@ -11,7 +11,7 @@ import { programsOf } from './project-file.js';
 const MAX_ROUNDS = 16;
 /** How many refusals in a row may each lead to another command. */
 const MAX_DEPTH = 3;
-const COMMAND = /mesoctl (\w+ \w+(?: (?:--[\w-]+|\/?shop[\w/:-]*|[A-Z]{2,}|[\da-f]{8}|m?\d+)(?!\w))*)/g;
+const COMMAND = /mesoctl (\w+ \w+(?: (?:--[\w-]+|\/?shop[\w/:-]*|[A-Z]{2,}|[\dT:.-]+Z|[\da-f]{8}|m?\d+)(?!\w))*)/g;
 const READS = /^(why \w+|\w+ (list|show|logs|history|backups))\b/;
 const RETRY_FLAG = /--(replace|force|prune|finish)\b/g;
 

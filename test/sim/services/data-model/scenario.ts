@@ -81,7 +81,7 @@ export function scenarioOf(seed: number): Scenario {
     ...(chance(0.3) ? [step('project start shop'), step('project stop shop')] : []),
     importFile(pick),
   ];
-  const upgrade = () => [step('project deploy', { edit: { image: ++image } })];
+  const upgrade = () => [step('project deploy', { edit: ++image % 3 === 0 ? { volume: 'other' } : { image } })];
   const interruptedUpdate = () => {
     const edit = { image: ++image, ...(chance(0.7) && { failing: 'db' as const }) };
     const control = () => oneOf('app pause shop/db', 'app resume shop/db', 'app abort shop/db', 'project abort shop');
