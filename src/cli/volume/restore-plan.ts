@@ -56,10 +56,7 @@ export function planRestore(
   choice: RestoreChoice,
 ): readonly RestoreStep[] {
   const { agent, from, id } = choice;
-  // The backup of a volume that had never had a file must neither hide an earlier backup nor erase later files.
-  const isWanted = (one: Snapshot) =>
-    id === undefined ? !one.isBlank && (from !== undefined || one.role === scope.role) : one.backup === id;
-  const wanted = all.filter((one) => one.isComplete && isWanted(one));
+  const wanted = selectSnapshots(scope, all, choice);
   const steps = scope.owners.flatMap((owner) => {
     const own = wanted.filter((one) => isBackupOf(owner, one, scope, from));
     return id !== undefined && own.length === 0 ? [] : assign({ scope, choice, owner, snapshots: own });
@@ -70,7 +67,7 @@ export function planRestore(
     throw new MesoError('AMBIGUOUS', `${scope.name} has volumes on several agents: name those to restore on ${agent}`, {
       suggestions: steps.map(({ owner, target }) => commandFor({ choice, owner, scope }, target)),
     });
-  if (id === undefined) rejectUnmatched(scope, wanted, steps, choice);
+  if (id === undefined) rejectUnmatched(scope, all, steps, choice);
   if (steps.some(({ snapshots }) => snapshots.size > 0)) return steps;
   const what = `${id === undefined ? '' : ` ${id}`} of ${from ?? scope.name}${(id ?? from) ? '' : ` in role ${scope.role}`}`;
   throw new MesoError('NOT_FOUND', `the repository has no complete backup${what}`, {
@@ -79,6 +76,24 @@ export function planRestore(
       '--from APP for the backups of another name or role',
     ],
   });
+}
+
+function selectSnapshots(scope: BackupScope, all: readonly Snapshot[], { from, id }: RestoreChoice) {
+  // The backup of a volume that had never had a file must neither hide an earlier backup nor erase later files.
+  const isWanted = (one: Snapshot) =>
+    id === undefined ? !one.isBlank && (from !== undefined || one.role === scope.role) : one.backup === id;
+  return all.filter((one) => one.isComplete && isWanted(one));
+}
+
+/** Names the project's volumes that have a backup, but that none of its deployed services mounts. */
+export function listUnmatched(scope: BackupScope, all: readonly Snapshot[], choice: RestoreChoice): readonly string[] {
+  const unmatched = (scope.mounted === undefined ? [] : selectSnapshots(scope, all, choice))
+    .filter(({ app }) => projectOf(app) === projectOf(sourceOf(scope.name, scope, choice.from)))
+    .filter(
+      (one) =>
+        homesOf(one, scope).length === 0 && !scope.owners.some((owner) => isBackupOf(owner, one, scope, choice.from)),
+    );
+  return [...new Set(unmatched.map((one) => (isShared(one) ? one.app : `${one.app}:${one.name}`)))];
 }
 
 /** Whether the snapshot is of one of the owner's volumes, which may have been of the other kind at that time. */
@@ -133,20 +148,14 @@ function commandFor(
 /** Throws if a volume gets no data, while the project has the backup of a volume that none of its services mounts. */
 function rejectUnmatched(
   scope: BackupScope,
-  wanted: readonly Snapshot[],
+  all: readonly Snapshot[],
   steps: readonly RestoreStep[],
   choice: RestoreChoice,
 ): void {
   const filled = steps.filter(({ snapshots }) => snapshots.size > 0);
   const empty = steps.find(({ owner }) => !filled.some((step) => step.owner === owner));
-  const unmatched = wanted
-    .filter(({ app }) => projectOf(app) === projectOf(sourceOf(scope.name, scope, choice.from)))
-    .filter(
-      (one) =>
-        homesOf(one, scope).length === 0 && !scope.owners.some((owner) => isBackupOf(owner, one, scope, choice.from)),
-    );
-  const sources = [...new Set(unmatched.map((one) => (isShared(one) ? one.app : `${one.app}:${one.name}`)))];
-  if (scope.mounted === undefined || empty === undefined || sources.length === 0) return;
+  const sources = listUnmatched(scope, all, choice);
+  if (empty === undefined || sources.length === 0) return;
   const { owner, target } = empty;
   const message = `${owner.app} has no backup, and the backups of ${sources.join(', ')} match no volume`;
   throw new MesoError('NOT_FOUND', `${message}. Nothing was restored: restore each volume by its name`, {

@@ -17,7 +17,7 @@ import {
 import { backupToJson } from './backup-volume.js';
 import { withNewReservation } from './import-target.js';
 import { importArchive } from './import-volume.js';
-import { planRestore, type RestoreStep } from './restore-plan.js';
+import { listUnmatched, planRestore, type RestoreStep } from './restore-plan.js';
 import { runTransfer } from './run-transfer.js';
 import { withUnfinishedRestore } from './unfinished-restore.js';
 import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
@@ -77,8 +77,13 @@ export function restoreVolumes(reference: string, id: string | undefined, flags:
             restored.push({ volume: volumeToJson(row), backup: backupToJson(snapshot) });
           }
       });
+      const isWhole = id === undefined && !/[/:]/.test(scope.name);
+      const unmatched = (isWhole ? listUnmatched(scope, all, flags) : []).map(
+        (name) =>
+          `${name} has a backup, but was not restored, because no deployed service mounts it. If it belongs to a profile, deploy that with --no-start, and restore the volume by its name.`,
+      );
       return {
-        messages: [...listOmissions(scope, steps, id), ...listCaveats(steps, all, id)].map(
+        messages: [...listOmissions(scope, steps, id), ...unmatched, ...listCaveats(steps, all, id)].map(
           (text) => `Warning: ${text}`,
         ),
         json: flags.json ? restored : undefined,

@@ -103,6 +103,12 @@ it('warns of overwritten writes if the backup has no version', async () => {
   expect(await restore('shop', undefined, false)).not.toContain('Warning');
 });
 
+it('names a backup that the restore of a project skips, because no service mounts its volume', async () => {
+  world.snapshots = [...backupOf('new'), ...backupOf('wiki', { app: 'shop:pages', name: 'pages' }).slice(1)];
+  expect(await restore('shop')).toContain('shop:pages has a backup, but was not restored');
+  expect(await restore('shop:data')).not.toContain('shop:pages');
+});
+
 it('warns if a restore takes only part of a backup', async () => {
   expect(await restore('shop:wal')).toContain('backup new also has shop:data');
 });
