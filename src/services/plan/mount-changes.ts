@@ -1,6 +1,7 @@
 /** Compares the data that an app or job has at each container path before and after a change. Pure. */
 
 import { BACKUP_COMMAND_LABEL_PREFIX } from '../../wire/backup-task.js';
+import { parseTmpfs } from '../../wire/container-settings.js';
 import { hostConstraintsOf, isAgentOnlyConstraint, valueMeetsConstraint } from '../placement/fixed-constraints.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { dataHostPathsOf, persistentVolumesOf, startsNewFirst } from '../spec/app-traits.js';
@@ -16,7 +17,7 @@ import { nameOf } from './planner.js';
 interface DataMount {
   /** The container path. In a pod, it begins with the container's name and a colon. */
   readonly path: string;
-  readonly kind: 'volume' | 'driver volume' | 'host path';
+  readonly kind: 'volume' | 'driver volume' | 'host path' | 'tmpfs';
   /** The host path, or the volume's name as commands take it. */
   readonly source: string;
   readonly holdsData: boolean;
@@ -96,8 +97,10 @@ export function* warnOfMountChanges(planned: PlannedObject): Iterable<string> {
     if (next !== undefined && locationIn(next) === locationIn(old)) continue;
     const isEmpty = next?.kind === 'volume' && planned.storedVolumes?.has(next.source) === false;
     const effect =
-      next === undefined
-        ? 'is no longer mounted'
+      next === undefined || next.kind === 'tmpfs'
+        ? next
+          ? 'starts empty, on a tmpfs'
+          : 'is no longer mounted'
         : `starts ${isEmpty ? 'empty, on the new' : 'on other data, that of the'} ${next.kind} ${next.source}`;
     const moved = after.find(({ source }) => source === old.source);
     const copy = old.kind === 'volume' ? 'with "mesoctl volume export"' : 'on the agent';
@@ -119,7 +122,12 @@ function findMount(mounts: readonly DataMount[], path: string): DataMount | unde
 
 function dataMountsOf(spec: AppSpec | JobSpec): readonly DataMount[] {
   const trim = (path: string) => path.replace(/(?<=.)\/$/, '');
-  return listMounts(spec).map((mount) => {
+  const task = 'run' in spec ? spec.run : spec;
+  const ofTmpfs = (task.container?.docker?.parameters ?? []).flatMap(({ key, value }): DataMount[] => {
+    const [path] = (key === 'tmpfs' && parseTmpfs(value)) || [];
+    return path ? [{ path: trim(path), kind: 'tmpfs', source: '', holdsData: false, isWritable: true }] : [];
+  });
+  const lasting = listMounts(spec).map((mount): DataMount => {
     const { container, isWritable, kind, name, path, subpath = '' } = mount;
     return {
       path: trim(container === undefined ? path : `${container}:${path}`),
@@ -129,4 +137,5 @@ function dataMountsOf(spec: AppSpec | JobSpec): readonly DataMount[] {
       isWritable,
     };
   });
+  return [...lasting, ...ofTmpfs];
 }

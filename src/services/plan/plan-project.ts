@@ -29,7 +29,13 @@ import { compareApp } from './plan-app.js';
 import { compareJob } from './plan-job.js';
 import type { PlannedObject, PlanState } from './plan-state.js';
 import { type Plan, Planner } from './planner.js';
-import { describeVolume, type ExistingVolume, planVolumes, volumeReferenceOf } from './project-volumes.js';
+import {
+  describeVolume,
+  type ExistingVolume,
+  planVolumes,
+  volumeReferenceOf,
+  warnOfUnusedData,
+} from './project-volumes.js';
 import { withPins } from './with-pins.js';
 
 export interface ProjectRequest {
@@ -147,7 +153,13 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
   return {
     objects,
     backup: describeBackupChange(current?.backup, document.backup) || undefined,
-    warnings: [...warnings, ...unmatched, ...ofHostPaths, ...uncovered.map((why) => ({ at: [...at, 'backup'], why }))],
+    warnings: [
+      ...warnings,
+      ...unmatched,
+      ...ofHostPaths,
+      ...prefixWarningPaths(at, warnOfUnusedData(document, changes, state)),
+      ...uncovered.map((why) => ({ at: [...at, 'backup'], why })),
+    ],
     spec: toProjectSpec(document, Object.fromEntries(steps.map(({ entry, service }) => [entry.name, service]))),
     services: steps.map(({ entry }) => entry),
     images: steps.map(({ images }) => images),

@@ -7,6 +7,7 @@ import { sh } from '../../base/text/shell-word.js';
 import type { ProjectChangeResponse } from '../api/changes.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import type { PersistentVolume } from '../spec/common-spec.js';
+import { listMounts } from '../spec/mounts.js';
 import type { ProjectDocument, ProjectVolumeKeys } from '../spec/native/document-schema.js';
 import { mountsOf, volumesOf } from '../spec/native/read-project.js';
 import { SIZE, wholeAmountOf } from '../spec/native/units.js';
@@ -100,6 +101,33 @@ export function warnOfRenamedProject(
     const why = `this volume starts empty, because each project has its own. If you have renamed the project, its data stays in ${references.slice(0, 3).join(' or ')}: deploy under that project's name, or copy it with "mesoctl volume export"`;
     return change === 'create' && references.length > 0 ? { at: ['volumes', name], why } : [];
   });
+}
+
+/**
+ * Warns of each volume that a new service gets empty, while the project has data that nothing mounts. After a deletion,
+ * no earlier definition shows at which path that data was.
+ */
+export function warnOfUnusedData(
+  project: ProjectDocument,
+  changes: ProjectChangeResponse['volumes'],
+  { current, volumes }: Parameters<typeof planVolumes>[1],
+): readonly FieldError[] {
+  const mounted = Object.values(current?.services ?? {}).flatMap(({ spec }) =>
+    listMounts(spec).map(({ name }) => name),
+  );
+  const unused = volumes.filter(
+    ({ name }) =>
+      ![name, `${project.name}:${name}`].some((one) => mounted.includes(one)) &&
+      !changes.some((one) => one.name === name),
+  );
+  const references = [...new Set(unused.map((one) => volumeReferenceOf(project.name, one)))];
+  const why = `this volume starts empty, and no service mounts the earlier data in ${references.slice(0, 3).join(' or ')}. If that is its data, restore the mount as it was, or copy it with "mesoctl volume export"`;
+  const ofNewServices = Object.entries(project.services).flatMap(([service, keys]) =>
+    keys.kind === 'pod' || current?.services[service] ? [] : mountsOf(keys).map(({ name }) => name),
+  );
+  return changes.flatMap(({ change, name }) =>
+    change === 'create' && unused.length > 0 && ofNewServices.includes(name) ? { at: ['volumes', name], why } : [],
+  );
 }
 
 const NO_SHARED_VOLUMES =

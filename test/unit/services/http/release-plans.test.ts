@@ -113,6 +113,8 @@ describe('the data at a path', () => {
     [{ '/d': 'a' }, { '/d': 'b' }, /^\/d starts empty, on the new volume shop:b\. .* stays in the volume shop:a\./],
     [{ '/d': 'a' }, { '/d': 'a', '/d/wal': 'b' }, /^\/d\/wal starts empty/],
     [{ '/d': 'a' }, { '/d': 'a', '/dd': 'b' }, /^$/],
+    [{ '/d': 'a' }, { '/d': 'a', '/d/base': { tmpfs: true } }, /^\/d\/base starts empty, on a tmpfs\. Its data stays/],
+    [{ '/d': 'a' }, { '/d': 'a', '/tmp': { tmpfs: true } }, /^$/],
     [{ '/d': 'a' }, { '/e': 'a' }, /^\/d is no longer mounted.* which is mounted at \/e/],
     [{ '/d': 'a' }, {}, /^\/d is no longer mounted\. Its data stays in the volume shop:a\./],
     [{ '/d': 'x' }, { '/e': 'y' }, /^\/d is no longer mounted\. Its data stays in the volume shop\/db:x\./],
@@ -123,6 +125,18 @@ describe('the data at a path', () => {
   ])('changes from %j to %j with the warning %s', async (before, after, warning) => {
     const { planOf } = await start(mounting(before));
     expect((await planOf(mounting(after, { b: '16M' }))).project.services[0].warnings.join()).toMatch(warning);
+  });
+
+  it.each([
+    ['a', false],
+    ['b', true],
+  ])('is %s after the deletion of the project, with a warning: %s', async (name, warns) => {
+    const withVolume = (key: string) => shop({ volumes: { data: key } }, { volumes: { [key]: '16M' } });
+    const { ask, converge, planOf } = await start(withVolume('a'));
+    expect((await ask('DELETE', 'projects/shop')).status).toBeLessThan(300);
+    converge();
+    const { warnings } = await planOf(withVolume(name));
+    expect(JSON.stringify(warnings).includes('no service mounts the earlier data in shop:a')).toBe(warns);
   });
 
   it.each([
