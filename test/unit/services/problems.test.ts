@@ -111,6 +111,15 @@ describe('an app', () => {
     expect(problem).toMatchObject({ code: 'degraded', cause, since: NOW - 2_000 });
   });
 
+  test.each([
+    [{ secret: 'backup' }, ['/pg'], 'backup-missing'],
+    [{ secret: 'backup' }, [], undefined],
+    [undefined, ['/pg'], undefined],
+  ])('with the backup %j and the unmounted image volumes %j has the problem %s', (backup, unbackedVolumes, code) => {
+    const { app, view } = viewOf({ instances: [{ place: { ...PLACE, unbackedVolumes } }] });
+    expect(appStatusOf(view, { ...app, spec: { ...app.spec, backup } }, NOW).problem?.code).toBe(code);
+  });
+
   test('is down at once when the agent of its persistent volume is drained', () => {
     expect(statusOf(DRAINED).problem).toEqual({
       kind: 'app',

@@ -26,7 +26,7 @@ import type { SecretCatalogView } from '../model/secret-catalog.js';
 import type { FailingAgent, OrphanedReservation, ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import { STALLED_MS } from '../rollouts/rollouts.js';
-import { backupNamesOf, findSurplusCopies, isBackupJob } from '../state/backup-jobs.js';
+import { backupNamesOf, backupSettingsOf, findSurplusCopies, isBackupJob } from '../state/backup-jobs.js';
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
 import { appFactsOf, isReadyInstance } from './app-facts.js';
 import { appSecretStatuses, findSecretAwaitedByRuns } from './secret-reports.js';
@@ -77,7 +77,7 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
     diagnoseHeldData(snapshot) ??
     diagnoseRefusedBackup(snapshot) ??
     diagnoseWarnings(snapshot) ??
-    diagnoseMissingBackup(view.backupGaps, app);
+    diagnoseMissingBackup(view.backupGaps, app, listUnmountedImageVolumes(snapshot));
   const state = deployments.length > 0 || isRolloutActive(rollout) ? 'deploying' : steadyStateOf(snapshot);
   return {
     verdict,
@@ -180,8 +180,22 @@ function diagnoseRefusedBackup({ app, view }: AppSnapshot): Diagnosis | undefine
   return { code: 'backup-stale', summary: 'has a backup job that was refused', cause, since: Date.parse(app.version) };
 }
 
-function diagnoseMissingBackup(gaps: ServicesView['backupGaps'], { spec, version }: App | Job): Diagnosis | undefined {
-  const cause = [...(gaps.get(spec.id) ?? [])].join('; ');
+/** Describes the VOLUME paths of the image that have no mount, if the app has backups. Only its tasks report them. */
+function listUnmountedImageVolumes({ instances, spec, view }: AppSnapshot): readonly string[] {
+  const paths = instances.flatMap(({ place }) => place?.unbackedVolumes ?? []);
+  if (paths.length === 0 || backupSettingsOf(view, spec) === undefined) return [];
+  return Array.from(
+    new Set(paths),
+    (path) => `the image's VOLUME ${path} is not backed up: mount a volume there, or a tmpfs if it holds no data`,
+  );
+}
+
+function diagnoseMissingBackup(
+  gaps: ServicesView['backupGaps'],
+  { spec, version }: App | Job,
+  others: readonly string[] = [],
+): Diagnosis | undefined {
+  const cause = [...(gaps.get(spec.id) ?? []), ...others].join('; ');
   if (cause === '') return undefined;
   return { code: 'backup-missing', summary: 'has data without a backup', cause, since: Date.parse(version) };
 }
