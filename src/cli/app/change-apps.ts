@@ -10,6 +10,7 @@ import type { ActionRequest, ChangeResponse, RolloutControlAction } from '../../
 import type { InstanceCount } from '../../services/api/definition-rules.js';
 import { hasPersistentVolumes } from '../../services/api/definitions.js';
 import { previousReleaseOf, withInferredHealth, withVersionNumbers } from '../../services/api/records/app-versions.js';
+import { uuidOf } from '../../services/api/records/instance-id.js';
 import type { AppHistory, AppReport } from '../../services/api/reports.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
 import { appDisplayName, findApp, findApps } from '../../views/fields/services/app-name.js';
@@ -51,6 +52,8 @@ export function scaleApp(name: string, instances: InstanceCount, flags: AppChang
   const { force } = flags;
   const send = sendAction((app) => ({ ...app, action: 'scale', instances, force }));
   return changeAppAndWait(name, flags, async (report, session, signal) => {
+    const isScaleDown = typeof instances === 'number' && instances > 0 && instances < report.wanted;
+    if (isScaleDown && report.project !== undefined) await warnOfLostInstance(report.id, session, signal);
     const result = await send(report, session, signal);
     if (report.spec.autoscale !== undefined && report.wanted > 0 && instances !== 0)
       session.console.printMessage(
@@ -58,6 +61,15 @@ export function scaleApp(name: string, instances: InstanceCount, flags: AppChang
       );
     return result;
   });
+}
+
+async function warnOfLostInstance(id: string, { console, services }: ServicesSession, signal: AbortSignal) {
+  const lost = (await services.app(id, signal))?.reservations?.find(({ isAwaited, isSpare }) => isAwaited && !isSpare);
+  if (lost === undefined) return;
+  const wipe = sh`mesoctl app wipe ${`${appDisplayName(id)}/${uuidOf(lost.instanceId).slice(0, 8)}`}`;
+  console.printMessage(
+    `${appDisplayName(id)}: warning: a scale-down keeps the oldest data, even if that was lost with ${lost.place.host}, and may stop a running instance. To give up the lost one instead, run: ${wipe}`,
+  );
 }
 
 export function restartApp(name: string, flags: AppChangeFlags): Promise<number> {
@@ -136,7 +148,9 @@ function versionFrom({ id, version: now, versions }: AppReport, wanted: string):
       suggestions: [sh`mesoctl app history ${name}`],
     });
   if (others.length > 0)
-    throw new MesoError('AMBIGUOUS', `${others.length + 1} versions of ${name} begin with ${wanted}`);
+    throw new MesoError('AMBIGUOUS', `${others.length + 1} versions of ${name} begin with ${wanted}`, {
+      suggestions: [sh`mesoctl app history ${name}`],
+    });
   return first.version;
 }
 

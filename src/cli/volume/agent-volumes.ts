@@ -34,6 +34,7 @@ export class AgentVolumes {
     readonly host: string,
     private readonly target: Target,
     private readonly catalog: VolumeCatalog,
+    private readonly isUnreachable: boolean,
   ) {}
 
   /** Resolves an agent's hostname or id. Throws NOT_FOUND, AMBIGUOUS or AGENT_UNREACHABLE. */
@@ -44,7 +45,13 @@ export class AgentVolumes {
       throw new MesoError('AGENT_UNREACHABLE', `the address of agent ${reference} is unknown`);
     const { agent_id, port = DEFAULT_AGENT_PORT } = agent;
     const access = accessForRole('agent', catalog.cluster.client.accessToAgent(agent_id.value));
-    return new AgentVolumes(agent_id.value, agentHostnameOrId(agent), { address: { host, port }, access }, catalog);
+    return new AgentVolumes(
+      agent_id.value,
+      agentHostnameOrId(agent),
+      { address: { host, port }, access },
+      catalog,
+      agent.state === 'UNREACHABLE',
+    );
   }
 
   /** Finds the agent that has a volume. Throws AGENT_UNREACHABLE if it has left the cluster. */
@@ -63,6 +70,11 @@ export class AgentVolumes {
       return (await this.#json<{ volumes: AgentVolume[] }>('the list of volumes', { path: '/volumes' })).volumes;
     } catch (error) {
       if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
+      // The master issues no ticket for an unreachable agent.
+      if (this.isUnreachable)
+        throw new MesoError('AGENT_UNREACHABLE', `the agent on ${this.host} is unreachable: reconnect it`, {
+          suggestions: ['--agent AGENT to import or restore its data on another agent'],
+        });
       throw new MesoError(
         'REFUSED',
         `the agent on ${this.host} is too old to export, import or measure volumes: upgrade it first`,

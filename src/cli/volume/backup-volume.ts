@@ -54,7 +54,7 @@ export function backUpVolumes(
       throw new MesoError('NOT_FOUND', `${scope.name} has no volume with data to back up`, {
         suggestions: ['mesoctl volume list'],
       });
-    for (const row of rows.filter((one) => isCurrent(one) && one.backup === undefined))
+    for (const row of rows.filter((one) => (isCurrent(one) || one.state === 'lost') && one.backup === undefined))
       console.printMessage(`Warning: ${row.reference} (${row.state}) has no backup job, and is not backed up.`);
     let failure = 0;
     for (const [index, job] of [...jobs].entries()) {

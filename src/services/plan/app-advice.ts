@@ -186,14 +186,17 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
       text: `Start an agent with the disks of ${copy.host}, or import a backup. To start with the older data, export it to a file and import that. ${describeRecovery(own, own)}`,
       commands: fill('--replace', own),
     };
-  if (copy !== undefined)
+  if (copy !== undefined) {
+    const overwrites = isMissing !== true && obstacle === undefined;
+    // The scheduler cannot tell which copy is newer, so the commands save the one that they overwrite.
+    const saves = (overwrites ? paths : []).map(
+      (path) => sh`mesoctl volume export ${hasSeveral ? `${own}:${path}` : own} ${`${own.slice(-8)}-${path}.tar`}`,
+    );
     return {
-      text: `Export the other copy, and import it if it has the newer data of this instance. If it does not, keep the file and delete that copy with "${sh`mesoctl volume delete ${referenceTo(copy)}`}".`,
-      commands: fill(
-        isMissing === true || obstacle !== undefined ? sh`--agent ${copy.host}` : '--replace',
-        referenceTo(copy),
-      ),
+      text: `Export the other copy, and import it if it has the newer data of this instance, which "tar -tvf" can show. Either way, keep the files and then delete that copy with "${sh`mesoctl volume delete ${referenceTo(copy)}`}".`,
+      commands: [...saves, ...fill(overwrites ? '--replace' : sh`--agent ${copy.host}`, referenceTo(copy))],
     };
+  }
   if (hold === 'unverified')
     return {
       text: 'Wait for a minute, and start any agent that is still RECOVERED.',

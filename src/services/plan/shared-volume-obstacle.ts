@@ -22,7 +22,7 @@ export function findCreationObstacle(
   size = 0,
 ) {
   if (current === undefined && otherCopy !== undefined) {
-    const text = `Import that copy or a backup. If you run "${sh`mesoctl volume delete ${otherCopy.name}`}" instead, the services start on an empty volume.`;
+    const text = `Import that copy or a backup, and then run "${sh`mesoctl volume delete ${otherCopy.name}`}". Without the import, that command lets the services start on an empty volume.`;
     const commands = [
       sh`mesoctl volume export ${otherCopy.name} FILE`,
       sh`mesoctl volume import ${volume} FILE --agent AGENT`,

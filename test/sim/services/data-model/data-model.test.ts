@@ -95,6 +95,13 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     'snapshot restore',
     'app scale shop/db 2',
   ],
+  'does not return to the volume of a restored snapshot while a deployment waits': [
+    deploy(),
+    'snapshot',
+    deploy({ volume: 'other' }),
+    'snapshot restore',
+    deploy(),
+  ],
   'starts no old image on upgraded data while an update is paused': [
     deploy({ isPerInstance: true }),
     'app scale shop/db 2',
@@ -122,6 +129,20 @@ it.for(Object.entries(SEQUENCES))('%s', async ([, sequence]) => {
   const steps = sequence.map((step) => (typeof step === 'string' ? { do: step } : step));
   const { error, transcript } = await play({ seed: 1, steps });
   expect(error, transcript.join('\n')).toBeUndefined();
+});
+
+it.for([
+  ['volume backup shop', /Warning: shop\/db\S* \(lost\) has no backup job/],
+  ['app scale shop/db 1', /warning: a scale-down keeps the oldest data, even if that was lost/],
+] as const)('warns in "%s" that one of two instances is lost', async ([command, warning]) => {
+  const steps = [deploy({ isPerInstance: true }), { do: 'app scale shop/db 2' }, { do: 'gone' }, { do: command }];
+  expect((await play({ seed: 1, steps })).transcript.join('\n')).toMatch(warning);
+});
+
+it('saves a copy before the advice after a snapshot restore overwrites it', async () => {
+  const steps = [deploy(), ...['snapshot', ...MOVE, 'snapshot restore'].map((one) => ({ do: one }))];
+  const { transcript } = await play({ seed: 1, steps });
+  expect(transcript.join('\n')).toMatch(/export shop:data\/(\w+) \1-data\.tar .* import shop:data\/\1 FILE --replace/);
 });
 
 const FAILED_SEEDS = [
