@@ -3,9 +3,10 @@
 import { formatMegabytes } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { uuidOf } from '../../api/records/instance-id.js';
+import type { ReleasePlan } from '../../api/records/projects.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { hasDockerSemantics, hasPersistentVolumes } from '../../spec/app-traits.js';
+import { hasDockerSemantics, hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import { MAX_PROJECT_VOLUMES, type ProjectSpec, projectNameOf } from '../../spec/project-spec.js';
 import { findHiddenMount, sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
@@ -30,14 +31,18 @@ export function findMountConflict(state: ServicesState, workload: AppSpec | RunS
     const set = findVolumeSet(project, volume);
     const exists = set !== undefined || state.reservations.currentCopyOf(volume) !== undefined;
     if (project === undefined || declaredSpecOf(project).role !== workload.role || !exists)
-      return `role ${workload.role} has no shared volume ${volume}: add it to the project's file, and deploy the project`;
+      return `role ${workload.role} has no shared volume ${volume}: add it to the project's file, and run "mesoctl project deploy"`;
     const conflict = set && findHostUserConflict(volume, [...set.apps, ...set.jobs, workload]);
     if (conflict !== undefined) return conflict;
   }
   return findAgentConflict(state, volumes, 'id' in workload ? [workload] : []);
 }
 
-export function* findReleaseConflicts(state: ServicesState, spec: ProjectSpec): Iterable<string | undefined> {
+export function* findReleaseConflicts(
+  state: ServicesState,
+  spec: ProjectSpec,
+  action: ReleasePlan['action'],
+): Iterable<string | undefined> {
   const sets = volumeSetsOf(spec);
   const stored = state.reservations.ofProject(spec.name).filter((one) => !needsUnreserve(one));
   const names = new Set(sets.flatMap(({ volumes }) => [...volumes.keys()].map((volume) => `/${volume}`)));
@@ -54,8 +59,13 @@ export function* findReleaseConflicts(state: ServicesState, spec: ProjectSpec): 
   }
   // Refuse a per-instance volume whose data has moved to a shared volume. The planner catches this in new files, but
   // not in the rollback or start of an older release.
-  for (const [name, { perInstance }] of Object.entries(spec.volumes))
-    if (perInstance !== undefined && state.reservations.currentCopyOf(`${spec.name}:${name}`)?.role === spec.role)
+  const declared = Object.entries(spec.volumes).flatMap(([name, { perInstance }]) => (perInstance ? name : []));
+  // The release that adopted a project's apps declares none of their volumes.
+  const undeclared = Object.values(action === 'rollback' ? spec.services : {})
+    .flatMap((one) => (one.kind === 'app' ? persistentVolumesOf(one.spec) : []))
+    .flatMap(({ containerPath: name }) => (Object.hasOwn(spec.volumes, name) ? [] : name));
+  for (const name of [...declared, ...undeclared])
+    if (state.reservations.currentCopyOf(`${spec.name}:${name}`)?.role === spec.role)
       yield `its data has moved to the shared volume ${spec.name}:${name}, which this release does not mount. Deploy the project's file: mesoctl project deploy`;
 }
 

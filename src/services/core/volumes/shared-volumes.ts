@@ -24,7 +24,7 @@ export function validateProjectVolumes(
   action: ReleasePlan['action'],
 ): Extract<AppChangeResult, { readonly type: 'refused' }> | undefined {
   const why =
-    [...findReleaseConflicts(state, spec)].find(Boolean) ??
+    [...findReleaseConflicts(state, spec, action)].find(Boolean) ??
     (action === 'deploy' ? findShrunkVolume(state, spec) : undefined);
   return why === undefined
     ? undefined
