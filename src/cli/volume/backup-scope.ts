@@ -122,7 +122,9 @@ export async function resolveBackupScope(
       suggestions: ['mesoctl volume list'],
     });
   const name = (path !== undefined && shared[0]?.app) || base;
-  const [role, mounted] = [app?.spec.role ?? project?.role, project && mountsOf(deployed)];
+  const role = app?.spec.role ?? project?.role;
+  // A shared volume that was deleted, and that no release declares, cannot be filled.
+  const mounted = project && mountsOf(deployed).filter((one) => !one.app.includes(':') || rowsOf(one.app).length > 0);
   return { name, owners, role, secret: settings?.secret, cluster: report.frameworkId, mounted, uncovered };
 }
 

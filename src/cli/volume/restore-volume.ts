@@ -80,7 +80,7 @@ export function restoreVolumes(reference: string, id: string | undefined, flags:
       const isWhole = id === undefined && !/[/:]/.test(scope.name);
       const unmatched = (isWhole ? listUnmatched(scope, all, flags) : []).map(
         (name) =>
-          `${name} has a backup, but was not restored, because no deployed service mounts it. If it belongs to a profile, deploy that with --no-start, and restore the volume by its name.`,
+          `${name} has a backup, but was not restored, because the project uses no such volume. If you need it, deploy its service or profile with --no-start, and restore the volume by its name.`,
       );
       return {
         messages: [...listOmissions(scope, steps, id), ...unmatched, ...listCaveats(steps, all, id)].map(

@@ -270,7 +270,10 @@ export class Operator {
         replaces: flags.replace,
         hasWarned: output.includes('Warning:'),
         isFinished: hasSucceeded && !output.includes('is not finished'),
-        scope: name === 'shop' ? this.world.deployed.flatMap(({ mounts }) => Object.values(mounts)) : [],
+        scope: (name === 'shop' ? this.world.deployed.flatMap(({ mounts }) => Object.values(mounts)) : []).filter(
+          // A volume that does not exist may be skipped with a warning, because no service starts without it.
+          (volume) => listed.some((row) => row.name === volume) || !output.includes(`Warning: shop:${volume} `),
+        ),
       });
     }
   }
