@@ -4,8 +4,8 @@
  * rescinded only if the allocator would give its resources to a framework that has no offers. The holder then gets a
  * decline filter as long as the timeout, so the waiting framework is served first. Tasks are never affected.
  */
-import { SERVICES_PRINCIPAL } from '../../../../security/caller.js';
 import { teamOf } from '../../../../security/rules/teams.js';
+import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
 import type { OfferRecord } from '../model/offer.js';
 import type { Context } from '../step/context.js';
 import { rescindOffer } from './outstanding-offers.js';
@@ -29,6 +29,6 @@ export function watchHeldOffer(context: Context, offer: OfferRecord): void {
   });
 }
 
-function isHeldByTeam({ state, teams }: Context, { frameworkId, role }: OfferRecord): boolean {
-  return teamOf(teams, role) !== undefined && state.frameworks.get(frameworkId)?.info.principal !== SERVICES_PRINCIPAL;
+function isHeldByTeam({ teams }: Context, { frameworkId, role }: OfferRecord): boolean {
+  return teamOf(teams, role) !== undefined && !isBuiltInFrameworkId(frameworkId);
 }
