@@ -154,6 +154,23 @@ function listFillCommands(target: string, paths: readonly string[] | undefined, 
   ]);
 }
 
+/** Returns the paths of the volumes in use, and whether a command must name one of them. */
+function pathsOf({ formerVolumes, place, volumes = [] }: ReservationStatus) {
+  const paths = (place.volumes ?? []).map(({ containerPath }) => containerPath);
+  return { paths, hasSeveral: Math.max(paths.length, volumes.length) > 1 || formerVolumes !== undefined };
+}
+
+/** Returns the commands that move a shared volume, or the volumes of an instance, to another agent. */
+export function listMoveCommands(reservation: ReservationStatus, host: string): readonly string[] {
+  const { hasSeveral, paths } = pathsOf(reservation);
+  const name =
+    sharedVolumeIn(reservation) ?? `${reservation.appId.slice(1)}/${uuidOf(reservation.instanceId).slice(0, 8)}`;
+  return (hasSeveral ? paths.map((path) => `${name}:${path}`) : [name]).map(
+    (one, index, all) =>
+      `${sh`mesoctl volume export ${one} | mesoctl volume import ${one} --agent ${host}`}${index > 0 && index === all.length - 1 ? ' --finish' : ''}`,
+  );
+}
+
 /** An import that names an orphan as its target adds an instance, and replaces none. */
 export function adviseOnOrphan({ host, name, paths }: OrphanedCopy): Advice {
   return {
@@ -170,8 +187,7 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   const name = appId.slice(1);
   const referenceTo = ({ instanceId }: { readonly instanceId: string }) => `${name}/${uuidOf(instanceId).slice(0, 8)}`;
   const own = referenceTo(reservation);
-  const paths = (place.volumes ?? []).map(({ containerPath }) => containerPath);
-  const hasSeveral = Math.max(paths.length, reservation.volumes?.length ?? 0) > 1 || reservation.formerVolumes;
+  const { hasSeveral, paths } = pathsOf(reservation);
   // A lost copy cannot be exported or overwritten.
   const isLost = reservation.state === 'lost';
   const fill = (flags: string, source?: string) => listFillCommands(own, hasSeveral ? paths : undefined, flags, source);

@@ -9,7 +9,7 @@ import { describeVolumeWait } from '../api/messages/reservation-messages.js';
 import { uuidOf } from '../api/records/instance-id.js';
 import type { ReservationStatus, SharedVolumeStatus } from '../api/records/reservations.js';
 import { splitSharedVolume } from '../spec/shared-volumes.js';
-import { adviseOnBlocker, adviseOnReservation, describeRecovery } from './app-advice.js';
+import { adviseOnBlocker, adviseOnReservation, describeRecovery, listMoveCommands } from './app-advice.js';
 
 const code = 'volume-unavailable';
 
@@ -65,7 +65,7 @@ export function findMountObstacle(volumes: readonly SharedVolumeStatus[], own: r
   const [moved, left] = other.createdAt > first.createdAt ? [other, first] : [first, other];
   const name = left.appId.slice(1);
   const cause = `${moved.appId.slice(1)} is on ${moved.place.host}, but ${name} is on ${left.place.host}`;
-  const commands = [sh`mesoctl volume export ${name} | mesoctl volume import ${name} --agent ${moved.place.host}`];
+  const commands = listMoveCommands(left, moved.place.host);
   return { code, cause, advice: { text: 'Move all of its volumes to one agent.', commands } } as const;
 }
 

@@ -5,6 +5,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { uuidOf } from '../../api/records/instance-id.js';
 import type { ReleasePlan } from '../../api/records/projects.js';
 import type { Reservation } from '../../api/records/reservations.js';
+import { listMoveCommands } from '../../plan/app-advice.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasDockerSemantics, hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import type { RunSpec } from '../../spec/job-spec.js';
@@ -120,9 +121,8 @@ function findAgentConflict(state: ServicesState, volumes: readonly string[], app
     return `${cause}, and ${lost.place.host} is gone. Import a backup, or run "${restore}". As a last resort, "${deletion}" lets them start with an empty volume`;
   }
   // The volumes of a deleted app cannot be imported, because no definition says what to reserve with them.
-  const [moved, { place }] = other.isKept ? [referenceTo(first), other] : [name, first];
-  const command = sh`mesoctl volume export ${moved} | mesoctl volume import ${moved} --agent ${place.host}`;
-  return `${cause}. Stop their services, and move one: ${command}`;
+  const [moved, { place }] = other.isKept ? [first, other] : [other, first];
+  return `${cause}. Stop their services, and move one: ${listMoveCommands(moved, place.host).join(' && ')}`;
 }
 
 function referenceTo({ appId, instanceId }: Reservation): string {

@@ -4,7 +4,7 @@ import { instanceReference } from '../../../../src/views/fields/services/volume-
 import { NO_TIMEOUT } from './boundary.js';
 import { followAdvice } from './follow-advice.js';
 import { Operator } from './operator.js';
-import { Violation } from './oracle.js';
+import { Violation, type Writer } from './oracle.js';
 import { BACKUP_INTERVAL_MS } from './project-file.js';
 import { type Accident, PLAIN_FILE, type Scenario, type Step } from './scenario.js';
 
@@ -115,7 +115,8 @@ async function changeMachine(operator: Operator, accident: Accident, pick: numbe
 async function backUp(operator: Operator, action: string): Promise<void> {
   const { oracle, repository, services, world } = operator;
   await world.rest();
-  const rowsBefore = new Map(world.reachableWriters.map((one) => [one, one.mounts[0]?.directory.rows]));
+  const countRows = ({ mounts }: Writer) => mounts.flatMap(({ directory }) => directory.rows).length;
+  const rowsBefore = new Map(world.reachableWriters.map((one) => [one, countRows(one)]));
   // If the command is refused, the schedule still has to cover the running tasks.
   if (action === 'schedule' || (await operator.run(action)) !== undefined) {
     operator.note('schedule');
@@ -125,7 +126,7 @@ async function backUp(operator: Operator, action: string): Promise<void> {
   if (repository.snapshots.length < repository.everSaved.length) operator.covered.add('retention');
   // Each start writes a row, even that of a replica which crashes at once.
   const started = world.reachableWriters
-    .filter((one) => !rowsBefore.has(one) || rowsBefore.get(one) !== one.mounts[0]?.directory.rows)
+    .filter((one) => rowsBefore.get(one) !== countRows(one))
     .map(({ program }) => program.service);
   const writers = world.reachableWriters.filter(({ program }) => !started.includes(program.service));
   await oracle.checkBackups(writers, async (service, volume) => {
