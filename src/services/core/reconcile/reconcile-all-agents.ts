@@ -18,12 +18,12 @@ import { isRolloutHeld } from '../decisions/phases.js';
 import type { AgentAvailability, Slot, SlotPlan } from '../decisions/reconcile-slot.js';
 import { reconcileSlot } from '../decisions/reconcile-slot.js';
 import type { ReconcileDecision } from '../model/records.js';
-import { isFallbackUnsafe } from '../rollouts/fallback.js';
 import type { AgentSlots, SlotState } from '../state/agent-slots.js';
 import { NO_AGENT } from '../state/agent-slots.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
+import { isFallbackUnsafe } from '../volumes/safe-fallback.js';
 
 /** A full agent sends no offer, so only a timeout detects it. This one covers a rate-limited REVIVE and the allocation. */
 const OFFER_TIMEOUT_MS = 5_000;

@@ -7,10 +7,10 @@ import type { Instance } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { contentsUsedBy, fitsReservation, shortfallOf } from '../../placement/reservation-sizing.js';
 import { put } from '../instances/instances.js';
-import { isFallbackUnsafe } from '../rollouts/fallback.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { sizingOf } from '../state/resize-plan.js';
 import type { ServicesContext } from '../step/context.js';
+import { isFallbackUnsafe } from './safe-fallback.js';
 
 /**
  * Whether the instance runs an old configuration, and its reservation is not yet known to be large enough for the
