@@ -162,12 +162,14 @@ async function handOverToApp(
     messages.push(
       `Warning: ${replaced.host} is not connected, so a task may still run on the old copy. Make sure that the machine is off.`,
     );
+  const all = await catalog.ofApp(appId);
+  const hasOrphan = all.some((one) => one.state === 'orphaned' && !one.isPartial && one.name === row.name);
   // An archive without a version is usually the export of that other copy, which is an orphan.
-  if ((replaced ?? row).mayBeOutdated && data !== undefined)
+  if (((replaced ?? row).mayBeOutdated || hasOrphan) && data !== undefined)
     messages.push(
-      'Warning: another copy may have newer data than this archive, because a snapshot was restored. See: mesoctl volume list',
+      'Warning: another copy may have newer data than this archive, as after a snapshot restore. See: mesoctl volume list',
     );
-  const old = (await catalog.ofApp(appId)).find(({ id }) => id === replaced?.id);
+  const old = all.find(({ id }) => id === replaced?.id);
   if (old?.hasNewerWrites && old.state !== 'lost')
     messages.push(
       `Warning: ${describeNewerWrites(old, data)}, and has the only copy of those writes. To get them, run: ${sh`mesoctl volume export ${old.reference} FILE`}`,

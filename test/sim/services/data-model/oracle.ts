@@ -186,7 +186,8 @@ export class Oracle {
     if (isFinished && !hasId) for (const volume of scope) this.#checkRestored(volume, transfer);
     for (const { directory, isShared, rows, snapshot, volume } of imports) {
       const all = this.#datasetsIn(volume);
-      const candidates = all.filter((one) => isShared || named.includes(one.directory));
+      const isFilled = (one: Dataset) => imports.some((other) => other.directory === one.directory);
+      const candidates = all.filter((one) => (isShared || named.includes(one.directory)) && !isFilled(one));
       const replaced =
         all.find((one) => one.directory === directory) ??
         this.#unfinished.get(directory)?.replaced ??
@@ -200,6 +201,7 @@ export class Oracle {
       // After an exact copy into another instance, either may be the first.
       for (const one of all) if (one !== replaced && areEqual(rows, one.rows)) one.isFirst = false;
       this.#unfinished.set(directory, { rows, replaced });
+      this.#partlyRestored.delete(directory);
       if (isFinished || replaced?.directory === directory) this.#finishImport(volume, directory);
       this.#lastGood = this.#lastGood.filter((one) => one.volume !== volume);
       for (const [filled, backup] of this.#partlyRestored)
