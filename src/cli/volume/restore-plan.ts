@@ -59,7 +59,11 @@ export function planRestore(
   const wanted = selectSnapshots(scope, all, choice);
   const steps = scope.owners.flatMap((owner) => {
     const own = wanted.filter((one) => isBackupOf(owner, one, scope, from));
-    return id !== undefined && own.length === 0 ? [] : assign({ scope, choice, owner, snapshots: own });
+    // A service that has switched between two volumes must not get the backup of the other one.
+    const named =
+      id === undefined && !isShared(owner) ? own.filter(({ name }) => owner.volumeNames.includes(name)) : [];
+    const snapshots = owner.hasOneVolume && named.length > 0 ? named : own;
+    return id !== undefined && own.length === 0 ? [] : assign({ scope, choice, owner, snapshots });
   });
   // Rejects `--agent` if the volumes span several agents, so that replacing one lost agent cannot roll back the others'
   // data.

@@ -1,12 +1,12 @@
 /**
- * Shows that a state is no dead end. The operator deploys a working file, and from then on types only the commands and
- * flags that refusals and `why` name. Machines that were marked as gone stay away, and the others return.
+ * Shows that a state is no dead end. The operator deploys a working file, and from then on uses only the commands,
+ * flags and corrections that refusals and `why` name. Machines that were marked as gone stay away, and the others return.
  */
 import { explainAppState } from '../../../../src/views/explain/explain-app.js';
 import { NO_TIMEOUT } from './boundary.js';
 import type { Operator } from './operator.js';
 import { Violation } from './oracle.js';
-import { programsOf } from './project-file.js';
+import { type ProjectFile, programsOf } from './project-file.js';
 
 const MAX_ROUNDS = 16;
 /** How many refusals in a row may each lead to another command. */
@@ -74,6 +74,11 @@ async function follow(operator: Operator, template: string, depth = 0): Promise<
     return true;
   }
   if (depth === MAX_DEPTH) return false;
+  const volume = /name the project's volume "(data|other)"/.exec(error.message)?.[1] as ProjectFile['volume'];
+  if (volume !== undefined) {
+    operator.file = { ...operator.file, volume };
+    return follow(operator, template, depth + 1);
+  }
   const texts = [error.message, ...error.suggestions];
   let hasProgressed = false;
   for (const next of commandsIn(texts).filter((one) => one !== template)) {

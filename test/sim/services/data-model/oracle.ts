@@ -316,9 +316,8 @@ export class Oracle {
   /** Without an ID, the operator has asked for the newest backup of the volume's own data, if that has any. */
   #checkNewest(snapshot: StoredSnapshot, volume: string, replaced: Dataset | undefined): void {
     const own = replaced?.rows.length ? this.#backupsOf(volume, replaced.rows).at(-1) : undefined;
-    // Data without any backup may get that of its predecessor at the same path.
-    const isUnsaved = this.#backupsOf(volume, replaced?.rows).length === 0;
-    const isRenamed = isUnsaved && volume !== snapshot.volume && [volume, snapshot.volume].every(isDataVolume);
+    // A volume without any backup may get that of its predecessor at the same path.
+    const isRenamed = this.#backupsOf(volume).length === 0 && [volume, snapshot.volume].every(isDataVolume);
     const source = isRenamed ? snapshot.volume : volume;
     const wanted = own ?? this.#backupsOf(source, this.#everScaled.has(source) ? snapshot.rows : []).at(-1);
     if (snapshot.volume !== source || !areEqual(snapshot.rows, wanted?.rows))
