@@ -2,6 +2,7 @@
 import { assertPresent } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';
 import { Timers } from '../../../../src/base/timers.js';
+import type { MasterToAgentMessage } from '../../../../src/daemon/master/core/protocol.js';
 import { ServicesCore } from '../../../../src/services/core/services-core.js';
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
 import { measureOffers } from '../../../../src/services/placement/capacity.js';
@@ -11,7 +12,7 @@ import { failureCauseLabel } from '../../../../src/wire/failure-cause.js';
 import type * as master from '../../../../src/wire/gen/master.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import type { FakeAgent } from '../../../unit/master/support/fake-agent.js';
-import { cpusMem, Harness, resource } from '../../../unit/master/support/harness.js';
+import { cpusMem, Harness, type HarnessOptions, resource } from '../../../unit/master/support/harness.js';
 import { realAllocator } from '../../../unit/master/support/real-allocator.js';
 import { jobSpec } from '../job-simulation.js';
 import { MasterLink, PORTS, UnusedCluster } from '../master-link.js';
@@ -66,7 +67,7 @@ export class Lab {
   readonly machines: readonly Machine[];
   readonly tasks = new Map<string, Task>();
   readonly world: ServicesSimulation;
-  readonly #harness = new Harness({ allocator: realAllocator(), config: { maxCompletedTasksPerFramework: 10 } });
+  readonly harness: Harness;
   readonly #link: MasterLink;
   readonly #timers = new Timers<() => void>();
   readonly #jobs = new Map<string, Job>();
@@ -77,8 +78,10 @@ export class Lab {
     private readonly policy: Policy,
     private readonly observer: LabObserver,
     product: Product,
+    { allocator = realAllocator(), config }: HarnessOptions = {},
   ) {
-    const harness = this.#harness;
+    const harness = new Harness({ allocator, config: { maxCompletedTasksPerFramework: 10, ...config } });
+    this.harness = harness;
     harness.aheadMs = START_UNIX_MS - harness.now().unixMs;
     this.machines = policy.agents.map(({ cpus, gpus }, at) => {
       const resources = [...cpusMem(cpus, cpus * MEM_PER_CPU), PORTS, ...(gpus > 0 ? [resource('gpus', gpus)] : [])];
@@ -104,13 +107,14 @@ export class Lab {
       },
     });
     const capabilities = CAPABILITIES.map((type) => ({ type }));
-    this.#link = new MasterLink(harness, this.world, { roles: ['*'], capabilities, failover_timeout: 1e6 });
+    const id = { value: 'services-000000000000' };
+    this.#link = new MasterLink(harness, this.world, { id, roles: ['*'], capabilities, failover_timeout: 1e6 });
     this.#link.scheduler.wantsDigests = true;
     this.#connect();
   }
 
   get now(): number {
-    return this.#harness.nowMs / 1000;
+    return this.harness.nowMs / 1000;
   }
 
   /** Returns whether the scheduler accepts the run. */
@@ -118,7 +122,7 @@ export class Lab {
     const { account, cpus, gpus, id, indexes, limit, maxActive, nodes, preemptible, priority, rack, role } = job;
     const spec = jobSpec([], {
       ...{ cpus, gpus, nodes, preemptible, priority, role },
-      mem: cpus * MEM_PER_CPU,
+      mem: job.mem ?? cpus * MEM_PER_CPU,
       array: indexes === undefined ? undefined : `0-${indexes - 1}${maxActive ? `%${maxActive}` : ''}`,
       constraints: rack === undefined ? [] : [['rack', 'IS', `r${rack}`]],
       retries: job.retries ?? 0,
@@ -129,14 +133,14 @@ export class Lab {
     this.#jobs.set(id, job);
     this.world.submitJobChange({ type: 'put-job', spec: { ...spec, id } });
     this.world.submitJobChange({ type: 'run-job', jobId: id, account });
-    this.#stepScheduler();
+    this.stepScheduler();
     return this.world.core.jobs.runsOf(id).length > 0;
   }
 
   stop(jobId: string): void {
     const [run] = this.world.core.jobs.runsOf(jobId);
     if (run !== undefined) this.world.submitJobChange({ type: 'stop-run', jobId, runId: run.id });
-    this.#stepScheduler();
+    this.stepScheduler();
   }
 
   takeOver(): void {
@@ -161,10 +165,10 @@ export class Lab {
     const notice = kind === 'maintain' ? MAINTENANCE_NOTICE_SECONDS : 0;
     if (kind === 'maintain') {
       this.#schedule(machine, this.now + notice);
-      this.#after(notice, () => this.#setOutage(machine, 'crash'));
+      this.after(notice, () => this.#setOutage(machine, 'crash'));
     }
     this.#setOutage(machine, kind);
-    this.#after(notice + seconds, () => {
+    this.after(notice + seconds, () => {
       if (kind === 'maintain') this.#schedule(machine, undefined);
       this.#setOutage(machine, undefined);
     });
@@ -201,7 +205,7 @@ export class Lab {
   }
 
   #operate(call: master.Call): void {
-    const outcome = this.#harness.operatorCall(call);
+    const outcome = this.harness.operatorCall(call);
     if (outcome?.status !== 200) throw new Error(`${call.type} failed: ${JSON.stringify(outcome)}`);
   }
 
@@ -221,59 +225,64 @@ export class Lab {
 
   /** Advances to `seconds`, from one deadline to the next. Messages take no time. */
   advanceTo(seconds: number): void {
-    const harness = this.#harness;
+    const harness = this.harness;
     const maxSteps = MAX_STEPS_PER_SECOND * (1 + seconds - this.now);
     for (let steps = 0; steps < maxSteps; steps++) {
       const dueAt = (one: { nextDeadlineMs(): number | undefined }) => one.nextDeadlineMs() ?? Infinity;
       this.#timers.pop(harness.nowMs)?.();
       if (dueAt(harness.core) <= harness.nowMs) harness.send({ kind: 'tick' });
-      for (const machine of this.machines) if (machine.agent.messages.length > 0) this.#obey(machine);
+      for (const machine of this.machines)
+        for (const message of machine.agent.messages.splice(0)) this.obey(machine, message);
+      if (this.stepOthers()) continue;
       if (this.#link.deliver() || this.#hasEvents || dueAt(this.world.core) <= harness.nowMs) {
-        this.#stepScheduler();
+        this.stepScheduler();
         continue;
       }
       const nextMs = Math.min(dueAt(harness.core), dueAt(this.world.core), dueAt(this.#timers));
       harness.nowMs = Math.max(harness.nowMs, Math.min(nextMs, seconds * 1000));
       if (nextMs <= seconds * 1000) continue;
       // The harness records everything, which weeks of virtual time cannot afford.
-      for (const list of [harness.effects, this.#link.scheduler.history]) list.length = 0;
+      for (const list of [harness.effects, ...harness.schedulers.map(({ history }) => history)]) list.length = 0;
       for (const map of [harness.requests, harness.answers]) map.clear();
       return;
     }
     throw new Error('the scheduler and the master keep each other busy');
   }
 
-  #stepScheduler(): void {
+  stepScheduler(): void {
     this.#hasEvents = false;
-    this.world.elapsedMs = this.#harness.nowMs;
+    this.world.elapsedMs = this.harness.nowMs;
     this.world.settle();
   }
 
-  #obey(machine: Machine): void {
-    for (const { kill_task, ping, run_tasks } of machine.agent.messages.splice(0)) {
-      if (ping !== undefined && machine.outage !== 'crash') machine.agent.pong();
-      if (ping?.connected === false) machine.agent.reregister();
-      for (const info of run_tasks?.tasks ?? []) this.#launch(machine, info);
-      const task = this.tasks.get(kill_task?.task_id.value ?? '');
-      if (task === undefined) continue;
-      if (kill_task?.preemption === undefined) this.#kill(task, 'killed', undefined);
-      else this.#kill(task, 'preempted', 'REASON_CONTAINER_PREEMPTED');
-    }
+  /** Lets the other frameworks of a subclass handle their events. Returns whether they had any. */
+  protected stepOthers(): boolean {
+    return false;
   }
 
-  #launch(machine: Machine, { name, task_id: { value: id } }: mesos.TaskInfo): void {
+  protected obey(machine: Machine, { kill_task, ping, run_tasks }: MasterToAgentMessage): void {
+    if (ping !== undefined && machine.outage !== 'crash') machine.agent.pong();
+    if (ping?.connected === false) machine.agent.reregister();
+    for (const info of run_tasks?.tasks ?? []) this.launch(machine, info);
+    const task = this.tasks.get(kill_task?.task_id.value ?? '');
+    if (task === undefined) return;
+    if (kill_task?.preemption === undefined) this.#kill(task, 'killed', undefined);
+    else this.#kill(task, 'preempted', 'REASON_CONTAINER_PREEMPTED');
+  }
+
+  protected launch(machine: Machine, { name, task_id: { value: id } }: mesos.TaskInfo): void {
     const job = assertPresent(this.#jobs.get(name), 'a task must have a job');
     const task: Task = { id, job, index: indexOfTask(id), machine, launchedAt: this.now };
     this.tasks.set(id, task);
     this.observer.launched(task);
-    this.#after(LAUNCH_SECONDS, () => {
+    this.after(LAUNCH_SECONDS, () => {
       const labels = { labels: [failureCauseLabel('sandbox')] };
       if (machine.outage === 'break') this.#end(task, 'refused', 'TASK_FAILED', { ...LAUNCH_FAILED, labels });
       else if (job.quirk === 'typo') this.#end(task, 'failed', 'TASK_FAILED', LAUNCH_FAILED);
       if (!this.tasks.has(id) || task.isDying) return;
       task.isRunning = true;
       machine.agent.update(id, 'TASK_RUNNING');
-      this.#after(job.seconds * (job.indexes ? 1 - (task.index % 5) / 8 : 1), () => this.#exit(task));
+      this.after(job.seconds * (job.indexes ? 1 - (task.index % 5) / 8 : 1), () => this.#exit(task));
     });
   }
 
@@ -292,7 +301,7 @@ export class Lab {
     if (task.isDying) return;
     task.isDying = true;
     if (outcome === 'preempted') this.observer.preempted(task);
-    this.#after(task.job.quirk === 'stubborn' ? GRACE_SECONDS : 0.1, () =>
+    this.after(task.job.quirk === 'stubborn' ? GRACE_SECONDS : 0.1, () =>
       this.#end(task, outcome, 'TASK_KILLED', { reason }),
     );
   }
@@ -303,8 +312,8 @@ export class Lab {
     if (task.machine.outage !== 'crash') task.machine.agent.update(task.id, state, more);
   }
 
-  #after(seconds: number, run: () => void): void {
-    this.#timers.arm(this.#harness.nowMs + Math.round(seconds * 1000), run);
+  after(seconds: number, run: () => void): void {
+    this.#timers.arm(this.harness.nowMs + Math.round(seconds * 1000), run);
   }
 }
 

@@ -13,6 +13,8 @@ export interface Job extends Size {
   readonly role: string;
   readonly account: string;
   readonly priority: number;
+  /** In MB. The default is the agents' ratio of memory to CPUs. */
+  readonly mem?: number | undefined;
   /** How long its command needs, which may be longer than `limit`. Indexes differ by up to a half. */
   readonly seconds: number;
   readonly limit?: number | undefined;

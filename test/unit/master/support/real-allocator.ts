@@ -1,8 +1,8 @@
 /** The allocator of a real master, for tests of what depends on its order or its roles. */
-import type { Allocator } from '../../../../src/offers/allocator/allocator.js';
+import type { Allocator, AllocatorOptions } from '../../../../src/offers/allocator/allocator.js';
 import { createAllocator } from '../../../../src/offers/allocator/hierarchical-allocator.js';
 
-export function realAllocator(): Allocator {
+export function realAllocator(options: Partial<AllocatorOptions> = {}): Allocator {
   return createAllocator({
     seed: 7,
     minAllocatable: [],
@@ -10,5 +10,6 @@ export function realAllocator(): Allocator {
     frameworkSorter: 'drf',
     excludedResourceNames: new Set(),
     filterGpuResources: true,
+    ...options,
   });
 }
