@@ -55,7 +55,9 @@ export class SimulatedClaims {
     const usesOn = (agentId: string, atMs: number) =>
       [...(this.#workByAgent.get(agentId) ?? [])]
         .filter(([{ spec }]) => spec.isLongRunning !== true)
-        .map(([{ startedAtMs, endsAtMs }, resources]) => toRunningUse({ resources, startedAtMs, endsAtMs }, atMs));
+        .map(([{ frameworkId, startedAtMs, endsAtMs }, resources]) =>
+          toRunningUse({ frameworkId, resources, startedAtMs, endsAtMs }, atMs),
+        );
     const request = { ...claim, longRunningOn, usesOn };
     this.#requests.set(claim.role, request);
     this.allocator.claims.set(request, nowMs);

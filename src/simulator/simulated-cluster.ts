@@ -34,7 +34,7 @@ export interface SimulatedCluster {
   /** Declines an offer or its remainder, with the scheduler's filter. */
   decline(framework: SimulatedScheduler, agentId: string, resources: Resources): void;
   /** Reports that `count` offers are no longer outstanding. A scheduler with a claim must pass `offer`. */
-  offersEnded(framework: SimulatedScheduler, count: number, offer?: OfferDecision): void;
+  offersEnded(framework: SimulatedScheduler, offers: readonly OfferDecision[]): void;
   /** Reports that the framework has started holding an unused offer, which may be rescinded later. */
   watchHeld(framework: SimulatedScheduler, offer: OpenOffer): void;
   /** Releases the resources of a finished task. */
@@ -50,5 +50,5 @@ export interface OpenOffer {
   /** Time of the earliest of these offers. */
   readonly sinceMs: number;
   rest: Resources;
-  offers: number;
+  readonly offers: OfferDecision[];
 }

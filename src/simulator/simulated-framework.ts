@@ -32,12 +32,12 @@ export class SimulatedFramework implements SimulatedScheduler, WorkloadOwner {
     const { cluster } = this;
     const { latencyMs } = this.spec.scheduler;
     this.workload.counts.offers += decisions.length;
-    const offers = decisions.map(({ agentId, resources }) => ({
-      agentId,
-      agent: cluster.agentIndexOf(agentId),
+    const offers = decisions.map((decision) => ({
+      agentId: decision.agentId,
+      agent: cluster.agentIndexOf(decision.agentId),
       sinceMs: cluster.nowMs,
-      rest: resources,
-      offers: 1,
+      rest: decision.resources,
+      offers: [decision],
     }));
     if (latencyMs === 0) {
       this.#answer(offers);
@@ -85,7 +85,7 @@ export class SimulatedFramework implements SimulatedScheduler, WorkloadOwner {
   #answer(offers: readonly OpenOffer[]): void {
     for (const offer of offers) {
       this.#launchFrom(offer);
-      if (offer.rest.isEmpty) this.cluster.offersEnded(this, 1);
+      if (offer.rest.isEmpty) this.cluster.offersEnded(this, offer.offers);
       else this.#keepOrDecline(offer);
     }
     this.updateSuppression();
@@ -127,7 +127,7 @@ export class SimulatedFramework implements SimulatedScheduler, WorkloadOwner {
     const held = this.#held.get(offer.agentId);
     if (held !== undefined) {
       held.rest = held.rest.add(offer.rest);
-      held.offers += offer.offers;
+      held.offers.push(...offer.offers);
       return;
     }
     this.#held.set(offer.agentId, offer);

@@ -95,7 +95,7 @@ export class SimulatedQueue implements SimulatedScheduler, WorkloadOwner {
   onOffers(decisions: readonly OfferDecision[]): void {
     const [first] = this.#queue;
     if (first !== undefined) first.workload.counts.offers += decisions.length;
-    for (const decision of decisions) this.cluster.offersEnded(this, 1, decision);
+    this.cluster.offersEnded(this, decisions);
     const offers = decisions.map((decision) => ({ ...decision, rest: decision.resources }));
     this.#place(offers);
     for (const { agentId, rest } of offers) if (!rest.isEmpty) this.cluster.decline(this, agentId, rest);

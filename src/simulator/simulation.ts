@@ -6,11 +6,13 @@
  * Offers are timed as in the master (src/DESIGN.md#when-resources-are-offered): immediately after a
  * subscription, revive or task exit, and at the next allocation interval after a decline or filter expiry.
  */
+
 import { assertPresent } from '../base/assert.js';
 import { Timers } from '../base/timers.js';
 import { AllocationSchedule } from '../offers/allocator/allocation-schedule.js';
 import type { Allocator, OfferDecision } from '../offers/allocator/allocator.js';
 import { createAllocator } from '../offers/allocator/hierarchical-allocator.js';
+import type { ClaimRescind } from '../offers/claims/types.js';
 import type { Resources } from '../offers/resources/resources.js';
 import { SimulationRecorder } from './observer.js';
 import type { SimulationResult } from './result.js';
@@ -75,8 +77,11 @@ export class Simulation implements SimulatedCluster {
   }
 
   accept(work: RunningWork): void {
+    const [{ frameworkId }, isService] = [work, work.spec.isLongRunning];
     for (const [agentId, resources] of work.uses) {
       this.#allocator.transitionOfferedToAllocated(agentId, resources);
+      this.#allocator.sharing.onTaskAdded({ frameworkId, agentId, name: '', resources, isService }, this.nowMs);
+      this.#allocator.sharing.countUse(frameworkId, resources, 1);
       this.#observer.onLaunched(work.spec, resources, this.nowMs);
     }
     this.#claims?.onLaunched(work);
@@ -92,8 +97,8 @@ export class Simulation implements SimulatedCluster {
     if (untilMs !== undefined) this.#schedule.requestAtInterval(this.nowMs, untilMs);
   }
 
-  offersEnded(framework: SimulatedScheduler, count: number, offer?: OfferDecision): void {
-    for (let i = 0; i < count; i++)
+  offersEnded(framework: SimulatedScheduler, offers: readonly OfferDecision[]): void {
+    for (const offer of offers)
       if (this.#allocator.offerEnded(framework.id, offer)) this.#schedule.requestAtInterval(this.nowMs);
   }
 
@@ -104,8 +109,12 @@ export class Simulation implements SimulatedCluster {
   }
 
   release(work: RunningWork): void {
+    const [{ frameworkId }, isService] = [work, work.spec.isLongRunning];
+    const end = { outcome: work.isPreempted ? 'removed' : 'finished', ranMs: this.nowMs - work.startedAtMs } as const;
     for (const [agentId, resources] of work.uses) {
-      this.#allocator.recoverResources({ frameworkId: work.frameworkId, agentId, resources, allocated: true });
+      this.#allocator.sharing.onTaskEnded({ frameworkId, agentId, name: '', resources, isService }, end, this.nowMs);
+      this.#allocator.sharing.countUse(frameworkId, resources, -1);
+      this.#allocator.recoverResources({ frameworkId, agentId, resources, allocated: true });
       this.#observer.onEnded(work.spec, resources, this.nowMs);
       this.#schedule.requestNow(this.nowMs, agentId);
     }
@@ -140,10 +149,13 @@ export class Simulation implements SimulatedCluster {
   }
 
   /** Rescinds an agent's offers for a claim. A queue answers at once, so only other frameworks have any. */
-  #rescindForClaim(agentId: string): void {
+  #rescindForClaim({ agentId, declinedBy }: ClaimRescind): void {
+    const refuse = { untilMs: this.nowMs + this.#intervalMs };
     for (const framework of this.#frameworks.values())
       if (framework instanceof SimulatedFramework)
-        for (const offer of framework.offersOn(agentId)) this.#rescind(framework, offer);
+        for (const offer of framework.offersOn(agentId))
+          this.#rescind(framework, offer, framework.id === declinedBy ? refuse : undefined);
+    if (declinedBy !== undefined) this.#schedule.requestAtInterval(this.nowMs, refuse.untilMs);
     this.#schedule.requestNow(this.nowMs, agentId);
   }
 
@@ -199,11 +211,12 @@ export class Simulation implements SimulatedCluster {
     for (let run = this.#schedule.currentRun(); run !== undefined; run = this.#schedule.currentRun()) {
       const { offers, rescinds = [] } = this.#allocator.allocate(run.agentIds, this.nowMs);
       this.#schedule.endRun();
+      if (this.#allocator.sharing.needsRun) this.#schedule.requestAtInterval(this.nowMs);
       // A partial offer leaves resources for the next run.
       if (offers.length > 0 && this.scenario.policies.maxOfferFraction !== undefined)
         this.#schedule.requestAtInterval(this.nowMs);
       this.#deliver(offers);
-      for (const { agentId } of rescinds) this.#rescindForClaim(agentId);
+      for (const rescind of rescinds) this.#rescindForClaim(rescind);
     }
   }
 

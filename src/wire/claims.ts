@@ -14,7 +14,7 @@ export const BORROWS_LABEL = 'mesoctl.borrows';
 export const GANG_LABEL = 'mesoctl.gang';
 /** The seconds after its launch by which a task without `max_completion_time` should terminate. It is not enforced. */
 export const EXPECTED_SECONDS_LABEL = 'mesoctl.expected_seconds';
-/** `true` means that a claim must not wait for the task to finish. */
+/** `true` means that a claim must not wait for the task to finish, and that it is replaced if it does. */
 export const LONG_RUNNING_LABEL = 'mesoctl.long_running';
 
 /** The text attribute of an offer that contains resources held for its framework's claim: `ready` or `backfill`. */

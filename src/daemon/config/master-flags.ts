@@ -190,6 +190,12 @@ export const MASTER_FLAGS = {
     },
     '2mins',
   ),
+  longRunningFrameworks: optionalFlag({
+    name: 'long-running-frameworks',
+    summary: 'names or ids of frameworks whose tasks are services, for which no claim waits',
+    kind: kinds.list('FRAMEWORK,...', () => undefined),
+    group: 'cluster',
+  }),
   maxOfferFraction: optionalFlag({
     name: 'max-offer-fraction',
     summary: 'maximum fraction of an agent that one offer includes as unreserved resources (default: all)',

@@ -36,6 +36,8 @@ export interface FrameworkState {
   backPressure: boolean;
   /** Number of outstanding offers. Each covers one agent and one role. */
   offers: number;
+  /** The longest time that one of its tasks has run before it finished, as far as this allocator has seen. */
+  longestFinishedMs: number;
 }
 
 /** Returns `roles` for a MULTI_ROLE framework, and otherwise its single `role`. */
@@ -88,7 +90,7 @@ export class RoleNode {
   readonly allocatedQuota = new Quantities();
   /** Resources of any kind in use by tasks and executors. */
   readonly allocated = new Quantities();
-  /** Charged resources that are held for claims and are not on offer. Undefined until the first hold. */
+  /** Charged resources that are held for claims or kept for frameworks, and are not on offer. Undefined until the first hold. */
   held: Quantities | undefined;
   /** State maintained by `QuotaTracker`. */
   readonly quotaState = new RoleQuotaState();
@@ -242,6 +244,8 @@ export class AgentState {
   allocated: Resources = Resources.empty;
   /** The role that all of `allocated` belongs to. Undefined if there are several roles or none. */
   allocatedRole: string | undefined;
+  /** The untagged resources that are kept for replacements and turns, including those on offer. */
+  kept: Resources = Resources.empty;
   /** Only the ledger changes `active` and `whitelisted`. */
   active = true;
   whitelisted = true;
@@ -266,6 +270,11 @@ export class AgentState {
     readonly id: string,
     public info: mesos.AgentInfo,
   ) {}
+
+  /** The resources that a claim cannot get now. */
+  get occupied(): Resources {
+    return this.allocated.add(this.kept);
+  }
 
   /** The larger of the fractions of CPUs and of memory that are not free. */
   get load(): number {

@@ -15,6 +15,7 @@ import type { OfferBudget } from '../../wire/offer-budget.js';
 import type { AllocatorClaims, ClaimRescind } from '../claims/types.js';
 import type { ExplainMasterState, ExplainQuery, ExplainResult, IncrementalExplain } from '../explain/types.js';
 import type { Resources } from '../resources/resources.js';
+import type { AllocatorSharing } from '../sharing/types.js';
 import type { DeclineRecord } from './refuse-filters.js';
 
 export interface AllocatorOptions {
@@ -108,6 +109,7 @@ export interface AllocatorLending {
 export interface Allocator {
   readonly claims: AllocatorClaims;
   readonly lending: AllocatorLending;
+  readonly sharing: AllocatorSharing;
 
   addFramework(framework: AllocatorFramework, used: ReadonlyMap<string, Resources>): void;
   /** Removes a framework. Its offers and allocations must be recovered first. */
@@ -241,7 +243,7 @@ export interface RoleUsage {
   readonly frameworks: number;
   readonly allocated: ReadonlyMap<string, number>;
   readonly offered: ReadonlyMap<string, number>;
-  /** Resources that are held for claims and are not on offer. */
+  /** Resources that are held for claims or kept for frameworks, and are not on offer. */
   readonly held: ReadonlyMap<string, number>;
   /** Resources reserved for the role and its descendants on all agents. */
   readonly reserved: ReadonlyMap<string, number>;

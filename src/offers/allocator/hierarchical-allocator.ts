@@ -26,6 +26,8 @@ import {
 import { sameAttributes } from '../resources/attributes.js';
 import { toMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
+import { Sharing } from '../sharing/sharing.js';
+import { Tenants } from '../sharing/tenant.js';
 import { AllocationRun, candidateSlots } from './allocation-run.js';
 import type {
   AllocationResult,
@@ -44,7 +46,6 @@ import { InverseOffers } from './inverse-offers.js';
 import { Ledger } from './ledger.js';
 import { type MinAllocatable, toMinAllocatable } from './min-allocatable.js';
 import { AllocationRunQuotaState } from './quota-run.js';
-import type { DeclineRecord } from './refuse-filters.js';
 import { DrfRoleOrder, RandomRoleOrder, type RoleOrder } from './role-order.js';
 import { describeRoles, totalScalarsByName, unusedScalarsByName } from './role-usage.js';
 import { takeSnapshot } from './snapshot.js';
@@ -63,6 +64,7 @@ const NOTHING: AllocationResult = { offers: [], inverseOffers: [], more: false }
 export class HierarchicalAllocator implements Allocator {
   readonly claims: ClaimTable;
   readonly lending: Allocator['lending'];
+  readonly sharing: Sharing;
   readonly #random: Random;
   readonly #sorterRandom: SorterRandom | undefined;
   readonly #ledger: Ledger;
@@ -86,7 +88,10 @@ export class HierarchicalAllocator implements Allocator {
     if (options.roleSorter === 'random' || options.frameworkSorter === 'random') this.#sorterRandom = sorterRandom;
     this.#minimum = toMinAllocatable(options.minAllocatable);
     this.#ledger = new Ledger({ ...options, random: sorterRandom, minimum: this.#minimum });
-    this.claims = new ClaimTable(this.#ledger, this.#minimum, (agentId) => this.#inverseOffers.has(agentId));
+    const [ledger, minimum, tenants] = [this.#ledger, this.#minimum, new Tenants(this.#ledger)];
+    this.claims = new ClaimTable(ledger, minimum, tenants, (agentId) => this.#inverseOffers.has(agentId));
+    const { maxOfferFraction } = options;
+    this.sharing = new Sharing({ ledger, claims: this.claims, minimum, maxOfferFraction }, tenants);
     this.lending = this.#ledger.lending;
     this.#roleOrder =
       options.roleSorter === 'drf'
@@ -107,6 +112,7 @@ export class HierarchicalAllocator implements Allocator {
       active: framework.active,
       backPressure: false,
       offers: 0,
+      longestFinishedMs: 0,
     };
     this.#ledger.frameworks.set(state.id, state);
     for (const role of state.roles) this.#admitRole(state, role);
@@ -118,6 +124,7 @@ export class HierarchicalAllocator implements Allocator {
     if (framework === undefined) return;
     this.#dropHeld({ frameworkId });
     for (const role of framework.roles) this.claims.releaseRole(frameworkId, role);
+    this.sharing.onRolesChanged(frameworkId, undefined);
     const clients = [...this.#ledger.clientsOf(framework)];
     this.#ledger.frameworks.delete(frameworkId);
     this.#inverseOffers.forgetFramework(frameworkId);
@@ -156,6 +163,7 @@ export class HierarchicalAllocator implements Allocator {
     state.info = framework.info;
     const roles = subscribedRoles(framework.info);
     for (const role of state.roles) if (!roles.has(role)) this.claims.releaseRole(state.id, role);
+    if ([...state.roles].some((role) => !roles.has(role))) this.sharing.onRolesChanged(state.id, roles);
     state.roles = roles;
     state.offerConstraints = framework.offerConstraints;
     state.active = framework.active;
@@ -165,6 +173,7 @@ export class HierarchicalAllocator implements Allocator {
       const client = this.#admitRole(state, role);
       const isRevived = formerlySuppressed.has(role) && !state.suppressedRoles.has(role);
       if (isRevived) this.#ledger.filters.removeClient(client.slot);
+      if (isRevived) this.sharing.onRevived(client);
     }
     // Remove old roles after adding new ones, so that a shared parent is not pruned and keeps its allocation count.
     for (const client of former) {
@@ -192,6 +201,7 @@ export class HierarchicalAllocator implements Allocator {
     this.#inverseOffers.dropFilters(frameworkId);
     for (const client of this.#ledger.clientsOf(framework)) {
       if (!revived.has(client.role.path)) continue;
+      this.sharing.onRevived(client);
       this.#ledger.filters.removeClient(client.slot);
       this.#ledger.clearSkipBits(client);
       this.#ledger.updateActivity(client);
@@ -213,13 +223,11 @@ export class HierarchicalAllocator implements Allocator {
 
   offerEnded(frameworkId: string, offer?: { readonly agentId: string; readonly resources: Resources }): boolean {
     if (offer !== undefined) this.claims.onOfferEnded(frameworkId, offer);
+    if (offer !== undefined) this.sharing.onOfferEnded(frameworkId, offer);
     return this.#ledger.countOffer(frameworkId, -1);
   }
 
-  isAwaited(
-    offer: { readonly frameworkId: string; readonly agentId: string; readonly resources: Resources },
-    nowMs: number,
-  ): boolean {
+  isAwaited(offer: Parameters<Allocator['isAwaited']>[0], nowMs: number): boolean {
     const { maxOfferFraction } = this.options;
     const context = { ledger: this.#ledger, minimum: this.#minimum, maxOfferFraction, nowMs };
     return couldOtherFrameworkUseOffer(context, { ...offer, agent: this.#getAgent(offer.agentId) });
@@ -239,27 +247,21 @@ export class HierarchicalAllocator implements Allocator {
     const agent = this.#ledger.agentOfId.get(agentId);
     if (agent === undefined) return;
     this.#dropHeld({ agentSlot: agent.slot });
+    this.sharing.onAgentRemoved(agent);
     this.claims.onAgentLost(agent);
     this.#ledger.removeAgent(agent);
     this.#isQuotaOfRunStale = true;
     this.#inverseOffers.update(agentId, undefined);
   }
 
-  updateAgent(
-    agentId: string,
-    change: {
-      readonly total?: Resources;
-      readonly info?: mesos.AgentInfo;
-      readonly capabilities?: AllocatorAgent['capabilities'];
-    },
-  ): void {
+  updateAgent(agentId: string, change: Parameters<Allocator['updateAgent']>[1]): void {
     const agent = this.#getAgent(agentId);
     const ledger = this.#ledger;
     this.#dropHeld(change.total === undefined ? { agentSlot: agent.slot } : {});
     this.#isQuotaOfRunStale = true;
     if (change.info !== undefined && !sameAttributes(agent.info.attributes ?? [], change.info.attributes ?? []))
       ledger.filters.removeAgent(agent.slot, ledger.clients.length);
-    this.claims.suspend(agent);
+    this.sharing.suspend(agent);
     if (change.total !== undefined) ledger.changeTotal(agent, change.total);
     this.#applyAgentInfo(agent, change.info ?? agent.info, change.capabilities);
     ledger.forgetConstraintOutcomes(agent);
@@ -342,7 +344,7 @@ export class HierarchicalAllocator implements Allocator {
   updateAvailable(agentId: string, from: Resources, to: Resources): Rejection | undefined {
     const agent = this.#ledger.agentOfId.get(agentId);
     if (agent === undefined) return reject('not-found', `agent ${agentId} is not registered`);
-    this.claims.suspend(agent);
+    this.sharing.suspend(agent);
     if (!agent.available.contains(from))
       return reject('conflict', `agent ${agentId} has ${agent.available} free, which does not contain ${from}`);
     this.#dropHeld({});
@@ -352,13 +354,7 @@ export class HierarchicalAllocator implements Allocator {
     return undefined;
   }
 
-  recoverResources(recovered: {
-    readonly frameworkId: string;
-    readonly agentId: string;
-    readonly resources: Resources;
-    readonly allocated: boolean;
-    readonly refuse?: { readonly untilMs: number; readonly decline?: DeclineRecord | undefined } | undefined;
-  }): void {
+  recoverResources(recovered: Parameters<Allocator['recoverResources']>[0]): void {
     const { frameworkId, resources } = recovered;
     const agent = this.#ledger.agentOfId.get(recovered.agentId);
     // Removing an agent has already released all its resources.
@@ -367,6 +363,7 @@ export class HierarchicalAllocator implements Allocator {
     // These resources may have been satisfying a guarantee.
     this.#isQuotaOfRunStale = true;
     this.claims.onFreed(agent, recovered.allocated);
+    this.sharing.keeps.touch(agent);
     const onlyRole = resources.allocationRole;
     const parts = onlyRole === undefined ? resources.byAllocationRole() : ([[onlyRole, resources]] as const);
     for (const [role, part] of parts) {
@@ -394,15 +391,13 @@ export class HierarchicalAllocator implements Allocator {
     }
   }
 
-  updateQuota(
-    role: string,
-    quota: { readonly guarantees: ReadonlyMap<string, number>; readonly limits: ReadonlyMap<string, number> },
-  ): void {
+  updateQuota(role: string, quota: Parameters<Allocator['updateQuota']>[1]): void {
     this.#dropHeld({});
     this.#isQuotaOfRunStale = true;
     const { tree } = this.#ledger;
     const node = tree.getOrCreate(role);
     this.claims.onQuotaChanged(node);
+    this.sharing.onQuotaChanged();
     const isDefault = quota.guarantees.size === 0 && quota.limits.size === 0;
     tree.quota.set(
       node,
@@ -431,17 +426,18 @@ export class HierarchicalAllocator implements Allocator {
     this.#isRunOpen = true;
     const limit = Math.max(1, budget);
     if (this.#run === undefined && !this.#dropExpiredFilters(nowMs, limit)) return { ...NOTHING, more: true };
-    return this.claims.isIdle ? this.#runSlice(nowMs, limit) : this.#sliceWithClaims(nowMs, limit);
-  }
-
-  #sliceWithClaims(nowMs: number, limit: number): AllocationResult {
-    const pass = this.#run === undefined ? this.claims.step(this.#runAgentIds, nowMs, limit) : undefined;
+    if (this.sharing.fill(nowMs)) this.#isQuotaOfRunStale = true;
+    const isFirst = this.#run === undefined;
+    const pass = isFirst && !this.claims.isIdle ? this.claims.step(this.#runAgentIds, nowMs, limit) : undefined;
     if (pass?.done === false) return { offers: pass.offers, rescinds: pass.rescinds, inverseOffers: [], more: true };
     if (this.claims.fill()) this.#isQuotaOfRunStale = true;
-    if (pass === undefined) return this.#runSlice(nowMs, limit);
-    this.#runAgentIds = this.claims.takeRunAgents(this.#runAgentIds);
+    if (!isFirst) return this.#runSlice(nowMs, limit);
+    const kept = this.sharing.serve(this.claims.takeRunAgents(this.#runAgentIds));
+    this.#runAgentIds = kept.agentIds;
     const result = this.#runSlice(nowMs, limit);
-    return { ...result, offers: [...pass.offers, ...result.offers], rescinds: pass.rescinds };
+    if (pass === undefined && kept.offers.length + kept.rescinds.length === 0) return result;
+    const offers = [...(pass?.offers ?? []), ...kept.offers, ...result.offers];
+    return { ...result, offers, rescinds: [...(pass?.rescinds ?? []), ...kept.rescinds] };
   }
 
   #runSlice(nowMs: number, limit: number): AllocationResult {
@@ -481,6 +477,8 @@ export class HierarchicalAllocator implements Allocator {
       minimum: this.#minimum,
       quota: this.#quotaRun(),
       holds: this.claims.holds,
+      isBatchWaiting: this.sharing.keeps.isEnforced,
+      keeps: this.sharing.keeps.byAgent,
       maxOfferFraction: options.maxOfferFraction,
       isPaused: this.#paused,
       roleSorter: options.roleSorter,
@@ -566,7 +564,7 @@ export class HierarchicalAllocator implements Allocator {
 
   #chargeUsed(agent: AgentState, frameworkId: string, resources: Resources): void {
     this.#isQuotaOfRunStale = true;
-    this.claims.suspend(agent);
+    this.sharing.suspend(agent);
     for (const [role, part] of resources.byAllocationRole())
       this.#ledger.chargeKnown(agent, this.#ledger.getOrCreateClient(frameworkId, role), part.unallocated());
     this.#ledger.markAllocated(agent, resources);

@@ -215,3 +215,9 @@ export class ClusterTotals {
     this.version++;
   }
 }
+
+/** Adds (1) or subtracts (-1) the scalars of `resources`. */
+export function addScalars(sum: Quantities, names: ScalarNameIndex, resources: Resources, sign: 1 | -1): void {
+  for (const { kind, milli } of resources.entries)
+    if (kind.type === 'SCALAR') sum.add(kind.standard >= 0 ? kind.standard : names.indexOf(kind.name), sign * milli);
+}

@@ -8,6 +8,7 @@ import type { Ledger } from '../allocator/ledger.js';
 import { Quantities } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
 import { isStrictSubroleOf } from '../resources/roles.js';
+import type { Tenants } from '../sharing/tenant.js';
 import type { Claim, ClaimPlacement, ClaimRank } from './claim.js';
 import type { ClaimBlocker } from './types.js';
 
@@ -55,6 +56,17 @@ export function findAdmissionBlocker(
   if (spare < 0) return 'FAIR_SHARE';
   const ahead = others.filter((other) => other.client === client && other.position <= claim.position);
   return spare < ledger.dominantShare(demandOf(ledger, ahead)) ? 'OTHER_CLAIMS' : undefined;
+}
+
+/**
+ * Whether a claim above the fair share is served as its tenant's one extra task. An update needs that, and so does a
+ * gang in a role whose share only services or other frameworks use.
+ */
+export function mayExceedShare(tenants: Tenants, { request }: Claim, nowMs: number): boolean {
+  const tenant = tenants.of(request.frameworkId, request.role);
+  return (
+    (request.isLongRunning === true || (request.together && tenant.batchTasks === 0)) && tenant.mayTakeExtra(nowMs)
+  );
 }
 
 export function listLimitedResources(ledger: Ledger, { client, remaining, request }: Claim): readonly string[] {

@@ -83,7 +83,7 @@ export class AgentSearch {
   consider(agent: AgentState): void {
     const { claim } = this;
     const hold = this.context.holds.get(agent);
-    const unused = claim.piece.measure(agent.total, agent.allocated);
+    const unused = claim.piece.measure(agent.total, agent.occupied);
     if (!this.#improves(this.#position(agent, hold, unused, 1))) return;
     const fitEmpty = claim.countFitting(agent, Resources.empty);
     if (fitEmpty === 0 || !claim.accepts(agent)) return;

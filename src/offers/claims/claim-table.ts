@@ -11,20 +11,22 @@ import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { compileConstraintGroups } from '../allocator/offer-constraints.js';
 import { Resources } from '../resources/resources.js';
+import type { Tenants } from '../sharing/tenant.js';
 import {
   countFairPieces,
   findAdmissionBlocker,
   fitsQuota,
   headroomOfOthers,
   listLimitedResources,
+  mayExceedShare,
   quotaDemand,
   rankClaim,
   spareHeadroom,
   spareOrdinary,
 } from './admission.js';
 import { AgentSearch } from './agent-search.js';
+import { updatePauses } from './awaited-tasks.js';
 import { Claim, type ClaimPlacement, compareClaims, Hold } from './claim.js';
-import { FairShareGuard, updatePauses } from './hold-limits.js';
 import { type ClaimDecisions, Holding } from './holding.js';
 import type { AllocatorClaims, ClaimBlocker, ClaimKey, ClaimRequest, ClaimStatus } from './types.js';
 
@@ -64,9 +66,10 @@ export class ClaimTable implements AllocatorClaims {
   constructor(
     private readonly ledger: Ledger,
     minimum: MinAllocatable,
+    private readonly tenants: Tenants,
     private readonly hasMaintenance: (agentId: string) => boolean,
   ) {
-    this.#holding = new Holding(ledger, minimum, new FairShareGuard(ledger, this.#byClient));
+    this.#holding = new Holding(ledger, minimum);
   }
 
   get holds(): ReadonlyMap<AgentState, Hold> {
@@ -76,6 +79,11 @@ export class ClaimTable implements AllocatorClaims {
   /** Whether a run can ignore claims. */
   get isIdle(): boolean {
     return this.#claims.size === 0 && this.#freedAgentIds.size === 0 && this.#pass === undefined;
+  }
+
+  /** Whether the client has a claim, or without one, whether any client has. */
+  hasClaims(client?: FrameworkRoleClient): boolean {
+    return ((client === undefined ? this.#claims : this.#byClient.get(client))?.size ?? 0) > 0;
   }
 
   // The caller's interface.
@@ -165,7 +173,7 @@ export class ClaimTable implements AllocatorClaims {
     if (claim === undefined || plan === undefined) return false;
     if (plan.size > 0) this.#place(claim, plan);
     for (const hold of claim.holds.values()) hold.pinned = plan.get(hold.agent) ?? 0;
-    updatePauses(claim, this.#nowMs);
+    updatePauses(this.ledger, claim, this.#nowMs);
     claim.revision++;
     this.#toReview.add(claim);
     return true;
@@ -240,6 +248,7 @@ export class ClaimTable implements AllocatorClaims {
     claim.isBackfilled = hold.acceptedPieces === 0;
     if (claim.isBackfilled) return;
     const pieces = Math.min(hold.acceptedPieces, hold.pieces, claim.remaining);
+    if (claim.isExtra) this.tenants.of(claim.request.frameworkId, claim.request.role).takeExtra(this.#nowMs);
     claim.launched += pieces;
     claim.fairPieces -= pieces;
     if (claim.fairPieces <= 0) claim.blocker = 'FAIR_SHARE';
@@ -291,7 +300,7 @@ export class ClaimTable implements AllocatorClaims {
     }
     for (const claim of [...(agentIds === undefined ? this.#claims.values() : this.#toServe)]) {
       this.#toServe.delete(claim);
-      updatePauses(claim, this.#nowMs);
+      updatePauses(this.ledger, claim, this.#nowMs);
       for (const hold of claim.holds.values()) this.#fill(hold);
       this.#takeQuotaOfLaterClaims(claim);
       this.#holding.serve(claim, agentIds, this.#nowMs);
@@ -344,7 +353,9 @@ export class ClaimTable implements AllocatorClaims {
     else {
       const blocker = findAdmissionBlocker(this.ledger, claim, result, this.#claims.values());
       const isUnwanted = this.#nowMs - (claim.freeSinceMs ?? Infinity) >= UNWANTED_AFTER_MS;
-      if (blocker === undefined || (blocker === 'FAIR_SHARE' && isUnwanted)) this.#place(claim, result);
+      claim.isExtra = blocker === 'FAIR_SHARE' && mayExceedShare(this.tenants, claim, this.#nowMs);
+      if (blocker === undefined || claim.isExtra || (blocker === 'FAIR_SHARE' && isUnwanted))
+        this.#place(claim, result);
       else this.#block(claim, blocker);
     }
     yield claim.holds.size * HOLD_COST;
@@ -355,7 +366,7 @@ export class ClaimTable implements AllocatorClaims {
     if (typeof result === 'string' || !claim.request.together || claim.request.position === undefined) return false;
     return [...result].every(
       ([agent, pieces]) =>
-        (this.#holds.get(agent)?.claim ?? claim) === claim && claim.countFitting(agent, agent.allocated) >= pieces,
+        (this.#holds.get(agent)?.claim ?? claim) === claim && claim.countFitting(agent, agent.occupied) >= pieces,
     );
   }
 
@@ -365,7 +376,7 @@ export class ClaimTable implements AllocatorClaims {
     for (const agent of grown) {
       const hold = this.#holds.get(agent);
       const isOwnOrFree = hold === undefined || hold.claim === claim;
-      if (isOwnOrFree && claim.countFitting(agent, agent.allocated) > (hold?.pieces ?? 0)) free.push(agent);
+      if (isOwnOrFree && claim.countFitting(agent, agent.occupied) > (hold?.pieces ?? 0)) free.push(agent);
       yield AGENT_COST;
     }
     if (free.length === 0 || !claim.isPlaced || !this.#isMovable(claim)) return;

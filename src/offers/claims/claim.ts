@@ -46,11 +46,16 @@ export class Claim {
    * not.
    */
   freeSinceMs: number | undefined;
+  /** Whether the claim is served above the fair share, as its tenant's extra task. */
+  isExtra = false;
   /** Increases with each change that invalidates a search in progress. */
   revision = 0;
   /** The start and the timeout of the current attempt to wait for tasks with no known end. */
   holdingSinceMs: number | undefined;
   timeoutMs = HOLD_TIMEOUT.firstMs;
+  /** The start of the first attempt, and the `revision` at which the awaited tasks were last read. */
+  firstHeldAtMs: number | undefined;
+  awaitedAtRevision: number | undefined;
   /** The agents on which tasks with no known end have outlasted the timeout, and when that was last seen. */
   readonly overdueAgents = new Map<AgentState, number>();
 
@@ -166,11 +171,12 @@ export class Claim {
 }
 
 /**
- * Whether a batch claim with an extended timeout must give way to `other`, a claim for long-running work. The tasks
- * that it waits for may be those of a redeployed service, which never finish.
+ * Whether a batch claim must give way to `other`, a claim for long-running work. Within a role, the claimant's order
+ * applies until the timeout has been extended.
  */
 function yieldsToService(claim: Claim, other: Claim): boolean {
-  return claim.isExtended && claim.request.isLongRunning !== true && other.request.isLongRunning === true;
+  const isOrdered = claim.client === other.client && !claim.isExtended;
+  return !isOrdered && claim.request.isLongRunning !== true && other.request.isLongRunning === true;
 }
 
 /** Orders guaranteed claims first, then by ascending position and share, then oldest first. */
@@ -188,7 +194,6 @@ interface HoldOffer {
   readonly held: Resources;
   /** The number of ready pieces in the offer. It is 0 for backfill. */
   readonly pieces: number;
-  readonly atMs: number;
 }
 
 export class Hold {
@@ -213,12 +218,6 @@ export class Hold {
   lastShortfall = Number.POSITIVE_INFINITY;
   /** Whether holding is paused: the agent remains assigned to the claim, but none of its resources are held. */
   isPaused = false;
-  /**
-   * `sharedAtMs` is when the held resources were last offered to another framework, or offers were rescinded for that
-   * purpose. `offeredAtMs` is when each client was last offered them.
-   */
-  sharedAtMs = Number.NEGATIVE_INFINITY;
-  readonly offeredAtMs = new WeakMap<FrameworkRoleClient, number>();
 
   constructor(
     readonly claim: Claim,
@@ -244,14 +243,20 @@ export class Hold {
     return (this.offer?.pieces ?? 0) > 0;
   }
 
-  /** The amounts on the agent that no task uses. */
+  /** The amounts on the agent that no task uses, and that are not kept for a framework. */
   get unused(): readonly number[] {
-    return this.claim.piece.measure(this.agent.total, this.agent.allocated);
+    return this.claim.piece.measure(this.agent.total, this.agent.occupied);
   }
 
   /** Whether `amounts` covers one piece, or all pieces of this hold if they must start together. */
   isEnough(amounts: readonly number[]): boolean {
     return this.claim.piece.countIn(amounts) >= (this.claim.request.together ? this.pieces : 1);
+  }
+
+  /** The shortfall that tasks cause. Unlike `shortfall`, it ignores what is kept for frameworks. */
+  get taskShortfall(): number {
+    const { piece } = this.claim;
+    return piece.shortfall(piece.measure(this.agent.total, this.agent.allocated), this.pieces);
   }
 
   get shortfall(): number {

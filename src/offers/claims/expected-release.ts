@@ -8,8 +8,12 @@ export interface TimedUse {
   readonly endsAtMs: number;
 }
 
-export function toRunningUse(use: TimedUse & { readonly startedAtMs: number }, nowMs: number): RunningUse {
-  return { resources: use.resources, ageMs: nowMs - use.startedAtMs, leftMs: use.endsAtMs - nowMs };
+export function toRunningUse(
+  use: TimedUse & { readonly frameworkId: string; readonly startedAtMs: number },
+  nowMs: number,
+): RunningUse {
+  const { endsAtMs, frameworkId, resources, startedAtMs } = use;
+  return { frameworkId, resources, ageMs: nowMs - startedAtMs, leftMs: endsAtMs - nowMs };
 }
 
 /** Returns the uses that terminate until the pieces fit, in that order, or undefined if all of them do not suffice. */

@@ -44,6 +44,7 @@ export interface ClaimRequest extends ClaimKey {
 
 /** A task or an executor that a claim may wait for. */
 export interface RunningUse {
+  readonly frameworkId: string;
   readonly resources: Resources;
   /** The time since its launch. Infinity if that is unknown. */
   readonly ageMs: number;
@@ -101,11 +102,13 @@ export interface ClaimStatus extends ClaimKey {
   readonly agents: readonly ClaimedAgent[];
 }
 
-/** A request to rescind the offers on an agent without filters, and then to run an allocation for the agent. */
+/** A request to rescind the offers on an agent, and then to run an allocation for the agent. */
 export interface ClaimRescind {
   readonly agentId: string;
   /** The framework and role whose offers stay. If undefined, all offers are rescinded. */
   readonly except: ClaimKey | undefined;
+  /** A framework that gets the default filter, as if it had declined. DRF might otherwise return the whole offer to it. */
+  readonly declinedBy?: string | undefined;
 }
 
 export interface AllocatorClaims {

@@ -107,9 +107,13 @@ function addAmountReasons(
     codes.push('FILTERED');
 }
 
-/** Returns the agent's free resources that are visible to the client. */
-export function visibleFreeResources({ minimum }: ExplainQueryContext, { agent, client }: AgentClientPair): Resources {
-  return resourcesVisibleToClient(agent, client, agent.traits(minimum), undefined);
+/** Returns the agent's free resources that are visible to the client, and those that are kept for it. */
+export function visibleFreeResources(
+  { keeps, minimum }: ExplainQueryContext,
+  { agent, client }: AgentClientPair,
+): Resources {
+  const free = resourcesVisibleToClient(agent, client, agent.traits(minimum), undefined);
+  return keeps.get(agent)?.reduce((sum, keep) => (keep.client === client ? sum.add(keep.held) : sum), free) ?? free;
 }
 
 function availabilityReason(
@@ -138,18 +142,20 @@ function availabilityReason(
   return isRequestMet(request, withOffered) ? 'OFFERED' : 'IN_USE';
 }
 
-/** Whether the request fails only because of what is held for a claim, or is on offer to another claimant. */
+/** Whether the request fails only because of what is held for a claim or kept for a framework, or is on offer to its holder. */
 function isClaimed(
-  { holds, query }: ExplainQueryContext,
+  { holds, keeps, query }: ExplainQueryContext,
   { agent, client }: AgentClientPair,
   request: ResourceRequest,
 ): boolean {
   const hold = holds.get(agent);
-  if (hold === undefined) return false;
+  if (hold === undefined && !keeps.has(agent)) return false;
   const unused = agent.total
     .subtract(agent.allocated.unallocated())
     .filter((entry) => isResourceVisible(client, entry));
-  const rest = unused.subtract(hold.claim.client === client ? hold.held : hold.secured);
+  const kept = (keeps.get(agent) ?? []).flatMap((keep) => (keep.client === client ? [] : keep.secured));
+  const claimed = hold === undefined ? [] : [hold.claim.client === client ? hold.held : hold.secured];
+  const rest = unused.subtract(Resources.sum([...kept, ...claimed]));
   // If the query names no resources, report a claim that holds most of the unused resources, even though the remainder
   // is still offered.
   const isMostlyHeld = ['cpus', 'mem', 'gpus'].some((name) => 2 * rest.scalarMilli(name) < unused.scalarMilli(name));

@@ -6,6 +6,7 @@ import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import type { AgentPredicate } from '../allocator/offer-constraints.js';
 import type { AllocationRunQuotaState } from '../allocator/quota-run.js';
 import type { Hold } from '../claims/claim.js';
+import type { Keep } from '../sharing/keeps.js';
 import { buildResourceRequest, type ResourceRequest } from './resource-request.js';
 import type { ExplainMasterState, ExplainQuery } from './types.js';
 
@@ -18,6 +19,9 @@ export interface ExplainContext {
   /** If undefined, an offer may contain a whole agent. */
   readonly maxOfferFraction: number | undefined;
   readonly holds: ReadonlyMap<AgentState, Hold>;
+  /** Whether the rules of sharing with batch work apply. */
+  readonly isBatchWaiting: boolean;
+  readonly keeps: ReadonlyMap<AgentState, readonly Keep[]>;
   readonly isPaused: boolean;
   readonly roleSorter: 'drf' | 'random';
   readonly frameworkSorter: 'drf' | 'random';

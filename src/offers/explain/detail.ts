@@ -47,7 +47,7 @@ export function buildReasonDetail(
     case 'OFFER_FRACTION':
       return fractionDetail(context, pair);
     case 'IN_USE':
-      return withLoans(context, pair, heldDetail(context, code, pair));
+      return withTurns(context, pair, withLoans(context, pair, heldDetail(context, code, pair)));
     case 'OFFERED':
       return heldDetail(context, code, pair);
     case 'CLAIMED':
@@ -61,7 +61,7 @@ export function buildReasonDetail(
       return { code, shortages: findResourceShortfalls(minimum, visibleFreeResources(context, pair)) };
     }
     case 'FILTERED':
-      return filterDetail(context, pair);
+      return withTurns(context, pair, filterDetail(context, pair));
     default:
       return { code };
   }
@@ -134,15 +134,28 @@ function heldDetail(context: ExplainQueryContext, code: 'IN_USE' | 'OFFERED', pa
   return { code, shortages, holders: listed, sinceUnixMs, ...(isOwn ? { isOwn } : {}) };
 }
 
+function withTurns(context: ExplainQueryContext, { client }: AgentClientPair, detail: ReasonDetail): ReasonDetail {
+  const getsTurns = context.isBatchWaiting && context.query.frameworkId !== undefined && !client.isBuiltInScheduler;
+  return getsTurns ? { ...detail, getsTurns } : detail;
+}
+
 function claimedDetail(context: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {
-  const { claim, secured } = assertPresent(context.holds.get(pair.agent), 'a claimed agent must have a hold');
-  const { frameworkId, role } = claim.request;
-  const frameworkName = context.masterState.findFrameworkName(frameworkId);
+  const hold = context.holds.get(pair.agent);
+  const holderOf = ({ frameworkId, role }: AgentClientPair['client'], resources: Resources): ResourceHolder => ({
+    frameworkId,
+    frameworkName: context.masterState.findFrameworkName(frameworkId),
+    role: role.path,
+    resources,
+  });
+  const kept = (context.keeps.get(pair.agent) ?? [])
+    .filter(({ client, secured }) => client !== pair.client && !secured.isEmpty)
+    .map(({ client, purpose, secured }) => ({ ...holderOf(client, secured), keptFor: purpose }));
+  const claimed = hold && { ...holderOf(hold.claim.client, hold.secured), claimName: hold.claim.request.name };
   const request = resourceRequestForClient(context, pair.client);
   return {
     code: 'CLAIMED',
     shortages: findResourceShortfalls(request, visibleFreeResources(context, pair)),
-    holders: [{ frameworkId, frameworkName, role, resources: secured, claimName: claim.request.name }],
+    holders: [...kept, ...(claimed === undefined ? [] : [claimed])],
   };
 }
 
@@ -179,13 +192,15 @@ function offerHolders(
 }
 
 function taskHolders(
-  { masterState, ledger, holds }: ExplainQueryContext,
+  { masterState, ledger, holds, keeps }: ExplainQueryContext,
   { agent }: AgentClientPair,
 ): readonly ResourceHolder[] {
   const offers: ResourceHolder[] = Array.from(masterState.offersOn(agent.id));
   const hold = holds.get(agent);
   // Held resources are charged like an offer, and no task uses them.
   if (hold !== undefined) offers.push({ ...hold.claim.request, resources: hold.held });
+  for (const { client, held } of keeps.get(agent) ?? [])
+    offers.push({ frameworkId: client.frameworkId, role: client.role.path, resources: held });
   if (offers.length === 0)
     return holdersOf(masterState, agent, ledger.clients, (held, used) => held.subtract(held.subtract(used)));
   const offeredTo = (holder: ResourceHolder) =>

@@ -34,6 +34,9 @@ export interface ReasonMessageContext {
   readonly frameworkId: string | undefined;
 }
 
+const TURNS_ADVICE =
+  ' Beside batch work, the master collects resources for a framework up to its fair share. For more, give its role a quota guarantee.';
+
 /** Short labels for the per-reason agent counts in the summary. */
 export const REASON_LABELS: Readonly<Partial<Record<ExplainReasonCode, string>>> = {
   AVAILABLE: 'free',
@@ -228,14 +231,16 @@ export function recommendedStepFor(
       );
     case 'IN_USE':
       return step(
-        `Wait for tasks to finish, or free ${missingText(detail.shortages)} on ${best}.`,
+        `Wait for tasks to finish, or free ${missingText(detail.shortages)} on ${best}.${detail.getsTurns ? TURNS_ADVICE : ''}`,
         sh`mesoctl task list --filter host==${best}`,
       );
     case 'OFFERED':
       return offeredStep(context);
     case 'CLAIMED':
       return step(
-        `Wait until the work that has claimed ${best} has run, or add agents.`,
+        detail.holders?.[0]?.keptFor === undefined
+          ? `Wait until the work that has claimed ${best} has run, or add agents. A role with a quota guarantee goes first.`
+          : 'Wait until that framework has launched or its time is up, which takes at most 6 minutes for a replacement. A quota guarantee takes precedence.',
         'mesoctl offer claims',
         sh`mesoctl task list --filter host==${best}`,
       );
@@ -252,7 +257,9 @@ export function recommendedStepFor(
     case 'BELOW_MINIMUM':
       return step(`Wait for tasks to finish on ${best}, or lower --min-allocatable-resources.`, ...onAgent);
     case 'FILTERED':
-      return step(`Wait${untilText(detail, context)}, or have the framework send REVIVE.`);
+      return step(
+        `Wait${untilText(detail, context)}, or have the framework send REVIVE.${detail.getsTurns ? TURNS_ADVICE : ''}`,
+      );
     case 'DRF_ORDER':
       return detail.isDrawn === true
         ? step('Wait: frameworks are chosen at random by weight.', 'mesoctl role list')
@@ -490,6 +497,10 @@ function usedText(holders: readonly ResourceHolder[] | undefined): string {
 function claimText(holder: ResourceHolder | undefined, host: string): string {
   if (holder === undefined) return '';
   const subject = isBuiltIn(holder) ? 'an app or job' : holderName(holder);
+  if (holder.keptFor !== undefined) {
+    const why = holder.keptFor === 'turn' ? 'is offered them before batch work' : 'may replace a task that has ended';
+    return `: ${formatResourceAmounts(holder.resources)} on ${host} are kept for ${subject} in role ${holder.role}, which ${why}`;
+  }
   const work = holder.claimName ? ` for ${holder.claimName}` : '';
   return `: ${subject} in role ${holder.role} has claimed ${formatResourceAmounts(holder.resources)} on ${host}${work}`;
 }

@@ -39,7 +39,7 @@ export type ExplainReasonCode =
   | 'OFFER_FRACTION'
   | 'IN_USE'
   | 'OFFERED'
-  /** The resources are held for a claim. */
+  /** The resources are held for a claim, or kept for another framework. */
   | 'CLAIMED'
   // The role's quota.
   | 'QUOTA_LIMIT'
@@ -99,6 +99,8 @@ export interface ResourceHolder {
   readonly resources: Resources;
   /** The name of the workload whose claim holds the resources. */
   readonly claimName?: string | undefined;
+  /** Set if the resources are kept for the replacement of a task, or collected in the framework's turn. */
+  readonly keptFor?: 'replacement' | 'turn' | undefined;
   /** Set if the resources are in an outstanding offer. */
   readonly offerId?: string | undefined;
   readonly sinceUnixMs?: number | undefined;
@@ -148,6 +150,8 @@ export interface ReasonDetail {
   /** DRF_ORDER: the frameworks that are served earlier, in order. `own` is the queried framework's position. */
   readonly ahead?: readonly ShareRank[] | undefined;
   readonly own?: ShareRank | undefined;
+  /** Whether the queried framework competes with batch work, and so gets turns. */
+  readonly getsTurns?: boolean | undefined;
   /** Whether the queried framework itself holds the offer. */
   readonly isOwn?: boolean | undefined;
   /** DRF_ORDER: the sorter is weighted random, so there is no fixed order. */

@@ -98,6 +98,8 @@ it.each(['framework', 'app', 'job'] as const)('why %s names a claim that leaves 
   const sim = new MasterSimulation([4, 4]);
   sim.advance(1_000);
   sim.master.run('c', 0, 'service', { resources: cpusMem(0.5, 128) });
+  // Without a guarantee, the claim would give way to the app and to the framework below its fair share.
+  sim.master.quota('b', { guarantee: 7.6 });
   sim.master.claim('b', 3.8, { name: 'train', count: 2, together: true });
   const claimant = sim.master.scheduler('b');
   claimant.decline(claimant.takeOffers(), 600);

@@ -83,7 +83,7 @@ describe('a reservation of the built-in scheduler', () => {
       return made;
     });
     cluster.finish(task);
-    offers.push(...cluster.run(1));
+    offers.push(...cluster.run(1000));
     expect(new Set(offers.map(({ claim }) => claim ?? 'shared'))).toEqual(new Set(['backfill', 'shared', 'ready']));
     expect(String(sumOf(offers).reserved())).toBe('{}');
   });

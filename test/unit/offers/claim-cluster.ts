@@ -3,6 +3,7 @@ import type { Allocator, AllocatorOptions, OfferDecision } from '../../../src/of
 import { toRunningUse } from '../../../src/offers/claims/expected-release.js';
 import type { ClaimKey, ClaimRequest } from '../../../src/offers/claims/types.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
+import type { TaskOutcome } from '../../../src/offers/sharing/types.js';
 import { newAllocator, res } from './fixtures.js';
 
 interface Task extends OfferDecision {
@@ -44,8 +45,10 @@ export class ClaimCluster {
   slice(budget?: number, agentIds?: ReadonlySet<string>) {
     const result = this.allocator.allocate(agentIds, this.nowMs, budget);
     for (const offer of result.offers) this.offers.add(offer);
-    for (const { agentId, except } of result.rescinds ?? [])
+    for (const { agentId, declinedBy, except } of result.rescinds ?? []) {
+      this.declineAll((offer) => offer.agentId === agentId && offer.frameworkId === declinedBy, 5000);
       this.declineAll((offer) => offer.agentId === agentId && (except === undefined || !isOf(except, offer)));
+    }
     return result;
   }
 
@@ -65,7 +68,7 @@ export class ClaimCluster {
     this.allocator.offerEnded(offer.frameworkId, offer);
     if (!used.isEmpty) {
       this.allocator.transitionOfferedToAllocated(offer.agentId, resources);
-      this.tasks.add({ ...offer, resources, isLongRunning, startedAtMs: this.nowMs });
+      this.#add({ ...offer, resources, isLongRunning, startedAtMs: this.nowMs });
     }
     const refuse = refuseMs === 0 ? undefined : { untilMs: this.nowMs + refuseMs };
     this.allocator.recoverResources({
@@ -90,12 +93,21 @@ export class ClaimCluster {
       startedAtMs: this.nowMs,
     };
     this.allocator.addAllocated(key.frameworkId, agentId, task.resources);
-    this.tasks.add(task);
+    this.#add(task);
     return task;
   }
 
-  finish(task: Task): void {
+  #add(task: Task): void {
+    this.tasks.add(task);
+    this.allocator.sharing.onTaskAdded({ ...task, name: '' }, this.nowMs);
+    this.allocator.sharing.countUse(task.frameworkId, task.resources, 1);
+  }
+
+  finish(task: Task, outcome: TaskOutcome = 'finished'): void {
+    const { sharing } = this.allocator;
     this.tasks.delete(task);
+    sharing.onTaskEnded({ ...task, name: '' }, { outcome, ranMs: this.nowMs - task.startedAtMs }, this.nowMs);
+    sharing.countUse(task.frameworkId, task.resources, -1);
     this.allocator.recoverResources({ ...task, allocated: true });
   }
 }

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { describe, it } from 'vitest';
 import type { OfferDecision } from '../../../src/offers/allocator/allocator.js';
+import type { HierarchicalAllocator } from '../../../src/offers/allocator/hierarchical-allocator.js';
 import type { ClaimKey, ClaimRequest } from '../../../src/offers/claims/types.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
+import { KEEP_MS } from '../../../src/offers/sharing/types.js';
 import { ClaimCluster, isOf, sumOf } from './claim-cluster.js';
 import { agent, framework, NO_USE, res } from './fixtures.js';
 
@@ -18,8 +20,8 @@ const TASKS = ['cpus:1;mem:64', 'cpus:2;ports:[1-2]', 'cpus:3;cpus(eng):2;mem:25
 const ROLES: Readonly<Record<string, string[]>> = { f0: ['eng/a', 'ops'], f1: ['eng/b'], f2: ['ops', 'eng'] };
 const KEYS = Object.entries(ROLES).flatMap(([frameworkId, roles]) => roles.map((role) => ({ frameworkId, role })));
 const AGENTS = ['a0', 'a1', 'a2', 'a3'];
-/** No hold is shared or paused before this time, unless it waits for a long-running task. */
-const EXCLUSIVE_MS = 90_000;
+/** No hold is paused before this time, unless it waits for a long-running task. */
+const FIRST_ATTEMPT_MS = 600_000;
 const QUOTA_ROLES = ['eng', 'ops'];
 
 const pick = <Item>(items: readonly Item[], n: number) => items[n % items.length] as Item;
@@ -42,6 +44,10 @@ class Model extends ClaimCluster {
   clear(matches: (item: OfferDecision) => boolean): void {
     this.declineAll(matches);
     for (const task of this.tasks) if (matches(task)) this.finish(task);
+  }
+
+  get keeps() {
+    return [...(this.allocator as HierarchicalAllocator).sharing.keeps.byAgent.values()].flat();
   }
 
   statuses() {
@@ -69,14 +75,18 @@ class Model extends ClaimCluster {
       const ready = result.offers.filter((offer) => offer.claim === 'ready' && isOf(key, offer));
       if (together && ready.length > 0)
         assert(sumOf(ready).scalar('cpus') >= count * cpus, 'a gang is offered in part');
-      // Quota can keep a claim from holding what is free, and so can the limits of holding.
+      // Quota can keep a claim from holding what is free, and so can a pause.
       const hasLongRunning = [...this.tasks].some(({ isLongRunning }) => isLongRunning);
-      if (this.limits.size > 0 || this.nowMs >= (hasLongRunning ? 5000 : EXCLUSIVE_MS)) continue;
+      if (this.limits.size > 0 || this.nowMs >= (hasLongRunning ? 5000 : FIRST_ATTEMPT_MS)) continue;
       const lacking = agents
         .filter(({ held, pieces }) => held.scalar('cpus') < pieces * cpus)
         .map(({ agentId }) => agentId);
       const leaked = result.offers.filter(
-        (offer) => !isOf(key, offer) && lacking.includes(offer.agentId) && this.offers.has(offer),
+        (offer) =>
+          !isOf(key, offer) &&
+          lacking.includes(offer.agentId) &&
+          this.offers.has(offer) &&
+          !this.keeps.some((keep) => keep.offer?.resources === offer.resources),
       );
       assert.equal(sumOf(leaked).allocatableTo(key.role).scalar('cpus'), 0, 'claimed cpus went to another framework');
     }
@@ -93,10 +103,16 @@ class Model extends ClaimCluster {
 
   /** Checks the accounting between runs. */
   checkSums(): void {
-    const holds = AGENTS.flatMap((agentId) => {
+    const claimed = AGENTS.flatMap((agentId) => {
       const hold = this.allocator.claims.heldOn(agentId);
       return hold === undefined ? [] : [{ ...hold, agentId }];
     });
+    const kept = this.keeps.map(({ agent, client, held }) => ({
+      agentId: agent.id,
+      role: client.role.path,
+      resources: held,
+    }));
+    const holds = [...claimed, ...kept];
     for (const [id, { total, available }] of this.allocator.snapshot().agents) {
       const taken = sumOf([...this.tasks, ...this.offers, ...holds].filter(({ agentId }) => agentId === id));
       assert(taken.add(available).equals(total), `${id} lost or gained resources`);
@@ -167,7 +183,8 @@ const STEPS = {
     model.answer(offer, task.subtract(task.subtract(offer.resources.unallocated())), pick([0, 5000], b), b % 7 === 0);
   },
   decline: (model, a, b) => model.declineAll((offer) => isOf(pick(KEYS, a), offer), pick([0, 5000, 1e9], b)),
-  finish: (model, a) => model.tasks.size > 0 && model.finish(pick([...model.tasks], a)),
+  finish: (model, a, b) =>
+    model.tasks.size > 0 && model.finish(pick([...model.tasks], a), pick(['finished', 'failed', 'killed'] as const, b)),
   agent(model, a, b) {
     const id = pick(AGENTS, a);
     if (b % 4 === 0) return model.allocator.activateAgent(id);
@@ -249,6 +266,8 @@ describe.each([false, true])('claims under random load (quota: %s)', { timeout: 
       for (const key of KEYS) model.allocator.claims.release(key);
       for (const role of QUOTA_ROLES) model.allocator.updateQuota(role, { guarantees: new Map(), limits: new Map() });
       model.limits.clear();
+      model.run();
+      model.declineAll();
       for (const { total, available } of model.allocator.snapshot().agents.values()) assert(available.equals(total));
       model.settle(0);
     });
@@ -257,8 +276,10 @@ describe.each([false, true])('claims under random load (quota: %s)', { timeout: 
   it('are all offered in turn once tasks have finished, unless they can never fit', () => {
     checkSequences(hasQuota, (model) => {
       for (const key of KEYS) model.allocator.claims.pin(key, new Map(), Resources.empty);
-      for (let round = 0; round < 2 * KEYS.length; round++) {
-        model.nowMs += 30_000;
+      // The places of failed tasks expire first.
+      model.nowMs += KEEP_MS.failed;
+      for (let round = 0; round < 12 * KEYS.length; round++) {
+        model.nowMs += 5000;
         model.repeat();
         const ready = model.run().filter(({ claim }) => claim === 'ready');
         model.declineAll();
@@ -352,7 +373,7 @@ class Contest extends ClaimCluster {
 it('limits holding in favour of other work, and still starts a gang amid a stream', { timeout: 900_000 }, () => {
   const property = fc.property(CONTEST, (options) => {
     const { agents, bystander, isReplaced, nodes, services, stream, taskMs } = options;
-    const isShort = taskMs < EXCLUSIVE_MS;
+    const isShort = taskMs < 90_000;
     // Admission refuses a framework that is above its share, which the built-in scheduler handles with its throttle.
     const isEntitled =
       stream === GANG ? bystander === 'absent' : isShort || (2 * nodes < agents && bystander !== 'hoards');

@@ -184,6 +184,8 @@ describe('choosing agents for a claim', () => {
     cluster.run();
     cluster.run(600_000);
     cluster.claim(RIVAL, 'cpus:3');
+    // The next review ends the turn that the rival got before it claimed.
+    cluster.nowMs += 1000;
     expect([cluster.outcome(RIVAL), cluster.outcome()]).toEqual(['ready a0', 'OTHER_CLAIMS']);
   });
 
@@ -225,8 +227,10 @@ describe('held resources', () => {
     expect(lines(cluster.run())).toEqual(['big <- a0 (ml/a): cpus:2']);
     cluster.claim(RIVAL, 'cpus:4');
     expect(cluster.run()).toMatchObject([{ ...RIVAL, claim: 'backfill' }]);
+    // Otherwise this framework, which is below its fair share, would get turns at the held resources.
+    cluster.allocator.suppressRoles('big', []);
     cluster.declineAll(undefined, HOUR_MS);
-    expect(cluster.run(60_000)).toEqual([]);
+    expect(cluster.run(59_000)).toEqual([]);
     const { reasons } = cluster.allocator.explain({ ...SMALL, wanted: res('cpus:1') }, { monotonicMs: 0, unixMs: 0 });
     expect(reasons).toMatchObject([{ code: 'CLAIMED', holders: [RIVAL] }]);
     expect(reasons[0]?.message).toMatch(/rival in role ml\/b has claimed cpus 2/);

@@ -20,6 +20,7 @@ export type MasterCoreConfig = Pick<
   | 'maxOfferFraction'
   | 'claims'
   | 'preemptionGraceMs'
+  | 'longRunningFrameworks'
   | 'offerConstraintsRe2MaxMem'
   | 'offerConstraintsRe2MaxProgramSize'
   | 'agentPingTimeoutMs'

@@ -2,8 +2,10 @@
  * Tracks how much of each agent and each quota limit the scheduler's own tasks use, and which agents each resource
  * profile can use.
  */
+import { groupBy } from '../../../base/group-by.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import { isStrictSubroleOf } from '../../../offers/resources/roles.js';
+import { KEEP_MS } from '../../../offers/sharing/types.js';
 import { hasGpus } from '../../placement/backfill/planner.js';
 import { RoleLimits } from '../../placement/backfill/role-limits.js';
 import { covers, GPU_RESERVE, Timeline, type Use } from '../../placement/backfill/timeline.js';
@@ -19,10 +21,16 @@ const MAX_CACHED_POOLS = 20_000;
 const LIMIT_COST = 4;
 
 type Pool = readonly SchedulerAgent[];
+/** The resources of an instance on an agent. */
+type AppUse = readonly [agentId: string, profile: ResourceProfile];
 
 export class AgentLoads {
   readonly #changedApps = new Set<string>();
-  readonly #instances = new Map<string, readonly (readonly [agentId: string, profile: ResourceProfile])[]>();
+  readonly #instances = new Map<string, readonly AppUse[]>();
+  /** By agent id and app id, the waiting instances that still count where their predecessors ran. */
+  readonly vacancies = new Map<string, Map<string, readonly ResourceProfile[]>>();
+  /** The apps with a timer for the expiry of a vacancy. */
+  readonly #expiring = new Set<string>();
   /** The resources that the apps' instances use, summed by agent id and by role. */
   readonly #ofApps = new Map<string, ScalarMilliAmounts>();
   readonly #ofAppsByRole = new Map<string, ScalarMilliAmounts>();
@@ -38,13 +46,28 @@ export class AgentLoads {
     if (this.#isTracking) this.#changedApps.add(appId);
   }
 
-  countApps({ state }: ServicesContext): void {
+  /** Stops counting a preempted instance at once, so that its place is not kept. */
+  appPreempted(appId: string, agentId: string | undefined): void {
+    const uses = this.#instances.get(appId) ?? [];
+    const use = uses.find(([id]) => id === agentId);
+    if (use === undefined) return;
+    this.#add(...use, -1);
+    this.#instances.set(
+      appId,
+      uses.filter((other) => other !== use),
+    );
+    this.vacancies.get(use[0])?.delete(appId);
+  }
+
+  countApps(context: ServicesContext): void {
+    const { state } = context;
     for (const id of this.#isTracking ? this.#changedApps : state.apps.keys()) {
       const appEntry = state.appEntry(id);
-      const placed = [...(appEntry?.instances.values() ?? [])].flatMap(({ configId, phase, place }) => {
+      const placed: AppUse[] = [...(appEntry?.instances.values() ?? [])].flatMap(({ configId, phase, place }) => {
         const spec = (appEntry?.appOf(configId) ?? appEntry?.app)?.spec;
         return place && spec && phase !== 'waiting' ? [[place.agentId, resourceProfileOf(spec)] as const] : [];
       });
+      placed.push(...this.#keepPlaces(context, id, placed));
       for (const [agentId, profile] of this.#instances.get(id) ?? []) this.#add(agentId, profile, -1);
       for (const [agentId, profile] of placed) this.#add(agentId, profile, 1);
       if (placed.length === 0) this.#instances.delete(id);
@@ -52,6 +75,40 @@ export class AgentLoads {
     }
     this.#changedApps.clear();
     this.#isTracking = true;
+  }
+
+  /**
+   * Returns the places that the app has lost and whose replacements wait. The master keeps them from other roles, but
+   * cannot tell an app from a run in the same role (src/offers/DESIGN.md#sharing-with-batch-work).
+   */
+  #keepPlaces(context: ServicesContext, appId: string, placed: readonly AppUse[]): readonly AppUse[] {
+    const before = this.#instances.get(appId) ?? [];
+    for (const [agentId] of this.vacancies.size === 0 ? [] : before)
+      if (this.vacancies.get(agentId)?.delete(appId) && this.vacancies.get(agentId)?.size === 0)
+        this.vacancies.delete(agentId);
+    const timesLeft = [...(context.state.appEntry(appId)?.instances.values() ?? [])]
+      .filter(({ finished, phase }) => phase === 'waiting' && finished === undefined)
+      .map(({ phaseSince }) => phaseSince + KEEP_MS.failed - context.now.unixMs)
+      .filter((leftMs) => leftMs > 0);
+    const count = Math.min(timesLeft.length, before.length - placed.length);
+    if (count <= 0) return [];
+    const staying = groupBy(placed, ([agentId]) => agentId);
+    const lost = before.filter(([agentId]) => staying.get(agentId)?.pop() === undefined).slice(0, count);
+    for (const [agentId, profile] of lost) {
+      const byApp = this.vacancies.get(agentId) ?? new Map<string, readonly ResourceProfile[]>();
+      this.vacancies.set(agentId, byApp.set(appId, [...(byApp.get(appId) ?? []), profile]));
+    }
+    if (!this.#expiring.has(appId))
+      context.after(
+        timesLeft.reduce((a, b) => Math.min(a, b)),
+        () => {
+          this.#expiring.delete(appId);
+          context.offerManager.appChanged(context, appId);
+          context.offerManager.reconsiderOffers();
+        },
+      );
+    this.#expiring.add(appId);
+    return lost;
   }
 
   #add(agentId: string, { amounts, role }: ResourceProfile, count: number): void {
@@ -137,12 +194,13 @@ export class AgentLoads {
     if (!profile.sparesGpus || capacity.total.gpus === 0) return all;
     const roomy = this.#cached(`roomy ${profile.key}`, () => all.filter((agent) => leavesReserve(profile, agent)));
     let missing = nodes;
-    const fitsBesideApps = (agent: SchedulerAgent) =>
-      covers(
-        sizeOf(agent),
-        buildTaskSize((name) => profile.amounts[name] + (this.#ofApps.get(agent.id)?.[name] ?? 0)),
-      );
+    const fitsBesideApps = (agent: SchedulerAgent) => covers(this.roomBesideApps(agent), profile.amounts);
     return roomy !== all && roomy.some((agent) => fitsBesideApps(agent) && --missing === 0) ? roomy : all;
+  }
+
+  roomBesideApps(agent: SchedulerAgent): ScalarMilliAmounts {
+    const [size, apps] = [sizeOf(agent), this.#ofApps.get(agent.id)];
+    return buildTaskSize((name) => size[name] - (apps?.[name] ?? 0));
   }
 
   #cached(key: string, list: () => Pool): Pool {

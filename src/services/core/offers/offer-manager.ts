@@ -138,6 +138,10 @@ export class OfferManager implements OfferHandler {
     this.#changed(appId, roleDemand);
   }
 
+  appPreempted(appId: string, agentId: string | undefined): void {
+    this.plans.loads.appPreempted(appId, agentId);
+  }
+
   /** Re-evaluates held offers and revives declined ones, because the reason for declining them may no longer apply. */
   reconsiderOffers(roles: Iterable<string> = this.#demand.roles): void {
     this.#hasNewDemand = true;
@@ -249,9 +253,12 @@ export class OfferManager implements OfferHandler {
     const claims = this.claims.forPlacement(context);
     const offeredRoles = new Set(offers.map(roleOf));
     const planned = [...this.plans.byRole].filter(([role]) => offeredRoles.has(role));
-    const plans = new Map(
-      planned.map(([role, plan]) => [role, plan.createGuard((key) => this.claims.pinsOf(role, key))]),
-    );
+    const plans = new Map<string, SlotGuard>();
+    for (const [role, plan] of planned) {
+      const pinsOf = (key: string | undefined) => this.claims.pinsOf(role, key);
+      const readOffered = () => amountsByAgent(offers, role);
+      plans.set(role, plan.createGuard(pinsOf, readOffered));
+    }
     const tasksPerOffer = new Map(
       Array.from(offeredRoles, (role) => [role, this.#demand.tasksPerOffer(context, role)]),
     );

@@ -67,8 +67,8 @@ export class RoleDemandTracker {
   readonly #urgent = new Set<string>();
   readonly #urgentAt = new Map<string, number>();
   readonly #suppressed = new Set<string>();
-  /** The roles whose last REVIVE asked for lent resources. */
-  readonly #borrowing = new Set<string>();
+  /** The roles whose last budget said that runs wait, and whether it asked for lent resources. */
+  readonly #withRuns = new Map<string, boolean>();
   #hasBudgets = false;
 
   get waiting(): Iterable<string> {
@@ -158,7 +158,9 @@ export class RoleDemandTracker {
    */
   restart(hasBudgets: boolean): void {
     this.#hasBudgets = hasBudgets;
-    this.requestRevive(this.#borrowing);
+    this.requestRevive(this.#withRuns.keys());
+    // A new leader knows no budgets, and the next REVIVE repeats that of a role which borrows.
+    for (const role of this.#withRuns.keys()) this.#withRuns.set(role, true);
     this.#refilledAt.clear();
     this.#sampledAt.clear();
   }
@@ -193,6 +195,7 @@ export class RoleDemandTracker {
       if (state.isAwaitingSample === true && this.isSampling(role)) return false;
       state.isAwaitingSample = true;
       budgets.push({ role, offers });
+      this.#withRuns.delete(role);
       this.#sampledAt.set(role, monotonicMs);
       state.sampleDeadlineMs ??= monotonicMs + SAMPLE_TIMEOUT_MS + MS_FOR_EACH_LAUNCH * context.state.launching;
       context.stepAt(state.sampleDeadlineMs);
@@ -205,14 +208,17 @@ export class RoleDemandTracker {
 
   /**
    * Switches the role to offers from all agents. Returns the budget to send, if the master must end a sample or learn
-   * whether the role wants to borrow resources.
+   * whether runs wait in the role and want to borrow resources.
    */
   #askForAll({ offerManager, options }: ServicesContext, role: string): readonly OfferBudget[] {
-    const [wasSampled, wasBorrowing] = [this.#sampledAt.delete(role), this.#borrowing.delete(role)];
-    const borrows = this.#hasBudgets && options.jobs?.queue.hasBorrowers(role) === true;
+    const [wasSampled, wasBorrowing] = [this.#sampledAt.delete(role), this.#withRuns.get(role)];
+    const queue = this.#hasBudgets ? options.jobs?.queue : undefined;
+    const [hasRuns, borrows] = [queue?.roles.includes(role) === true, queue?.hasBorrowers(role) === true];
     if (wasSampled) offerManager.claims.requestReview();
-    if (borrows) this.#borrowing.add(role);
-    return wasSampled || wasBorrowing || borrows ? [{ role, offers: 0, borrows }] : [];
+    if (hasRuns) this.#withRuns.set(role, borrows);
+    else this.#withRuns.delete(role);
+    const isKnown = !wasSampled && !borrows && wasBorrowing === (hasRuns ? false : undefined);
+    return isKnown ? [] : [{ role, offers: 0, borrows, hasRuns }];
   }
 
   /** Returns until when the role's unused offers are worth holding for new demand, in monotonic ms. */

@@ -8,7 +8,7 @@ import { estimateOf, hasGpus, overlaps, planWork, type Slot, type Work } from '.
 import { competeFor, RoleLimits } from '../../placement/backfill/role-limits.js';
 import { type Pins, SlotGuard, slotDurationOf } from '../../placement/backfill/slot-guard.js';
 import { covers, isKnownTime, type Timeline, type Use } from '../../placement/backfill/timeline.js';
-import { SCALAR_NAMES } from '../../placement/capacity.js';
+import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
 import { resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
@@ -70,7 +70,7 @@ export class RolePlan {
   #dueSince = new Map<string, number>();
   readonly #withheld: WithheldResources;
   /** By agent id, when the master expects a claim's resources to be free. */
-  #expected = new Map<string, number | undefined>();
+  #expected = new Map<string, { readonly at: number | undefined; readonly amounts: Work['amounts'] }>();
   /** By claim key, the agents that placement has rejected for a reason that the plan does not model, such as ports. */
   readonly #rejected = new Map<string, { readonly agentIds: ReadonlySet<string>; readonly until: number }>();
   /** True if, since the last `takeNeedForOffers`, a task was denied an offer to protect a slot. */
@@ -201,7 +201,7 @@ export class RolePlan {
     if (this.limits.isExceededBy(need)) return undefined;
     if (pool.length < nodes || refusal === 'always' || (refusal === 'services' && !this.#withheld.isEmpty))
       return undefined;
-    for (const [agentId, at] of claimed ?? []) this.#expected.set(agentId, at);
+    for (const [agentId, at] of claimed ?? []) this.#expected.set(agentId, { at, amounts: profile.amounts });
     const rejected = this.#rejected.get(key)?.agentIds;
     // Plan an app only on the agents that the master holds for it, because it may need ports or disks, which the plan
     // does not model.
@@ -228,9 +228,22 @@ export class RolePlan {
   #timelineOf(agent: SchedulerAgent, added: readonly Use[] = []): Timeline {
     const use = this.#withheld.on(agent.id);
     if (use === undefined) return this.loads.timelineOf(this.context, agent, added);
-    const expectedAt = this.#expected.get(agent.id) ?? 0;
-    const endsAt = expectedAt > this.context.now.unixMs + MIN_TIMER_MS ? expectedAt : use.endsAt;
-    return this.loads.timelineOf(this.context, agent, [...added, { ...use, endsAt }]);
+    const { amounts, at = 0 } = this.#expected.get(agent.id) ?? {};
+    if (amounts === undefined || at <= this.context.now.unixMs + MIN_TIMER_MS)
+      return this.loads.timelineOf(this.context, agent, [...added, use]);
+    if (!this.#withheld.mayBeServices)
+      return this.loads.timelineOf(this.context, agent, [...added, { amounts: use.amounts, endsAt: at }]);
+    // The expected time says nothing about the rest, which may be services. Promises that counted on it would be broken.
+    const room = this.loads.roomBesideApps(agent);
+    const needed = buildTaskSize((name) =>
+      Math.min(use.amounts[name], Math.max(0, use.amounts[name] + amounts[name] - room[name])),
+    );
+    const rest = buildTaskSize((name) => use.amounts[name] - needed[name]);
+    return this.loads.timelineOf(this.context, agent, [
+      ...added,
+      { amounts: needed, endsAt: at },
+      { ...use, amounts: rest },
+    ]);
   }
 
   /* -------------------------------------------------------------- offers */
@@ -282,13 +295,16 @@ export class RolePlan {
     return counts;
   }
 
-  createGuard(pinsOf: (claimKey: string | undefined) => Pins | undefined): SlotGuard {
+  createGuard(pinsOf: (claimKey: string | undefined) => Pins | undefined, readOffered: () => Offered): SlotGuard {
     const { context, loads, ranks } = this;
+    const offered = loads.vacancies.size === 0 ? undefined : readOffered();
     return new SlotGuard({
       now: context.now.unixMs,
       slots: this.#slots,
       ranks,
       pinsOf,
+      offeredOn: (agentId) => offered?.get(agentId),
+      vacanciesOn: (agentId) => loads.vacancies.get(agentId),
       readLimits: () => loads.limitsOf(context, this.role),
       timelineOf: (agentId, added) => {
         const agent = context.state.agents.get(agentId);
@@ -412,7 +428,7 @@ export class RolePlan {
       (agent) =>
         this.#withheld.on(agent.id) !== undefined &&
         this.#expected.has(agent.id) &&
-        this.#expected.get(agent.id) === undefined,
+        this.#expected.get(agent.id)?.at === undefined,
     );
     return { ahead, estimatedStartAt: isUnknown ? undefined : estimateOf(slot), plan: this.#describe(slot) };
   }

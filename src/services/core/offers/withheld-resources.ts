@@ -10,8 +10,10 @@ import type { ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { ServicesContext } from '../step/context.js';
 import type { AgentLoads } from './agent-loads.js';
 
+const OUTLAST_MS = 86_400_000;
+
 export class WithheldResources {
-  readonly #byAgent = new Map<string, Use>();
+  readonly #byAgent = new Map<string, { readonly amounts: ScalarMilliAmounts; readonly since: number }>();
   /** By agent id, the last offer and its monotonic time. */
   readonly #lastOffers = new Map<string, { readonly amounts: ScalarMilliAmounts; readonly at: number }>();
 
@@ -21,13 +23,26 @@ export class WithheldResources {
     private readonly readLimits: () => RoleLimits,
   ) {}
 
+  /** False while runs wait in several roles, whose claims and offers then are the likelier cause. */
+  get mayBeServices(): boolean {
+    return (this.context.options.jobs?.queue.roles.length ?? 0) <= 1;
+  }
+
   get isEmpty(): boolean {
     return this.#byAgent.size === 0;
   }
 
-  /** Returns the agent's withheld resources as a task without a time limit. */
+  /**
+   * Returns the agent's withheld resources as a task without a time limit. If it may be a service, it is expected to
+   * outlast every run. A slot that counted on its end would let later runs take the resources that the slot really gets.
+   */
   on(agentId: string): Use | undefined {
-    return this.#byAgent.get(agentId);
+    const known = this.#byAgent.get(agentId);
+    if (known === undefined) return undefined;
+    return {
+      ...known,
+      endsAt: (this.mayBeServices ? this.context.now.unixMs + OUTLAST_MS : known.since) + UNLIMITED_MS,
+    };
   }
 
   /** Whether one of the work's agents has withheld resources, and would have room for it now without them. */
@@ -73,8 +88,8 @@ export class WithheldResources {
         ? 0
         : Math.max(0, Math.min(max?.[name] ?? Infinity, (free?.[name] ?? 0) - (offered?.[name] ?? 0))),
     );
-    const endsAt = this.#byAgent.get(agentId)?.endsAt ?? now.unixMs + UNLIMITED_MS;
-    if (SCALAR_NAMES.some((name) => amounts[name] > 0)) this.#byAgent.set(agentId, { amounts, endsAt });
+    const since = this.#byAgent.get(agentId)?.since ?? now.unixMs;
+    if (SCALAR_NAMES.some((name) => amounts[name] > 0)) this.#byAgent.set(agentId, { amounts, since });
     else this.#byAgent.delete(agentId);
   }
 }

@@ -371,6 +371,8 @@ function handleTerminal(
 ): void {
   const ended = { ...instance, task: buildTaskStatusDetails(status, instance, context.now.unixMs) };
   if (instance.phase !== 'stopping') rememberFailure(context, appEntry, ended, status);
+  if (status.reason === 'REASON_CONTAINER_PREEMPTED')
+    context.offerManager.appPreempted(instance.appId, instance.place?.agentId);
   appEntry.recordAgent(instance, context.now.unixMs);
   appEntry.endedTasks = withEndedTasks(appEntry.endedTasks, buildEndedTasks(instance, status, context.now.unixMs));
   storeApp(context, appEntry);

@@ -98,6 +98,7 @@ export interface ServicesCoreOptions {
 
 /** Holds offers and places waiting instances on them. `OfferManager` implements and documents the methods. */
 export interface OfferHandler {
+  appPreempted(appId: string, agentId: string | undefined): void;
   readonly claims: ClaimHandler;
   readonly plans: { invalidate(): void; outlookOf(run: ClaimCandidate): RunOutlook };
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): void;

@@ -2,8 +2,10 @@
  * Decides, for one placement pass, which launches delay no planned slot. The guard reads the current tasks, so it also
  * works with a plan that predates the pass.
  */
+
+import { SCALAR_NAMES } from '../capacity.js';
 import type { PlacementDemand, PlanGuard } from '../placement.js';
-import { resourceProfileOf } from '../resource-profile.js';
+import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from '../resource-profile.js';
 import { LAUNCH_MS, type Slot } from './planner.js';
 import type { RoleLimits } from './role-limits.js';
 import { type Load, type Timeline, UNLIMITED_MS, type Use } from './timeline.js';
@@ -29,6 +31,9 @@ interface GuardInput {
    */
   gpuRuleOf(demand: PlacementDemand, agentId: string): 'none' | 'reserve' | 'too-small';
   pinsOf(claimKey: string | undefined): Pins | undefined;
+  /** Returns, by app id, the instances whose places on the agent are kept for their replacements. */
+  readonly vacanciesOn?: (agentId: string) => ReadonlyMap<string, readonly ResourceProfile[]> | undefined;
+  readonly offeredOn?: (agentId: string) => ScalarMilliAmounts | undefined;
 }
 
 /** Returns a slot's duration: Infinity for an app's instance, and the time limit plus `LAUNCH_MS` for a run's task. */
@@ -67,7 +72,10 @@ export class SlotGuard implements PlanGuard {
   allows(demand: PlacementDemand, agentId: string): boolean {
     // Work always starts where tasks were preempted for it. Otherwise the victims would restart and be preempted again.
     if ((this.input.pinsOf(demand.traits?.claimKey)?.get(agentId) ?? 0) > 0) return true;
+    const vacancies = this.input.vacanciesOn?.(agentId);
+    if (vacancies?.has(demand.id) === true) return true;
     const profile = resourceProfileOf(demand.spec);
+    if (vacancies !== undefined && !this.#leavesPlaces(demand, agentId, [...vacancies.values()].flat())) return false;
     const gpuRule = profile.sparesGpus ? this.input.gpuRuleOf(demand, agentId) : 'none';
     if (gpuRule === 'too-small') return false;
     const isPlanned = this.isPlannedOn(demand, agentId);
@@ -88,6 +96,21 @@ export class SlotGuard implements PlanGuard {
     append(this.#added, agentId, this.#toUse(demand, resourceProfileOf(demand.spec)));
     this.#timelines.delete(agentId);
     for (const [key, { fits }] of this.#leavesQuota) if (fits) this.#leavesQuota.delete(key);
+  }
+
+  /** Whether a run leaves the places of its role's apps in the offer. A timeline cannot tell, as it lacks other frameworks. */
+  #leavesPlaces(demand: PlacementDemand, agentId: string, places: readonly ResourceProfile[]): boolean {
+    const profile = resourceProfileOf(demand.spec);
+    const own = places.filter(({ role }) => role === profile.role);
+    const offered = own.length === 0 || demand.traits?.isLongRunning ? undefined : this.input.offeredOn?.(agentId);
+    if (offered === undefined) return true;
+    const loads = [profile, ...own, ...(this.#added.get(agentId) ?? [])];
+    const fits = SCALAR_NAMES.every(
+      (name) =>
+        profile.amounts[name] === 0 || loads.reduce((sum, { amounts }) => sum + amounts[name], 0) <= offered[name],
+    );
+    this.hasRefused ||= !fits;
+    return fits;
   }
 
   #isWithinLimits(demand: PlacementDemand): boolean {

@@ -18,6 +18,8 @@ export interface Load {
 export interface Use extends Load {
   /** Infinity for an app's instances. */
   readonly endsAt: number;
+  /** When a use without a limit began, if that is not `UNLIMITED_MS` before `endsAt`. */
+  readonly since?: number;
 }
 
 /** The amounts that are free from `at` until the next step. */
@@ -97,8 +99,8 @@ export class Timeline {
   /** Whether the load fits beside the apps and the tasks without a limit that were launched before `launchedAt`. */
   fitsBesideOlder(load: Load, launchedAt: number): boolean {
     const { now, total, uses } = this;
-    const stays = ({ endsAt }: Use) =>
-      endsAt === Infinity || (!isKnownTime(endsAt, now) && endsAt < launchedAt + UNLIMITED_MS);
+    const stays = ({ endsAt, since = endsAt - UNLIMITED_MS }: Use) =>
+      endsAt === Infinity || (!isKnownTime(endsAt, now) && since < launchedAt);
     return new Timeline(total, uses.filter(stays), now).fits(load, now, now);
   }
 

@@ -71,7 +71,11 @@ export class ClaimCluster {
   }
 
   terminate(...ids: string[]): void {
-    for (const id of ids) this.harness.agents.find(({ tasks }) => tasks.has(id))?.update(id, 'TASK_KILLED');
+    for (const id of ids) {
+      const agent = this.harness.agents.find(({ tasks }) => tasks.has(id));
+      const isKilled = agent?.received('kill_task').some(({ task_id }) => task_id.value === id);
+      agent?.update(id, isKilled ? 'TASK_KILLED' : 'TASK_FINISHED');
+    }
     this.harness.settle();
   }
 

@@ -56,6 +56,7 @@ export const DEFAULT_CONFIG: MasterCoreConfig = {
   allocatorRecoveryTimeoutMs: 600_000,
   claims: true,
   preemptionGraceMs: 120_000,
+  longRunningFrameworks: undefined,
   registryGcIntervalMs: 900_000,
   registryMaxAgentAgeMs: 14 * 24 * 3_600_000,
   registryMaxAgentCount: 102_400,

@@ -59,18 +59,23 @@ export class PreemptionIndex {
    * The tasks that may use lent resources (see `isBorrower`). Insert a task into this set before passing it to `add()`.
    */
   readonly borrowers = new Set<TaskRecord>();
+  /** The tasks for which their own framework has sent KILL. */
+  readonly killedByFramework = new WeakSet<TaskRecord>();
   isRecallScheduled = false;
   readonly #classes = new Map<string, PriorityClass>();
   readonly #classOf = new Map<TaskRecord, PriorityClass>();
   readonly #gangs = new TaskGroups();
   readonly #gangOf = new Map<TaskRecord, string>();
 
-  /** Indexes a task, or updates its entries. `currentPriority` overrides its label. */
-  add(task: TaskRecord, currentPriority = this.#classOf.get(task)?.priority): void {
+  /**
+   * Indexes a task, or updates its entries. `currentPriority` overrides its label. `isMarked` is true if the operator has
+   * marked its framework's tasks as long-running.
+   */
+  add(task: TaskRecord, currentPriority = this.#classOf.get(task)?.priority, isMarked = false): void {
     this.#removeFromClass(task);
     const { labels } = task;
     const longRunning = findLabel(labels, LONG_RUNNING_LABEL);
-    if (longRunning === undefined ? APP_TASK_ID.test(task.id) : longRunning === 'true')
+    if (longRunning === undefined ? isMarked || APP_TASK_ID.test(task.id) : longRunning === 'true')
       this.longRunning.add(task.agentId, task);
     if (labels === undefined && this.preemptibleRoles.size === 0) return;
     const role = task.resources.allocationRole ?? DEFAULT_ROLE;

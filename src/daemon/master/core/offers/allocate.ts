@@ -15,9 +15,11 @@ import type { Context } from '../step/context.js';
 import { watchHeldOffer } from './held-offers.js';
 import { sendInverseOffers } from './inverse-offers.js';
 import { makeOffer, rescindOffer } from './outstanding-offers.js';
+import { rescindWithFilter } from './reclaim.js';
 
 /** How long a framework has to answer a new offer before a claim may rescind it. */
 const OFFER_ANSWER_MS = 2000;
+const SHARING_RUN_MS = 1000;
 
 /**
  * Runs one allocation slice, with a smaller budget if the step handled many events. Returns whether more work is due
@@ -40,8 +42,20 @@ export function allocateSlice(context: Context, eventCount: number): boolean {
   if (!more) {
     context.allocation.endRun();
     if (run.agentIds !== undefined) requestQuotaAllocation(context);
+    scheduleSharingRun(context);
   }
   return !context.allocation.isIdle;
+}
+
+/** Schedules a run without agents, in which the allocator expires and offers what it keeps for frameworks. */
+function scheduleSharingRun(context: Context): void {
+  const { allocation, allocator, state } = context;
+  if (state.isSharingRunScheduled || !allocator.sharing.needsRun) return;
+  state.isSharingRunScheduled = true;
+  context.after(SHARING_RUN_MS, () => {
+    state.isSharingRunScheduled = false;
+    allocation.requestNow(context.now.monotonicMs, '');
+  });
 }
 
 /**
@@ -57,13 +71,16 @@ export function requestQuotaAllocation(context: Context): void {
  * Rescinds an agent's offers to free resources for a claim. It first gives frameworks time to answer their offers,
  * because a launch on a rescinded offer is lost. Not every framework retries, and a gang would start without a member.
  */
-function rescindForClaim(context: Context, { agentId, except }: ClaimRescind): void {
+function rescindForClaim(context: Context, { agentId, declinedBy, except }: ClaimRescind): void {
   const { agents } = context.state;
   const offers = [...(agents.get(agentId)?.offers.values() ?? [])].filter(
     ({ frameworkId, role }) => frameworkId !== except?.frameworkId || role !== except.role,
   );
   const rescind = () => {
-    for (const offer of offers) if (agents.get(agentId)?.offers.get(offer.id) === offer) rescindOffer(context, offer);
+    for (const offer of offers.filter((one) => agents.get(agentId)?.offers.get(one.id) === one)) {
+      if (offer.frameworkId === declinedBy) rescindWithFilter(context, offer);
+      else rescindOffer(context, offer);
+    }
     context.allocation.requestNow(context.now.monotonicMs, agentId);
   };
   const ages = offers.map(({ madeAtUnixMs }) => Math.max(0, context.now.unixMs - madeAtUnixMs));

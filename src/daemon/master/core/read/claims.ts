@@ -101,6 +101,7 @@ function* describeAgent(
 interface Use extends TimedUse {
   /** Undefined for an executor, which terminates with its last task. */
   readonly task?: TaskRecord;
+  readonly frameworkId: string;
   readonly startedAtMs: number;
 }
 
@@ -122,12 +123,13 @@ export function listUses({ now, state }: Context, agent: AgentRecord): readonly 
       executorStarts.set(executor, Math.min(startedAtMs, executorStarts.get(executor) ?? NEVER));
     }
     if (endsAtMs < NEVER || !longRunning.get(agent.id)?.has(task))
-      uses.push({ task, resources: task.resources, startedAtMs, endsAtMs });
+      uses.push({ task, frameworkId: task.frameworkId, resources: task.resources, startedAtMs, endsAtMs });
   }
   for (const executor of agent.executors) {
     const mayStayIdle = executor.info.command !== undefined && !terminating.has(executor);
     const endsAtMs = mayStayIdle ? NEVER : (executorEnds.get(executor) ?? now.unixMs);
-    uses.push({ resources: executor.resources, startedAtMs: executorStarts.get(executor) ?? -Infinity, endsAtMs });
+    const { frameworkId, resources } = executor;
+    uses.push({ frameworkId, resources, startedAtMs: executorStarts.get(executor) ?? -Infinity, endsAtMs });
   }
   return uses;
 }

@@ -103,8 +103,10 @@ export function handleRequest(context: Context, framework: FrameworkRecord, requ
   if (resolveRoles(context, framework, roles) === undefined) return;
   const { monotonicMs } = context.now;
   for (const budget of budgets) context.allocator.setOfferBudget(framework.id, budget, monotonicMs + OFFER_BUDGET_MS);
-  for (const { borrows, role } of budgets)
+  for (const { borrows, hasRuns, role } of budgets) {
     context.allocator.lending.setBorrowing(framework.id, role, borrows === true && context.config.claims);
+    context.allocator.sharing.setHasRuns(framework.id, role, hasRuns === true);
+  }
   context.allocation.requestAtInterval(monotonicMs);
   context.allocation.requestAtInterval(monotonicMs, monotonicMs + OFFER_BUDGET_MS);
 }

@@ -29,6 +29,7 @@ export function handleKill(context: Context, framework: FrameworkRecord, kill: s
     framework.calls.drop('the task is on another agent');
     return;
   }
+  context.state.preemption.killedByFramework.add(task);
   killLiveTask(context, task, kill.kill_policy);
 }
 

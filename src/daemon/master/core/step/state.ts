@@ -112,6 +112,8 @@ export class MasterState {
   /** All claims, oldest first. Each is also in its framework's record. */
   readonly claims = new Set<ClaimRecord>();
   readonly preemption = new PreemptionIndex();
+  /** Whether a timer will start the run that the allocator's sharing rules need each second. */
+  isSharingRunScheduled = false;
   /** Number of changes to the preemptible roles that `preemption` does not fully reflect yet. */
   pendingReindexes = 0;
   liveTaskCount = 0;

@@ -19,6 +19,7 @@ import { isBorrower } from '../model/preemption-index.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { joinScopes, leaveScopes, releasePrivatePorts } from './scope-members.js';
+import { isMarkedLongRunning, reportTaskAdded, reportTaskEnded } from './sharing.js';
 
 function allocationOf(agent: AgentRecord, framework: FrameworkRecord): AgentAllocation {
   const known = agent.allocations.get(framework.id);
@@ -71,7 +72,10 @@ export function addTaskWithoutAccounting(
     context.state.preemption.borrowers.add(task);
     context.allocator.lending.countBorrower(task.resources, 1);
   }
-  if (task.holdsResources) context.state.preemption.add(task);
+  if (task.holdsResources) {
+    context.state.preemption.add(task, undefined, isMarkedLongRunning(context, framework));
+    reportTaskAdded(context, task);
+  }
   countLive(context, framework, task.state, 1);
   publishChange(context, { type: 'task-added', task });
   encodeIfManyTasks(context, framework, task);
@@ -123,6 +127,7 @@ function changeUsage(
   sign: 1 | -1,
 ): void {
   const { hasShared } = resources;
+  context.allocator.sharing.countUse(framework.id, resources, sign);
   if (hasShared) framework.allocatedTally.subtract(allocation.used.shared());
   allocation.setUsed(sign === 1 ? allocation.used.add(resources) : allocation.used.subtract(resources));
   if (sign === 1) framework.allocatedTally.add(resources.nonShared());
@@ -225,6 +230,7 @@ function releaseResources(context: Context, framework: FrameworkRecord, task: Ta
   if (!task.holdsResources) return;
   task.holdsResources = false;
   releasePrivatePorts(context, framework, task);
+  reportTaskEnded(context, task);
   context.state.preemption.remove(task);
   if (context.state.preemption.borrowers.delete(task)) context.allocator.lending.countBorrower(task.resources, -1);
   const allocation = assertPresent(framework.allocations.get(task.agentId), 'the allocation of a live task must exist');

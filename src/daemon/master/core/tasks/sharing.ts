@@ -1,0 +1,48 @@
+/** Tells the allocator what its rules need to know about tasks (src/offers/DESIGN.md#sharing-with-batch-work). */
+import { Resources } from '../../../../offers/resources/resources.js';
+import type { SharedTask, TaskOutcome } from '../../../../offers/sharing/types.js';
+import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
+import type { FrameworkRecord } from '../model/framework.js';
+import type { TaskRecord } from '../model/task.js';
+import type { Context } from '../step/context.js';
+
+/** Whether --long-running-frameworks names the framework. The built-in scheduler labels its own tasks. */
+export function isMarkedLongRunning({ config }: Context, { id, info }: FrameworkRecord): boolean {
+  const marked = config.longRunningFrameworks;
+  return marked !== undefined && (marked.includes(info.name) || marked.includes(id)) && !isBuiltInFrameworkId(id);
+}
+
+export function reportTaskAdded(context: Context, task: TaskRecord): void {
+  const { allocator, now, state } = context;
+  const executor = state.findExecutorOf(task);
+  // The tasks of a group need one offer together.
+  const group = executor !== undefined && executor.info.command === undefined ? state.listTasksOf(executor) : [task];
+  const resources = executor && Resources.sum([executor, ...group].map((one) => one.resources));
+  allocator.sharing.onTaskAdded(describe(context, task, resources), now.monotonicMs);
+}
+
+/** Call this when the task releases its resources, while the indexes and its framework's usage still include it. */
+export function reportTaskEnded(context: Context, task: TaskRecord): void {
+  const { allocator, now, state } = context;
+  const outcome = outcomeOf(context, task);
+  const executor = outcome === 'finished' ? undefined : state.findExecutorOf(task);
+  const isLast = executor !== undefined && state.listTasksOf(executor).length === 0;
+  const ranMs = Math.max(0, now.unixMs - (task.launchedAtUnixMs ?? now.unixMs));
+  const resources = isLast ? task.resources.add(executor.resources) : undefined;
+  allocator.sharing.onTaskEnded(describe(context, task, resources), { outcome, ranMs }, now.monotonicMs);
+}
+
+function describe({ state }: Context, task: TaskRecord, resources = task.resources): SharedTask {
+  const { agentId, frameworkId, name } = task;
+  return { frameworkId, agentId, name, resources, isService: state.preemption.longRunning.get(agentId)?.has(task) };
+}
+
+function outcomeOf({ state }: Context, task: TaskRecord): TaskOutcome {
+  const { killedByFramework, longRunning, terminating } = state.preemption;
+  if (!task.isTerminal || terminating.has(task)) return 'removed';
+  if (longRunning.get(task.agentId)?.has(task) !== true) {
+    if (task.state === 'TASK_FINISHED' || isBuiltInFrameworkId(task.frameworkId)) return 'finished';
+    if (task.lastStatus?.reason === 'REASON_MAX_COMPLETION_TIME_REACHED') return 'finished';
+  }
+  return killedByFramework.has(task) ? 'killed' : 'failed';
+}

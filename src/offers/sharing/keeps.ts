@@ -1,0 +1,208 @@
+/**
+ * Keeps free resources of an agent for one client, and offers them to it. Like those of a claim, they are charged to the
+ * client, so neither claims nor allocation runs can see them. places.ts and turns.ts decide what is kept.
+ */
+import type { AgentState, FrameworkRoleClient, RoleNode } from '../allocator/allocator-state.js';
+import { findAgentClientMismatch, findOfferBlocker, isResourceVisible } from '../allocator/eligibility.js';
+import type { Ledger } from '../allocator/ledger.js';
+import type { MinAllocatable } from '../allocator/min-allocatable.js';
+import { limitToOfferFraction } from '../allocator/offer-fraction.js';
+import { CONSTANT_RANDOM } from '../allocator/shrink.js';
+import type { ClaimTable } from '../claims/claim-table.js';
+import { type ClaimDecisions, countHeld, withinQuota } from '../claims/holding.js';
+import { Resources } from '../resources/resources.js';
+
+/** The most keeps that one pass offers. The rest follow in the next passes. */
+const MAX_OFFERS_PER_PASS = 1000;
+
+export class Keep {
+  /** The untagged resources to keep. */
+  wanted = Resources.empty;
+  /** The part that is charged to the client and is not on offer. */
+  held = Resources.empty;
+  /** The outstanding offer, and its part of `wanted`. */
+  offer: { readonly resources: Resources; readonly held: Resources; isRescinded?: boolean } | undefined;
+
+  constructor(
+    readonly agent: AgentState,
+    readonly client: FrameworkRoleClient,
+    readonly purpose: 'replacement' | 'turn',
+  ) {}
+
+  get secured(): Resources {
+    return this.held.add(this.offer?.held ?? Resources.empty);
+  }
+}
+
+export interface KeepContext {
+  readonly ledger: Ledger;
+  readonly claims: ClaimTable;
+  readonly minimum: MinAllocatable;
+  readonly maxOfferFraction: number | undefined;
+}
+
+export class Keeps {
+  /** The keeps of each agent, with those for replacements first. */
+  readonly byAgent = new Map<AgentState, readonly Keep[]>();
+  /** The agents on which keeps have released resources. The next run covers them too. */
+  readonly freedAgentIds = new Set<string>();
+  readonly #toFill = new Set<AgentState>();
+  readonly #toOffer = new Set<Keep>();
+  #decisions: ClaimDecisions = { offers: [], rescinds: [] };
+  #isEnforced = false;
+
+  constructor(private readonly context: KeepContext) {}
+
+  get isEnforced(): boolean {
+    return this.#isEnforced;
+  }
+
+  /** While keeps are not enforced, they hold nothing. */
+  enforce(isEnforced: boolean): void {
+    if (isEnforced === this.#isEnforced) return;
+    this.#isEnforced = isEnforced;
+    for (const agent of this.byAgent.keys()) this.#toFill.add(agent);
+  }
+
+  add(keep: Keep): void {
+    const others = this.byAgent.get(keep.agent) ?? [];
+    this.byAgent.set(keep.agent, keep.purpose === 'turn' ? [...others, keep] : [keep, ...others]);
+    this.touch(keep.agent);
+  }
+
+  remove(keep: Keep): void {
+    const others = this.byAgent.get(keep.agent)?.filter((other) => other !== keep) ?? [];
+    if (others.length === 0) this.byAgent.delete(keep.agent);
+    else this.byAgent.set(keep.agent, others);
+    this.#release(keep, keep.held);
+    this.#toOffer.delete(keep);
+    this.#publish(keep.agent);
+  }
+
+  /** Makes the next pass fill and offer the agent's keeps. */
+  touch(agent: AgentState): void {
+    if (this.#isEnforced && this.byAgent.has(agent)) this.#toFill.add(agent);
+  }
+
+  /** Frees the agent's kept resources until the next slice, so that the ledger can change them. */
+  suspend(agent: AgentState): void {
+    for (const keep of this.byAgent.get(agent) ?? []) this.#release(keep, keep.held);
+    this.touch(agent);
+  }
+
+  onOfferEnded(frameworkId: string, agent: AgentState, resources: Resources): void {
+    for (const keep of this.byAgent.get(agent) ?? []) {
+      if (keep.client.frameworkId !== frameworkId || keep.offer?.resources.equals(resources) !== true) continue;
+      keep.offer = undefined;
+      this.#toFill.add(agent);
+    }
+  }
+
+  /** Has the caller rescind the agent's offers. See `ClaimRescind.declinedBy`. */
+  rescindOn({ id }: AgentState, declinedBy?: string): void {
+    this.#decisions.rescinds.push({ agentId: id, except: undefined, declinedBy });
+  }
+
+  /** Holds what the keeps of changed agents lack. Returns whether there were any. */
+  fill(): boolean {
+    const isChanged = this.#toFill.size > 0 || this.freedAgentIds.size > 0;
+    for (const agent of this.#toFill) {
+      for (const keep of this.byAgent.get(agent) ?? []) this.#fill(keep);
+      this.#publish(agent);
+    }
+    this.#toFill.clear();
+    return isChanged;
+  }
+
+  /** Offers what `fill` has held, and returns the decisions since the last call. */
+  serve(): ClaimDecisions {
+    let left = MAX_OFFERS_PER_PASS;
+    for (const keep of this.#toOffer) {
+      if (left-- === 0) break;
+      this.#toOffer.delete(keep);
+      if (!keep.held.isEmpty) this.#offer(keep);
+    }
+    const decisions = this.#decisions;
+    this.#decisions = { offers: [], rescinds: [] };
+    return decisions;
+  }
+
+  #fill(keep: Keep): void {
+    const { claims, ledger } = this.context;
+    const { agent, client } = keep;
+    const mayKeep = this.#mayKeep(keep);
+    // The offer becomes an ordinary one, which a claim may rescind.
+    if (!mayKeep) keep.offer = undefined;
+    const wanted = mayKeep ? keep.wanted.subtract(keep.offer?.held ?? Resources.empty) : Resources.empty;
+    this.#release(keep, keep.held.subtract(wanted));
+    const lacking = wanted.subtract(keep.held);
+    if (!intersect(lacking.subtract(agent.available), claims.holds.get(agent)?.held ?? Resources.empty).isEmpty)
+      claims.suspend(agent);
+    const added = withinQuota(ledger, client.role, intersect(lacking, agent.available));
+    ledger.charge(agent, client, added);
+    countHeld(ledger, client.role, added, 1);
+    keep.held = keep.held.add(added);
+    if (!keep.held.isEmpty) this.#toOffer.add(keep);
+  }
+
+  #mayKeep({ agent, client }: Keep): boolean {
+    if (!this.#isEnforced || !agent.active || !agent.whitelisted || agent.overcommitted) return false;
+    if (findAgentClientMismatch(agent, client) !== undefined) return false;
+    const hold = this.context.claims.holds.get(agent);
+    if (hold === undefined) return true;
+    const { claim } = hold;
+    if (hold.pinned > 0 || (claim.rank.isGuaranteed && !hasGuarantee(client.role))) return false;
+    // The client's own claim may be for the replacement, unless it is for a run.
+    return claim.client !== client || hold.isPaused || (client.isBuiltInScheduler && !claim.request.isLongRunning);
+  }
+
+  /** Makes an ordinary offer of the held and the free resources. What the client declines is held again. */
+  #offer(keep: Keep): void {
+    const { ledger, maxOfferFraction, minimum } = this.context;
+    const { agent, client, held } = keep;
+    if (keep.offer !== undefined) {
+      // Few frameworks combine two offers, so the one that this framework holds is replaced by a larger one.
+      if (keep.offer.isRescinded !== true) this.rescindOn(agent);
+      keep.offer.isRescinded = true;
+      return;
+    }
+    if (!ledger.isOpen(client.slot)) return;
+    const fraction = { maxOfferFraction, minimum, names: ledger.names, random: CONSTANT_RANDOM };
+    const free = agent.available.filter((entry) => !entry.kind.shared && isResourceVisible(client, entry));
+    const extras = withinQuota(ledger, client.role, limitToOfferFraction(fraction, keep, free, held));
+    const offer = held.add(extras);
+    if (findOfferBlocker(agent, client, offer, { minimum, filters: ledger.filters }) !== undefined) return;
+    const { frameworkId, role } = client;
+    const resources = offer.allocatedTo(role.path);
+    ledger.charge(agent, client, extras);
+    ledger.countNewOffer(client);
+    countHeld(ledger, role, held, -1);
+    keep.held = Resources.empty;
+    keep.offer = { resources, held };
+    this.#decisions.offers.push({ frameworkId, agentId: agent.id, role: role.path, resources });
+  }
+
+  #release(keep: Keep, resources: Resources): void {
+    if (resources.isEmpty) return;
+    const { agent, client } = keep;
+    const { claims, ledger } = this.context;
+    keep.held = keep.held.subtract(resources);
+    countHeld(ledger, client.role, resources, -1);
+    ledger.release(agent, client, resources.allocatedTo(client.role.path), false);
+    claims.onFreed(agent, true);
+    this.freedAgentIds.add(agent.id);
+  }
+
+  /** Tells claims what they cannot get on the agent. */
+  #publish(agent: AgentState): void {
+    agent.kept = Resources.sum((this.byAgent.get(agent) ?? []).map(({ secured }) => secured));
+  }
+}
+
+export function intersect(a: Resources, b: Resources): Resources {
+  return a.subtract(a.subtract(b));
+}
+
+function hasGuarantee(role: RoleNode | undefined): boolean {
+  return role !== undefined && ((role.quota?.guarantees.size ?? 0) > 0 || hasGuarantee(role.parent));
+}

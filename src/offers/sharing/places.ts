@@ -1,0 +1,127 @@
+/** Rule 1: the *place* of a task that has failed or was killed is kept for its replacement. */
+import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
+import type { Ledger } from '../allocator/ledger.js';
+import { addScalars } from '../allocator/quantities.js';
+import { isClaimable } from '../claims/piece.js';
+import { Resources } from '../resources/resources.js';
+import { intersect, Keep, type Keeps } from './keeps.js';
+import { STANDARD_SCALARS, type Tenant } from './tenant.js';
+import type { SharedTask } from './types.js';
+
+/** The most agents on which one review expires places and retries their offers. */
+const MAX_REVIEWED = 1000;
+
+interface Place {
+  readonly vacancy: Vacancy;
+  readonly name: string;
+  readonly resources: Resources;
+  readonly untilMs: number;
+}
+
+/** The places of one client on one agent. */
+class Vacancy extends Keep {
+  readonly places = new Set<Place>();
+  /**
+   * How much less the client uses here than before. Another task that borrows a place lowers it until that task ends, so
+   * a framework never gains more than it had.
+   */
+  room = Resources.empty;
+
+  constructor(
+    agent: AgentState,
+    client: FrameworkRoleClient,
+    readonly tenant: Tenant,
+  ) {
+    super(agent, client, 'replacement');
+  }
+}
+
+export class Places {
+  /** Least recently reviewed first. */
+  readonly #vacancies = new Set<Vacancy>();
+  readonly #byName = new Map<Tenant, Map<string, Set<Place>>>();
+
+  constructor(
+    private readonly ledger: Ledger,
+    private readonly keeps: Keeps,
+  ) {}
+
+  /** Keeps the task's place until `untilMs`, if that is defined. */
+  onTaskEnded(agent: AgentState, tenant: Tenant, task: SharedTask, untilMs: number | undefined): void {
+    let vacancy = this.#find(agent, tenant);
+    const client =
+      (vacancy ?? untilMs) === undefined ? undefined : this.ledger.findClient(task.frameworkId, tenant.role);
+    if (client === undefined) return;
+    const resources = task.resources.unallocated().filter((entry) => isClaimable(client, entry));
+    if (vacancy === undefined) {
+      vacancy = new Vacancy(agent, client, tenant);
+      this.#vacancies.add(vacancy);
+      this.keeps.add(vacancy);
+    }
+    vacancy.room = vacancy.room.add(resources);
+    if (untilMs !== undefined) {
+      const place = { vacancy, name: task.name, resources, untilMs };
+      const names = this.#byName.get(tenant) ?? new Map<string, Set<Place>>();
+      this.#byName.set(tenant, names.set(task.name, (names.get(task.name) ?? new Set<Place>()).add(place)));
+      vacancy.places.add(place);
+      addScalars(tenant.vacated, this.ledger.names, resources, 1);
+    }
+    this.#update(vacancy);
+  }
+
+  /** Ends the place that the task replaces: one of its name, preferably on its agent, or one of its size there. */
+  onTaskAdded(agent: AgentState, tenant: Tenant, { name, resources }: SharedTask): boolean {
+    const names = this.#byName.get(tenant);
+    if (names === undefined) return false;
+    const here = this.#find(agent, tenant);
+    const local = [...(here?.places ?? [])];
+    const hasSize = (place: Place) =>
+      STANDARD_SCALARS.every((scalar) => place.resources.scalarMilli(scalar) === resources.scalarMilli(scalar));
+    const [named] = names.get(name) ?? [];
+    const place = local.find((one) => one.name === name) ?? named ?? local.find(hasSize);
+    if (place !== undefined) this.#remove(place, place.vacancy !== here);
+    if (here === undefined || !this.#vacancies.has(here)) return place !== undefined;
+    here.room = here.room.subtract(resources.unallocated());
+    this.#update(here);
+    return place !== undefined;
+  }
+
+  review(nowMs: number): void {
+    let left = Math.min(MAX_REVIEWED, this.#vacancies.size);
+    for (const vacancy of this.#vacancies) {
+      if (left-- === 0) break;
+      this.#vacancies.delete(vacancy);
+      this.#vacancies.add(vacancy);
+      for (const place of vacancy.places) if (place.untilMs <= nowMs) this.#remove(place, true);
+      this.keeps.touch(vacancy.agent);
+    }
+  }
+
+  /** Ends all places of a keep. */
+  drop(keep: Keep): void {
+    if (keep instanceof Vacancy) for (const place of keep.places) this.#remove(place, true);
+  }
+
+  #find(agent: AgentState, tenant: Tenant): Vacancy | undefined {
+    return this.keeps.byAgent.get(agent)?.find((keep): keep is Vacancy => (keep as Vacancy).tenant === tenant);
+  }
+
+  #remove(place: Place, isUnused: boolean): void {
+    const { name, resources, vacancy } = place;
+    const { tenant } = vacancy;
+    const names = this.#byName.get(tenant);
+    names?.get(name)?.delete(place);
+    if (names?.get(name)?.size === 0) names.delete(name);
+    if (names?.size === 0) this.#byName.delete(tenant);
+    addScalars(tenant.vacated, this.ledger.names, resources, -1);
+    vacancy.places.delete(place);
+    if (isUnused) vacancy.room = vacancy.room.subtract(resources);
+    if (vacancy.places.size > 0) this.#update(vacancy);
+    else if (this.#vacancies.delete(vacancy)) this.keeps.remove(vacancy);
+  }
+
+  #update(vacancy: Vacancy): void {
+    vacancy.wanted = intersect(Resources.sum(Array.from(vacancy.places, ({ resources }) => resources)), vacancy.room);
+    this.keeps.touch(vacancy.agent);
+  }
+}

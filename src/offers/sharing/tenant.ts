@@ -1,0 +1,82 @@
+/** What the tasks of a framework use in one role. Unlike the shares of DRF, this leaves out offers. */
+import type { Ledger } from '../allocator/ledger.js';
+import { Quantities } from '../allocator/quantities.js';
+import { STANDARD_RESOURCE_NAMES, STANDARD_SCALAR_COUNT } from '../resources/resource-kind.js';
+import type { Resources } from '../resources/resources.js';
+
+/** Resources are kept in vain, or used above the fair share, for at most one part in `REST_FACTOR + 1` of the time. */
+export const REST_FACTOR = 4;
+/** An extra task that has not been given back for this long counts as ordinary use. */
+const EXTRA_FORGIVEN_MS = 3_600_000;
+export const EPSILON = 1e-9;
+
+export const STANDARD_SCALARS = STANDARD_RESOURCE_NAMES.slice(0, STANDARD_SCALAR_COUNT);
+
+export class Tenant {
+  readonly used = new Quantities();
+  /** The sum of the places that are kept for replacements. */
+  readonly vacated = new Quantities();
+  /** The largest amount of each standard scalar that one task has needed. */
+  readonly largest = new Quantities();
+  /** The number of tasks that are not known to be services. */
+  batchTasks = 0;
+  /** The last task that was started above the fair share. `share` is the use before it. */
+  #extra: { readonly share: number; readonly atMs: number; nextAtMs?: number } | undefined;
+
+  constructor(
+    private readonly ledger: Ledger,
+    readonly frameworkId: string,
+    readonly role: string,
+  ) {}
+
+  /** The dominant share of the tasks, and of the places of those that will be replaced. */
+  get share(): number {
+    return this.ledger.dominantShare((index) => this.used.get(index) + this.vacated.get(index));
+  }
+
+  noteSize(resources: Resources): void {
+    for (let index = 0; index < STANDARD_SCALAR_COUNT; index++) {
+      const milli = resources.scalarMilli(STANDARD_SCALARS[index] ?? '');
+      if (milli > this.largest.get(index)) this.largest.set(index, milli);
+    }
+  }
+
+  /** Whether the framework may start one task above its fair share, as an update does that stops nothing first. */
+  mayTakeExtra(nowMs: number): boolean {
+    if (this.#extra === undefined) return true;
+    const { atMs, nextAtMs = Infinity, share } = this.#extra;
+    return nowMs - atMs >= EXTRA_FORGIVEN_MS || (nowMs >= nextAtMs && this.share <= share + EPSILON);
+  }
+
+  /** Call this before the task is counted as used. */
+  takeExtra(nowMs: number): void {
+    this.#extra = { share: this.share, atMs: nowMs };
+  }
+
+  /** Notes whether a task that has ended gives the extra one back. `leaving` is still counted as used. */
+  onTaskEnded(leaving: Resources, nowMs: number): void {
+    const extra = this.#extra;
+    if (extra === undefined || extra.nextAtMs !== undefined) return;
+    const { names } = this.ledger.names;
+    const share = this.ledger.dominantShare((index) => this.used.get(index) - leaving.scalarMilli(names[index] ?? ''));
+    if (share <= extra.share + EPSILON) extra.nextAtMs = nowMs + REST_FACTOR * (nowMs - extra.atMs);
+  }
+}
+
+export class Tenants {
+  readonly #byFramework = new Map<string, Map<string, Tenant>>();
+
+  constructor(private readonly ledger: Ledger) {}
+
+  of(frameworkId: string, role: string): Tenant {
+    const known = this.#byFramework.get(frameworkId)?.get(role);
+    if (known !== undefined) return known;
+    const tenant = new Tenant(this.ledger, frameworkId, role);
+    this.#byFramework.set(frameworkId, (this.#byFramework.get(frameworkId) ?? new Map()).set(role, tenant));
+    return tenant;
+  }
+
+  remove(frameworkId: string): void {
+    this.#byFramework.delete(frameworkId);
+  }
+}

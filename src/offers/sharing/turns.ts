@@ -1,0 +1,278 @@
+/**
+ * Rule 2: a framework that cannot claim gets *turns*, in which one agent's free and freed resources are collected for it.
+ * Only a launch shows that it wanted them, so each launch earns more turns, and an unused turn is followed by a rest.
+ */
+import {
+  type AgentState,
+  DEFAULT_WEIGHT,
+  type FrameworkRoleClient,
+  type RoleNode,
+} from '../allocator/allocator-state.js';
+import { findAgentClientMismatch } from '../allocator/eligibility.js';
+import { fitsAfter, longestTaskMs } from '../claims/awaited-tasks.js';
+import type { Claim, Hold } from '../claims/claim.js';
+import { Piece } from '../claims/piece.js';
+import type { RunningUse } from '../claims/types.js';
+import { fromMilli } from '../resources/resource-value.js';
+import { Resources } from '../resources/resources.js';
+import { intersect, Keep, type KeepContext, type Keeps } from './keeps.js';
+import { EPSILON, REST_FACTOR, STANDARD_SCALARS, type Tenant, type Tenants } from './tenant.js';
+
+/**
+ * How long a complete turn lasts. A framework that holds the offer keeps the turn for `held` at a time, which outlasts a
+ * default filter, and for `max` in all, because Aurora looks at its offers only once a minute.
+ */
+const ANSWER_MS = { min: 3000, held: 7000, max: 65_000 };
+/** An agent's tasks are expected to finish within this multiple of the longest that has lately finished there. */
+const DRAIN_FACTOR = 1.25;
+const DRAIN_DECAY = 0.9;
+/** How long a claim whose resources are free has to launch, before turns take them again. */
+const LAUNCH_MS = 10_000;
+/** The most agents with finishing tasks, and the most claimed agents, that one review considers. */
+const MAX_CANDIDATES = 64;
+/** Batch work that waits only briefly is not delayed for frameworks above their share. */
+const EXTRA_AFTER_MS = 60_000;
+const PORTS = 8;
+
+class Turn extends Keep {
+  completeAtMs: number | undefined;
+  endsAtMs = Number.POSITIVE_INFINITY;
+
+  constructor(
+    agent: AgentState,
+    readonly taker: Taker,
+    readonly isExtra: boolean,
+    readonly sinceMs: number,
+    /** When the tasks that the turn waits for should have finished. */
+    readonly drainedAtMs: number,
+  ) {
+    super(agent, taker.client, 'turn');
+  }
+}
+
+class Taker {
+  readonly turns = new Set<Turn>();
+  readonly triedAtMs = new WeakMap<AgentState, number>();
+  /** The number of simultaneous turns that the framework has earned. */
+  width = 1;
+  restsUntilMs = Number.NEGATIVE_INFINITY;
+  /** The time since which claims that are about to start have refused it a turn. */
+  excludedSinceMs: number | undefined;
+
+  constructor(
+    readonly client: FrameworkRoleClient,
+    readonly tenant: Tenant,
+  ) {}
+}
+
+export class Turns {
+  readonly #turns = new Map<AgentState, Turn>();
+  readonly #takers = new WeakMap<FrameworkRoleClient, Taker>();
+  /** The agents on which tasks have lately finished, the latest last. */
+  readonly #draining = new Map<AgentState, { readonly atMs: number; readonly drainMs: number }>();
+  #nextHold = 0;
+  #waitingSinceMs: number | undefined;
+
+  constructor(
+    private readonly context: KeepContext,
+    private readonly keeps: Keeps,
+    private readonly tenants: Tenants,
+  ) {}
+
+  onTaskFinished(agent: AgentState, ranMs: number, nowMs: number): void {
+    // The memory of a long task fades with each shorter one.
+    const drainMs = Math.max(DRAIN_FACTOR * ranMs, DRAIN_DECAY * this.#drainMsOf(agent, nowMs));
+    this.#draining.delete(agent);
+    this.#draining.set(agent, { atMs: nowMs, drainMs });
+    const [oldest] = this.#draining.size > MAX_CANDIDATES ? this.#draining.keys() : [];
+    if (oldest !== undefined) this.#draining.delete(oldest);
+  }
+
+  /** Ends the turn that the task uses, if there is one. */
+  onTaskAdded(agent: AgentState, tenant: Tenant, isReplacement: boolean, nowMs: number): void {
+    const turn = this.#turns.get(agent);
+    if (turn?.taker.tenant !== tenant) return;
+    if (turn.isExtra && !isReplacement) tenant.takeExtra(nowMs);
+    turn.taker.width++;
+    this.drop(turn);
+  }
+
+  /** Whether the client is waiting for its next turn, and may get one now. */
+  isDue(client: FrameworkRoleClient | undefined, nowMs: number): boolean {
+    const taker = client && this.#takers.get(client);
+    return taker !== undefined && taker.turns.size === 0 && nowMs >= taker.restsUntilMs;
+  }
+
+  /** Ends the client's rest, because it has asked for offers. */
+  wake(client: FrameworkRoleClient): void {
+    const taker = this.#takers.get(client);
+    if (taker !== undefined) taker.restsUntilMs = Number.NEGATIVE_INFINITY;
+  }
+
+  drop(keep: Keep): void {
+    if (!(keep instanceof Turn)) return;
+    this.#turns.delete(keep.agent);
+    keep.taker.turns.delete(keep);
+    this.keeps.remove(keep);
+  }
+
+  /** Ends the turns that are over, and starts those that are due. Returns whether any framework can get turns. */
+  review(nowMs: number): boolean {
+    for (const turn of this.#turns.values()) this.#advance(turn, nowMs);
+    this.#waitingSinceMs = this.keeps.isEnforced ? (this.#waitingSinceMs ?? nowMs) : undefined;
+    if (!this.keeps.isEnforced) return false;
+    let hasTakers = false;
+    let candidates: Set<AgentState> | undefined;
+    for (const [client, fair] of fairShares(this.context.ledger.tree.root, 1)) {
+      if (client.isBuiltInScheduler || this.context.claims.hasClaims(client)) continue;
+      hasTakers = true;
+      const taker =
+        this.#takers.get(client) ?? new Taker(client, this.tenants.of(client.frameworkId, client.role.path));
+      this.#takers.set(client, taker);
+      if (nowMs < taker.restsUntilMs || taker.turns.size >= taker.width) continue;
+      candidates ??= this.#listCandidates(nowMs);
+      this.#startTurns(taker, fair, candidates, nowMs);
+    }
+    return hasTakers;
+  }
+
+  #advance(turn: Turn, nowMs: number): void {
+    const { agent, client, taker } = turn;
+    if (turn.completeAtMs === undefined && (nowMs >= turn.drainedAtMs || turn.secured.contains(turn.wanted))) {
+      turn.completeAtMs = nowMs;
+      turn.endsAtMs = nowMs + ANSWER_MS.min;
+    }
+    if (turn.completeAtMs !== undefined && turn.offer !== undefined)
+      turn.endsAtMs = Math.min(turn.completeAtMs + ANSWER_MS.max, nowMs + ANSWER_MS.held);
+    this.keeps.touch(agent);
+    const { claims } = this.context;
+    const isEligible = client.active && !claims.hasClaims(client) && !isFreeGang(claims.holds.get(agent)?.claim);
+    if (nowMs < turn.endsAtMs && isEligible && this.keeps.isEnforced) return;
+    if (turn.offer !== undefined && this.keeps.isEnforced) {
+      // The filter of a decline would not block a larger offer, which the framework would then hold again.
+      this.context.ledger.filters.add(client.slot, agent.slot, agent.total, nowMs + ANSWER_MS.min, undefined);
+      this.keeps.rescindOn(agent, client.frameworkId);
+    }
+    taker.width = 1;
+    taker.restsUntilMs = nowMs + REST_FACTOR * (nowMs - turn.sinceMs);
+    this.drop(turn);
+  }
+
+  /** Returns agents that batch work is using or holding. Successive reviews see different claimed agents. */
+  #listCandidates(nowMs: number): Set<AgentState> {
+    const holds = [...this.context.claims.holds.values()].filter(
+      ({ agent, isPaused, pinned }) =>
+        !isPaused && pinned === 0 && agent.total.scalarMilli('cpus') > agent.occupied.scalarMilli('cpus'),
+    );
+    this.#nextHold = this.#nextHold + MAX_CANDIDATES < holds.length ? this.#nextHold + MAX_CANDIDATES : 0;
+    const agents = [
+      ...holds.slice(this.#nextHold, this.#nextHold + MAX_CANDIDATES).map(({ agent }) => agent),
+      ...[...this.#draining.keys()].filter((agent) => this.#drainMsOf(agent, nowMs) > 0),
+    ];
+    const { ledger } = this.context;
+    return new Set(agents.filter((one) => ledger.agents[one.slot] === one && one.active && !this.#turns.has(one)));
+  }
+
+  #startTurns(taker: Taker, fair: number, candidates: Set<AgentState>, nowMs: number): void {
+    const { client, tenant, triedAtMs, turns } = taker;
+    const isExtra = tenant.share >= fair - EPSILON;
+    const isEarly = nowMs - (this.#waitingSinceMs ?? nowMs) < EXTRA_AFTER_MS;
+    if (isExtra && (isEarly || turns.size > 0 || !tenant.mayTakeExtra(nowMs))) return;
+    const agents = [...candidates].filter((agent) => findAgentClientMismatch(agent, client) === undefined);
+    const triedAt = (agent: AgentState) => triedAtMs.get(agent) ?? -1;
+    agents.sort((a, b) => triedAt(a) - triedAt(b) || this.#cpusBesideOthers(b) - this.#cpusBesideOthers(a));
+    const starting = new Map<Claim, boolean>();
+    for (const agent of agents) {
+      const size = turns.size < taker.width ? this.#sizeOf(taker, isExtra ? 0 : fair) : Resources.empty;
+      if (size.isEmpty) return;
+      if (!this.#mayTake(taker, this.context.claims.holds.get(agent), starting, nowMs)) continue;
+      candidates.delete(agent);
+      this.#start(new Turn(agent, taker, isExtra, nowMs, nowMs + this.#drainMsOf(agent, nowMs)), size);
+    }
+  }
+
+  #start(turn: Turn, size: Resources): void {
+    const { agent, client, taker } = turn;
+    const unused = agent.total.subtract(agent.allocated.unallocated());
+    const ports = new Piece(scalars([['ports', PORTS * 1000]]), client).take(unused, 1);
+    turn.wanted = new Piece(size, client).take(agent.total, 1).add(ports);
+    taker.turns.add(turn);
+    taker.triedAtMs.set(agent, turn.sinceMs);
+    this.#turns.set(agent, turn);
+    this.keeps.add(turn);
+    const notOffered = agent.available
+      .add(agent.kept)
+      .add(this.context.claims.holds.get(agent)?.held ?? Resources.empty);
+    if (!notOffered.contains(intersect(turn.wanted, unused))) this.keeps.rescindOn(agent);
+  }
+
+  /**
+   * Returns what the framework lacks for the share `fair`, beside its other turns. Like an offer under DRF, a first turn
+   * has room for a whole task even if that exceeds the share.
+   */
+  #sizeOf({ tenant, turns }: Taker, fair: number): Resources {
+    const { totals } = this.context.ledger;
+    const taken = Resources.sum(Array.from(turns, ({ wanted }) => wanted));
+    const amounts = STANDARD_SCALARS.map((name, index) => {
+      const used = tenant.used.get(index) + tenant.vacated.get(index) + taken.scalarMilli(name);
+      const lacking = Math.max(0, Math.floor(fair * totals.all.get(index)) - used);
+      return [name, turns.size === 0 ? Math.max(lacking, tenant.largest.get(index)) : lacking] as const;
+    });
+    return amounts[0]?.[1] === 0 ? Resources.empty : scalars(amounts);
+  }
+
+  /**
+   * Rule 3: a claim that is about to start refuses turns, for as long as the taker's own tasks need to finish. Otherwise
+   * a stream of them would postpone it forever. `starting` caches the answer for gangs.
+   */
+  #mayTake(taker: Taker, hold: Hold | undefined, starting: Map<Claim, boolean>, nowMs: number): boolean {
+    if (hold === undefined || hold.isPaused) return true;
+    const { claim } = hold;
+    if (hold.pinned > 0 || claim.rank.isGuaranteed || isFreeGang(claim)) return false;
+    // Any task of the taker makes room for a smaller piece, so only a gang or a larger piece can starve.
+    const { piece, together } = claim.request;
+    if (!together && STANDARD_SCALARS.every((name, i) => piece.scalarMilli(name) <= taker.tenant.largest.get(i)))
+      return true;
+    const windowMs = longestTaskMs(this.context.ledger, taker.client.frameworkId);
+    const endsSoon = ({ ageMs, leftMs }: RunningUse) => Math.min(ageMs, Math.abs(leftMs)) < windowMs;
+    const group = claim.request.together ? claim.holds.values() : [hold];
+    const isStarting = starting.get(claim) ?? [...group].every((one) => fitsAfter(one, endsSoon, nowMs));
+    if (claim.request.together) starting.set(claim, isStarting);
+    taker.excludedSinceMs ??= nowMs;
+    if (isStarting && nowMs - taker.excludedSinceMs < windowMs + LAUNCH_MS) return false;
+    taker.excludedSinceMs = undefined;
+    return true;
+  }
+
+  /** Returns how long the agent's tasks should take to finish, or 0 if none has finished for that long. */
+  #drainMsOf(agent: AgentState, nowMs: number): number {
+    const { atMs = 0, drainMs = 0 } = this.#draining.get(agent) ?? {};
+    return nowMs - atMs < drainMs ? drainMs : 0;
+  }
+
+  /** Returns the agent's CPUs that no framework except the built-in scheduler uses or holds. */
+  #cpusBesideOthers({ allocations, total }: AgentState): number {
+    const { clients } = this.context.ledger;
+    const others = allocations.entries().filter(([slot]) => clients[slot]?.isBuiltInScheduler !== true);
+    return others.reduce((cpus, [, charged]) => cpus - charged.scalarMilli('cpus'), total.scalarMilli('cpus'));
+  }
+}
+
+/** Whether the claim is a gang that waits only for turns, and has not had its offers yet. */
+function isFreeGang(claim: Claim | undefined): boolean {
+  const waits = (hold: Hold) => hold.readyOffers > 0 || hold.lacksQuota || hold.taskShortfall > 0;
+  return claim?.request.together === true && !claim.hasHold(waits);
+}
+
+/** Yields the subtree's active clients with their fair shares, dividing `fair` by weight among active subroles. */
+function* fairShares(role: RoleNode, fair: number): Generator<readonly [FrameworkRoleClient, number]> {
+  const children = [...role.children.values()].filter(({ isActive }) => isActive);
+  const weights = children.reduce((sum, { weight }) => sum + weight, role.activeClients > 0 ? DEFAULT_WEIGHT : 0);
+  for (const child of children) yield* fairShares(child, (fair * child.weight) / weights);
+  for (const client of role.clients.values())
+    if (client.active) yield [client, (fair * DEFAULT_WEIGHT) / weights / role.activeClients];
+}
+
+function scalars(amounts: readonly (readonly [name: string, milli: number])[]): Resources {
+  return Resources.of(amounts.map(([name, milli]) => ({ name, type: 'SCALAR', scalar: { value: fromMilli(milli) } })));
+}

@@ -1,0 +1,35 @@
+/** The allocator's interface for the rules that apply while batch work waits (DESIGN.md, "Sharing with batch work"). */
+import type { Resources } from '../resources/resources.js';
+
+/**
+ * How long the place of a task is kept for its replacement. After a failure, that covers the longest default backoff of
+ * Marathon and Aurora, and Aurora's retry interval. A framework that kills its own task has no reason to back off.
+ */
+export const KEEP_MS = { failed: 360_000, killed: 30_000 } as const;
+
+export interface SharedTask {
+  readonly frameworkId: string;
+  readonly agentId: string;
+  /** A replacement usually has the same name. */
+  readonly name: string;
+  /** Whether the task is known to be long-running. */
+  readonly isService?: boolean | undefined;
+  /** The role-tagged resources, including those of an executor that starts or exits with the task. */
+  readonly resources: Resources;
+}
+
+/** `killed` is by the task's own framework. A task that is `removed` by preemption or with its agent has no place. */
+export type TaskOutcome = keyof typeof KEEP_MS | 'finished' | 'removed';
+
+export interface AllocatorSharing {
+  /** Whether the caller must start another run within a second. That run needs no agents. */
+  readonly needsRun: boolean;
+  /** Records whether batch runs wait for the framework's offers in the role. */
+  setHasRuns(frameworkId: string, role: string, hasRuns: boolean): void;
+  /** Records that the framework's tasks or executors have taken (1) or released (-1) role-tagged resources. */
+  countUse(frameworkId: string, resources: Resources, sign: 1 | -1): void;
+  /** Records a task that was launched, or that an agent has reported. */
+  onTaskAdded(task: SharedTask, nowMs: number): void;
+  /** Records the end of a task before `countUse` does. `ranMs` is the time since its launch. */
+  onTaskEnded(task: SharedTask, end: { readonly outcome: TaskOutcome; readonly ranMs: number }, nowMs: number): void;
+}
