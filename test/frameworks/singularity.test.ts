@@ -194,6 +194,33 @@ function declareSharing(step: DeclareStep): void {
     expect(await singularity.get('/tasks/scheduled/ids')).toEqual([]);
     expect(await singularity.get('/history/request/once/tasks/active')).toEqual([]);
   });
+
+  step(
+    'replaces a crashed service at 70 % of the CPUs, beside a waiting gang and beside an endless array',
+    async () => {
+      const file = join(cluster.daemons.scratchDir, 'crash');
+      const command = `until grep -qs "$TASK_ID" ${file}; do sleep 0.5; done; exit 1`;
+      const request = { requestType: 'WORKER', instances: 2, agentPlacement: 'SEPARATE_BY_DEPLOY' };
+      // The other services use 0.9 of the 8 CPUs.
+      await singularity.deploy('large', request, { command, shell: true, resources: resourcesOf(2.35) });
+      const batch = {
+        gang: '--nodes 2 --cpus 3.8',
+        array: '--array 1-20000 --cpus 0.5 --kill-after 5m',
+      };
+      for (const [name, flags] of Object.entries(batch)) {
+        await cluster.mesoctl(`job run ${name} ${flags} --mem 32 --role research --detach -- sleep 60`);
+        await cluster.waitFor(`the ${name} claims resources`, async () => {
+          const { claims } = await cluster.operator.callExtension({ type: 'LIST_CLAIMS' });
+          return claims?.some(({ claim, state }) => claim.name?.startsWith(name) && state === 'HOLDING');
+        });
+        const [victim = ''] = await singularity.untilRunning('large', 2);
+        writeFileSync(file, victim);
+        expect(await singularity.untilEnded(victim)).toMatchObject({ taskState: 'TASK_FAILED' });
+        await singularity.untilRunning('large', 2, [victim]);
+        await cluster.mesoctl(`job stop ${name} --yes`);
+      }
+    },
+  );
 }
 
 describe.each(['secured', 'open'])('Singularity in the %s cluster', (kind) => {
