@@ -229,17 +229,21 @@ export class Turns {
     if (hold === undefined || hold.isPaused) return true;
     const { claim } = hold;
     if (hold.pinned > 0 || claim.rank.isGuaranteed || isFreeGang(claim)) return false;
-    // Any task of the taker makes room for a smaller piece, so only a gang or a larger piece can starve.
-    const { piece, together } = claim.request;
-    if (!together && STANDARD_SCALARS.every((name, i) => piece.scalarMilli(name) <= taker.tenant.largest.get(i)))
+    // A piece that is no larger than the taker's tasks competes with them on equal terms, and cannot starve.
+    const { ledger } = this.context;
+    const pieceShare = ledger.dominantShare((index) =>
+      claim.request.piece.scalarMilli(ledger.names.names[index] ?? ''),
+    );
+    if (!claim.request.together && pieceShare <= ledger.dominantShare((index) => taker.tenant.largest.get(index)))
       return true;
-    const windowMs = longestTaskMs(this.context.ledger, taker.client.frameworkId);
+    const windowMs = longestTaskMs(ledger, taker.client.frameworkId);
     const endsSoon = ({ ageMs, leftMs }: RunningUse) => Math.min(ageMs, Math.abs(leftMs)) < windowMs;
     const group = claim.request.together ? claim.holds.values() : [hold];
     const isStarting = starting.get(claim) ?? [...group].every((one) => fitsAfter(one, endsSoon, nowMs));
     if (claim.request.together) starting.set(claim, isStarting);
+    if (!isStarting) return true;
     taker.excludedSinceMs ??= nowMs;
-    if (isStarting && nowMs - taker.excludedSinceMs < windowMs + LAUNCH_MS) return false;
+    if (nowMs - taker.excludedSinceMs < windowMs + LAUNCH_MS) return false;
     taker.excludedSinceMs = undefined;
     return true;
   }
