@@ -2,6 +2,7 @@
 import { Resources } from '../../../../offers/resources/resources.js';
 import type { SharedTask, TaskOutcome } from '../../../../offers/sharing/types.js';
 import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
+import { isCliLaunchFramework } from '../../../../wire/launch-label.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
@@ -42,6 +43,8 @@ function outcomeOf({ state }: Context, task: TaskRecord): TaskOutcome {
   if (!task.isTerminal || terminating.has(task)) return 'removed';
   if (longRunning.get(task.agentId)?.has(task) !== true) {
     if (task.state === 'TASK_FINISHED' || isBuiltInFrameworkId(task.frameworkId)) return 'finished';
+    // `task launch` never replaces its task.
+    if (isCliLaunchFramework(state.frameworks.get(task.frameworkId)?.info.labels)) return 'finished';
     if (task.lastStatus?.reason === 'REASON_MAX_COMPLETION_TIME_REACHED') return 'finished';
   }
   return killedByFramework.has(task) ? 'killed' : 'failed';
