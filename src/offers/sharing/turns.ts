@@ -230,12 +230,15 @@ export class Turns {
     const { claim } = hold;
     if (hold.pinned > 0 || claim.rank.isGuaranteed || isFreeGang(claim)) return false;
     // A piece that is no larger than the taker's tasks competes with them on equal terms, and cannot starve.
+    // Neither can a claimant that already uses more than the taker.
     const { ledger } = this.context;
     const pieceShare = ledger.dominantShare((index) =>
       claim.request.piece.scalarMilli(ledger.names.names[index] ?? ''),
     );
     if (!claim.request.together && pieceShare <= ledger.dominantShare((index) => taker.tenant.largest.get(index)))
       return true;
+    const claimant = this.tenants.of(claim.request.frameworkId, claim.request.role);
+    if (!claim.request.together && claimant.share > taker.tenant.share + EPSILON) return true;
     const windowMs = longestTaskMs(ledger, taker.client.frameworkId);
     const endsSoon = ({ ageMs, leftMs }: RunningUse) => Math.min(ageMs, Math.abs(leftMs)) < windowMs;
     const group = claim.request.together ? claim.holds.values() : [hold];
