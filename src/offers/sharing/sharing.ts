@@ -2,7 +2,7 @@
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { addScalars } from '../allocator/quantities.js';
 import type { ClaimDecisions } from '../claims/holding.js';
-import type { Resources } from '../resources/resources.js';
+import { Resources } from '../resources/resources.js';
 import { type Keep, type KeepContext, Keeps } from './keeps.js';
 import { Places } from './places.js';
 import type { Tenants } from './tenant.js';
@@ -57,6 +57,12 @@ export class Sharing implements AllocatorSharing {
     const role = resources.allocationRole;
     for (const [path, part] of role === undefined ? resources.byAllocationRole() : ([[role, resources]] as const))
       addScalars(this.tenants.of(frameworkId, path).used, names, part.nonShared(), sign);
+  }
+
+  turnOn(agentId: string): Resources {
+    const agent = this.context.ledger.agentOfId.get(agentId);
+    const keeps = agent && this.keeps.byAgent.get(agent);
+    return keeps?.find(({ purpose }) => purpose === 'turn')?.secured ?? Resources.empty;
   }
 
   onTaskAdded(task: SharedTask, nowMs: number): void {

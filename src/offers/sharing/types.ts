@@ -28,6 +28,8 @@ export interface AllocatorSharing {
   setHasRuns(frameworkId: string, role: string, hasRuns: boolean): void;
   /** Records that the framework's tasks or executors have taken (1) or released (-1) role-tagged resources. */
   countUse(frameworkId: string, resources: Resources, sign: 1 | -1): void;
+  /** Returns what a turn has collected on the agent, including the part that is on offer. */
+  turnOn(agentId: string): Resources;
   /** Records a task that was launched, or that an agent has reported. */
   onTaskAdded(task: SharedTask, nowMs: number): void;
   /** Records the end of a task before `countUse` does. `ranMs` is the time since its launch. */

@@ -56,7 +56,7 @@ it.each<[Partial<Record<'since' | 'quota' | 'nextOffer' | 'nextFree', number>>, 
   const agent = { id: 'a1' };
   const timeline = { freeNow: size(8) };
   const withheld = new WithheldResources(
-    { now: { monotonicMs: 100, unixMs: 0 }, state: { agents: new Map([['a1', agent]]) } } as never,
+    { now: { monotonicMs: 100, unixMs: 0 }, options: {}, state: { agents: new Map([['a1', agent]]) } } as never,
     { timelineOf: () => timeline } as never,
     () => ({ freeNow: () => quota }) as never,
   );

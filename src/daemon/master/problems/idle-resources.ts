@@ -62,7 +62,7 @@ export function listIdleClaims({ now, onsets, view }: Observation): Symptom[] {
         severity: 'WARNING',
         title: `role ${role} keeps resources idle for ${name || 'a claim'}`,
         since: Math.min(...holds.map(({ since }) => since)),
-        reason: `its claim holds ${amounts} until the rest is free, and other frameworks cannot use them`,
+        reason: `its claim holds ${amounts} until the rest is free, and other frameworks get them only within their fair share`,
         role,
         advice: {
           text: 'If another framework has waiting tasks, stop the work that made the claim, or give that framework a role with a guarantee.',

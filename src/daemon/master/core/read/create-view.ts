@@ -54,7 +54,11 @@ export function createMasterView(context: Context, options: MasterCoreOptions): 
       [...state.claims].flatMap(({ request }) => {
         const { frameworkId, id, name, role } = request;
         const agents = context.allocator.claims.status(request)?.agents ?? [];
-        return agents.map(({ agentId, held }) => ({ agentId, frameworkId, held, id, name, role }));
+        return agents.map(({ agentId, held: own }) => {
+          // The claim gets back what a turn leaves unused, so a turn does not interrupt its hold.
+          const held = own.add(context.allocator.sharing.turnOn(agentId));
+          return { agentId, frameworkId, held, id, name, role };
+        });
       }),
     roles: () => context.allocator.roles(),
     totals: () => context.allocator.totals(),
