@@ -133,7 +133,8 @@ export class MasterSimulation {
   }
 
   get #client(): ExplainClient {
-    const client: Pick<ExplainClient, 'callExtension' | 'why'> = {
+    const client: Pick<ExplainClient, 'callExtension' | 'find' | 'why'> = {
+      find: async () => ({ matches: [] }),
       callExtension: async (call) => this.master.send(call),
       why: (call) => this.why(call),
     };
