@@ -194,8 +194,11 @@ export interface Allocator {
   suppressRoles(frameworkId: string, roles: readonly string[]): void;
   /** Resumes offers for `roles` and clears their filters. An empty list means all of the framework's roles. */
   reviveRoles(frameworkId: string, roles: readonly string[]): void;
-  /** Limits the framework's offers in a role until `untilMs`. Meanwhile, runs visit the least allocated agents first. */
-  setOfferBudget(frameworkId: string, budget: OfferBudget, untilMs: number): void;
+  /**
+   * Limits the framework's offers in a role until `untilMs`. Meanwhile, runs visit the least allocated agents first.
+   * Returns whether that has begun, changed or ended a limit.
+   */
+  setOfferBudget(frameworkId: string, budget: OfferBudget, untilMs: number): boolean;
   /** Sets or clears back-pressure, which pauses new offers to the framework (src/DESIGN.md#back-pressure). */
   setBackPressure(frameworkId: string, on: boolean): void;
 

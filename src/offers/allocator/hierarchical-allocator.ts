@@ -208,9 +208,9 @@ export class HierarchicalAllocator implements Allocator {
     }
   }
 
-  setOfferBudget(frameworkId: string, { offers, role }: OfferBudget, untilMs: number): void {
+  setOfferBudget(frameworkId: string, { offers, role }: OfferBudget, untilMs: number): boolean {
     const client = this.#ledger.findClient(frameworkId, role);
-    if (client !== undefined) this.#ledger.setBudget(client, offers > 0 ? { offers, untilMs } : undefined);
+    return client !== undefined && this.#ledger.setBudget(client, offers > 0 ? { offers, untilMs } : undefined);
   }
 
   setBackPressure(frameworkId: string, on: boolean): void {

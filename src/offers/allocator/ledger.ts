@@ -195,10 +195,13 @@ export class Ledger {
     return isCrossed;
   }
 
-  setBudget(client: FrameworkRoleClient, budget: Budget | undefined): void {
+  /** Returns whether the client has or had a budget. */
+  setBudget(client: FrameworkRoleClient, budget: Budget | undefined): boolean {
+    const isLimited = budget !== undefined || this.#budgets.has(client);
     if (budget === undefined) this.#budgets.delete(client);
     else this.#budgets.set(client, budget);
     this.#updateOpenState(client, this.frameworks.get(client.frameworkId)?.offers ?? 0);
+    return isLimited;
   }
 
   /** Counts a new offer against the client's budget and its framework's limit. */

@@ -102,11 +102,15 @@ export function handleRequest(context: Context, framework: FrameworkRecord, requ
   const roles = budgets.map(({ role }) => role);
   if (resolveRoles(context, framework, roles) === undefined) return;
   const { monotonicMs } = context.now;
-  for (const budget of budgets) context.allocator.setOfferBudget(framework.id, budget, monotonicMs + OFFER_BUDGET_MS);
+  const changed = budgets.filter(
+    (budget) => context.allocator.setOfferBudget(framework.id, budget, monotonicMs + OFFER_BUDGET_MS) || budget.borrows,
+  );
   for (const { borrows, hasRuns, role } of budgets) {
     context.allocator.lending.setBorrowing(framework.id, role, borrows === true && context.config.claims);
     context.allocator.sharing.setHasRuns(framework.id, role, hasRuns === true);
   }
+  // A call that only says whether runs wait needs no allocation run besides that of its REVIVE.
+  if (changed.length === 0) return;
   context.allocation.requestAtInterval(monotonicMs);
   context.allocation.requestAtInterval(monotonicMs, monotonicMs + OFFER_BUDGET_MS);
 }
