@@ -156,10 +156,13 @@ describe.each([{}, { array: '0' }, { nodes: 1 }])('a run with %j', (kind) => {
   });
 });
 
-it('lets an app in a crash loop preempt twice, and again only after ten minutes', () => {
+it.each([
+  ['once, if its place is kept throughout its backoff', 3, [1, 1]],
+  ['twice, and again only after ten minutes, if its backoff outlasts its place', 400, [2, 3]],
+])('lets an app in a crash loop preempt %s', (_, backoffSeconds, expected) => {
   const sim = new MasterSimulation([1]);
   sim.submit('sweep', { preemptible: true });
-  sim.deploy('/web', { cpus: 1, instances: 1, priority: 90, backoffSeconds: 3 });
+  sim.deploy('/web', { cpus: 1, instances: 1, priority: 90, backoffSeconds, maxLaunchDelaySeconds: 400 });
   const preemptionsAfter = (seconds: number) => {
     for (let i = 0; i < seconds; i++) {
       for (const id of sim.tasksOf('web')) sim.finish(id, 'TASK_FAILED');
@@ -167,5 +170,5 @@ it('lets an app in a crash loop preempt twice, and again only after ten minutes'
     }
     return sim.world.core.jobs.runsOf('sweep')[0]?.preemptions;
   };
-  expect([preemptionsAfter(580), preemptionsAfter(120)]).toEqual([2, 3]);
+  expect([preemptionsAfter(950), preemptionsAfter(150)]).toEqual(expected);
 });

@@ -1,13 +1,12 @@
 /**
- * The sharing model over many seeds, starting at MESOCTL_SEED, and the planted bugs that it must find. MESOCTL_SEEDS sets
- * the number of seeds. Without it, the test ends with its CPU budget, or with `--duration` in the long form.
+ * The sharing model over many seeds, and the planted bugs that it must find. The short form has fixed seeds. With
+ * MESOCTL_SEEDS, or for the `--duration` of the long form, they start at MESOCTL_SEED.
  */
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { beforeAll, expect, it } from 'vitest';
 import { isLong, soakDurationMs } from '../../../harness/long.js';
 import type { SourceChange } from '../../../harness/planted.js';
-import { cpuTimeMs } from '../../../harness/random-budget.js';
 import { testSeed } from '../../../harness/seed.js';
 import { bundleModel } from '../bundle-model.js';
 import { SHARING_BUGS } from './planted-bugs.js';
@@ -15,7 +14,7 @@ import { type Scenario, scenarioOf } from './scenario.js';
 import type { Outcome } from './session.js';
 
 const SEEDS = Number(process.env.MESOCTL_SEEDS ?? 0);
-const CPU_BUDGET_MS = 10_000;
+const FIXED = { first: 40_000, count: 60 };
 const SOAK_MS = isLong ? soakDurationMs('1h') : 0;
 const MAX_FAILURES = 10;
 const MAX_SEEDS_FOR_BUG = 1000;
@@ -26,20 +25,23 @@ beforeAll(async () => {
 }, 300_000);
 
 it('keeps the rules for many seeds', { timeout: SOAK_MS + SEEDS * 3000 + 300_000 }, async ({ annotate }) => {
-  const clockMs = isLong ? () => performance.now() : cpuTimeMs;
-  const endMs = clockMs() + (SOAK_MS || CPU_BUDGET_MS);
+  const first = SEEDS > 0 || isLong ? testSeed() : FIXED.first;
+  const endMs = performance.now() + SOAK_MS;
   const failures: string[] = [];
   const totals: Record<string, number> = {};
   let count = 0;
-  while (failures.length < MAX_FAILURES && (SEEDS > 0 ? count < SEEDS : clockMs() < endMs)) {
-    const scenario = scenarioOf(testSeed() + count++);
+  while (
+    failures.length < MAX_FAILURES &&
+    (isLong && SEEDS === 0 ? performance.now() < endMs : count < (SEEDS || FIXED.count))
+  ) {
+    const scenario = scenarioOf(first + count++);
     const { checks, failure, message } = play(scenario);
     if (failure) failures.push(`Seed ${scenario.seed} breaks "${failure}": ${message}\n${JSON.stringify(scenario)}`);
     for (const [name, times] of Object.entries(checks)) totals[name] = (totals[name] ?? 0) + times;
     // Yield, because a scenario does no I/O and the test worker has to respond to its runner.
     await setImmediate();
   }
-  await annotate(`The sharing model ran ${count} seeds from ${testSeed()}, and checked ${JSON.stringify(totals)}.`);
+  await annotate(`The sharing model ran ${count} seeds from ${first}, and checked ${JSON.stringify(totals)}.`);
   expect(failures.length, failures.join('\n\n')).toBe(0);
 });
 

@@ -284,7 +284,7 @@ export class ClusterSimulation {
     const agent = this.agents[move.who % AGENTS];
     if (scheduler === undefined || agent === undefined) return;
     this.#play(move, scheduler, agent);
-    checkView(this.harness.core.view, this.harness.allocator.claims);
+    checkView(this.harness.core.view, this.harness.allocator);
     this.#checkMirrors(checkMirror);
     if (this.harness.heldProposals.length === 0) checkRegistry(this.harness);
   }
@@ -324,7 +324,7 @@ export class ClusterSimulation {
       type: 'STOP_MAINTENANCE',
       stop_maintenance: { machines: machines.map(({ id }) => id) },
     });
-    checkView(this.harness.core.view, this.harness.allocator.claims);
+    checkView(this.harness.core.view, this.harness.allocator);
     checkRegistry(this.harness);
     // A request that waits for an agent completes when the agent responds or disconnects.
     for (const agent of this.agents) if (agent.connectionId !== undefined) agent.disconnect();
@@ -349,7 +349,7 @@ export class ClusterSimulation {
       const known = this.harness.core.view.agents.get(agent.id)?.total;
       expect(known?.equals(total), `${agent.id} has ${total}, the master says ${known}`).toBe(true);
     }
-    checkView(this.harness.core.view, this.harness.allocator.claims);
+    checkView(this.harness.core.view, this.harness.allocator);
     checkRegistry(this.harness);
     const { frameworks, agents } = this.harness.core.view;
     const { tombstones } = this.harness.store.state();

@@ -7,15 +7,16 @@ import type {
   ResourceTallyView,
   TaskView,
 } from '../../../../src/daemon/master/core/model/view.js';
-import type { AllocatorClaims } from '../../../../src/offers/claims/types.js';
+import type { Allocator } from '../../../../src/offers/allocator/allocator.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
+import type { Sharing } from '../../../../src/offers/sharing/sharing.js';
 import type { Harness } from './harness.js';
 
 const TERMINAL = /TASK_(FINISHED|FAILED|KILLED|LOST|ERROR|DROPPED|GONE|GONE_BY_OPERATOR)$/;
 
-/** Without `claims`, the allocator must hold nothing for claims. */
-export function checkView(view: MasterView, claims?: AllocatorClaims): void {
-  checkResources(view, claims);
+/** Without `allocator`, it must hold nothing for claims, replacements or turns. */
+export function checkView(view: MasterView, allocator?: Allocator): void {
+  checkResources(view, allocator);
   checkTasks(view);
   checkOffers(view);
   checkInverseOffers(view);
@@ -30,8 +31,9 @@ export function checkView(view: MasterView, claims?: AllocatorClaims): void {
 }
 
 /** Asserts that the allocator and the master account for the same resources, with none lost or counted twice. */
-function checkResources(view: MasterView, claims: AllocatorClaims | undefined): void {
+function checkResources(view: MasterView, allocator: Allocator | undefined): void {
   const { agents } = view.allocator();
+  const keeps = [...((allocator?.sharing as Sharing | undefined)?.keeps.byAgent.values() ?? [])].flat();
   expect(new Set(agents.keys())).toEqual(new Set(view.agents.keys()));
   for (const agent of view.agents.values()) {
     const held = [...agent.tasks].filter(({ message }) => !TERMINAL.test(message.state)).map(resourcesOf);
@@ -43,8 +45,13 @@ function checkResources(view: MasterView, claims: AllocatorClaims | undefined): 
     const known = agents.get(agent.id);
     const sameTotal = known?.total.equals(agent.total) ?? false;
     expect(sameTotal, `${agent.id} has ${agent.total}, the allocator says ${known?.total}`).toBe(true);
-    const claimed = claims?.heldOn(agent.id);
-    const expected = used.add(agent.offered()).add(claimed?.resources.allocatedTo(claimed.role) ?? Resources.empty);
+    const claimed = allocator?.claims.heldOn(agent.id);
+    const kept = keeps.flatMap((keep) =>
+      keep.agent.id === agent.id ? keep.held.allocatedTo(keep.client.role.path) : [],
+    );
+    const expected = Resources.sum([used, agent.offered(), ...kept]).add(
+      claimed?.resources.allocatedTo(claimed.role) ?? Resources.empty,
+    );
     const isSame = known?.offeredOrAllocated.equals(expected) ?? false;
     expect(isSame, `${agent.id}: allocator ${known?.offeredOrAllocated}, master ${expected}`).toBe(true);
     expect(known?.active).toBe(agent.active);
