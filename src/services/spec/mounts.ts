@@ -16,7 +16,7 @@ export interface Mount {
   readonly isWritable: boolean;
 }
 
-/** Of two mounts at one path, the later hides the earlier. */
+/** Returns the mounts in order. If two have the same path, the later hides the earlier. */
 export function listMounts(spec: AppSpec | JobSpec): readonly Mount[] {
   const workload = 'run' in spec ? spec.run : spec;
   const pod = 'run' in spec ? undefined : spec.pod;
