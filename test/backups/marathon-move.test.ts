@@ -129,6 +129,7 @@ step('the import starts no app with volumes, and an app that cannot start delays
   expect(schemaErrors('volume-list', volumes)).toEqual([]);
   const framework = { id: marathon.frameworkId(), name: 'marathon', removed: false };
   expect(volumes).toMatchObject(Array(4).fill({ app: null, framework }));
+  expect(await run('mesoctl volume list')).toMatch(/ BACKUP +FRAMEWORK\n.* marathon\n/);
   expect(await run("mesoctl volume show 'db#data#UUID'")).toContain(`marathon (${framework.id})`);
   await expect(run('mesoctl framework unreserve MARATHON_ID --yes')).rejects.toMatchObject({ exitCode: 6 });
 });

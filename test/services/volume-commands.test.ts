@@ -128,7 +128,7 @@ afterAll(async () => {
 
 step('shows a volume that a task uses, and refuses to export or delete it', async () => {
   expect((await run('list')).stdout).toMatch(
-    /^APP +INSTANCE +HOST +PATH +SIZE +STATE +ROLE +BACKUP +FRAMEWORK\ndb +\w{8} +\S+ +data +10M +in-use +marathon +- +-\n$/,
+    /^APP +INSTANCE +HOST +PATH +SIZE +STATE +ROLE +BACKUP\ndb +\w{8} +\S+ +data +10M +in-use +marathon +-\n$/,
   );
   expect((await run('show', 'db')).stdout).toMatch(/^USED +\d.*%\)\nIN USE BY +task db\./m);
   expect(await run('export', 'db', path('db.tgz'))).toMatchObject(refusal(6, 'mesoctl app scale db 0'));

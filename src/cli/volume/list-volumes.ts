@@ -31,22 +31,24 @@ export function listVolumes(
   app: string | undefined,
   flags: VolumeFlags & ServicesListFlags & { readonly orphaned: boolean },
 ): Promise<void> {
-  const print = createListPrinter(
-    {
-      columns: VOLUME_COLUMNS,
-      nameOf: ({ reference }) => reference,
-      recordOf: volumeToJson,
-      empty: {
-        text: `No ${flags.orphaned ? 'orphaned' : 'persistent'} volumes${app === undefined ? '' : ` match "${app}"`}.`,
-        hint: 'An app gets a volume with: mesoctl app run NAME --image IMAGE -v data:/data',
-      },
-      explain: 'mesoctl volume show',
+  const spec = {
+    columns: VOLUME_COLUMNS,
+    nameOf: ({ reference }: VolumeRow) => reference,
+    recordOf: volumeToJson,
+    empty: {
+      text: `No ${flags.orphaned ? 'orphaned' : 'persistent'} volumes${app === undefined ? '' : ` match "${app}"`}.`,
+      hint: 'An app gets a volume with: mesoctl app run NAME --image IMAGE -v data:/data',
     },
-    flags,
-  );
+    explain: 'mesoctl volume show',
+  };
+  const print = createListPrinter(spec, flags);
   return withVolumeCatalog(flags, async (catalog) => {
     const rows = (await catalog.find(app, flags.agent)).filter(({ state }) => !flags.orphaned || state === 'orphaned');
-    await print(sortVolumes(rows), catalog.cluster);
+    // Scripts read BACKUP as the last column, so FRAMEWORK follows it only where it has a value or is requested.
+    if (flags.columns !== undefined || rows.some(({ framework }) => framework !== undefined))
+      return print(sortVolumes(rows), catalog.cluster);
+    const columns = VOLUME_COLUMNS.filter(({ key }) => key !== 'framework');
+    return createListPrinter({ ...spec, columns }, flags)(sortVolumes(rows), catalog.cluster);
   });
 }
 
