@@ -22,6 +22,8 @@ export class Keep {
   held = Resources.empty;
   /** The outstanding offer, and its part of `wanted`. */
   offer: { readonly resources: Resources; readonly held: Resources; isRescinded?: boolean } | undefined;
+  /** Whether quota has refused it free resources, so that waiting for more is futile. */
+  hasReachedQuota = false;
 
   constructor(
     readonly agent: AgentState,
@@ -138,7 +140,9 @@ export class Keeps {
     const lacking = wanted.subtract(keep.held);
     if (!intersect(lacking.subtract(agent.available), claims.holds.get(agent)?.held ?? Resources.empty).isEmpty)
       claims.suspend(agent);
-    const added = withinQuota(ledger, client.role, intersect(lacking, agent.available));
+    const free = intersect(lacking, agent.available);
+    const added = withinQuota(ledger, client.role, free);
+    keep.hasReachedQuota ||= added !== free;
     ledger.charge(agent, client, added);
     countHeld(ledger, client.role, added, 1);
     keep.held = keep.held.add(added);

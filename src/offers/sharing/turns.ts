@@ -48,6 +48,10 @@ class Turn extends Keep {
   ) {
     super(agent, taker.client, 'turn');
   }
+
+  isCollecting(nowMs: number): boolean {
+    return nowMs < this.drainedAtMs && !this.hasReachedQuota && !this.secured.contains(this.wanted);
+  }
 }
 
 class Taker {
@@ -138,7 +142,7 @@ export class Turns {
 
   #advance(turn: Turn, nowMs: number): void {
     const { agent, client, taker } = turn;
-    if (turn.completeAtMs === undefined && (nowMs >= turn.drainedAtMs || turn.secured.contains(turn.wanted))) {
+    if (turn.completeAtMs === undefined && !turn.isCollecting(nowMs)) {
       turn.completeAtMs = nowMs;
       turn.endsAtMs = nowMs + ANSWER_MS.min;
     }

@@ -244,6 +244,18 @@ const RESERVATION_FREED_LATE: [number, [StepName, number, number][]] = [
   ],
 ];
 
+/** A sequence in which a turn takes the last cpu of a limit, which a claim in a sibling role needs. */
+const TURN_AT_LIMIT: typeof RESERVATION_FREED_LATE = [
+  0,
+  [
+    ['quota', 0, 3],
+    ['slice', 0, 0],
+    ['launch', 0, 0],
+    ['claim', 0, 0],
+    ['run', 395, 0],
+  ],
+];
+
 /** Checks the invariants after each step of random sequences, and calls `atEnd` on the emptied cluster. */
 function checkSequences(hasQuota: boolean, atEnd: (model: Model) => void): void {
   const names = (Object.keys(STEPS) as StepName[]).filter((name) => hasQuota || name !== 'quota');
@@ -257,7 +269,7 @@ function checkSequences(hasQuota: boolean, atEnd: (model: Model) => void): void 
     model.reset();
     atEnd(model);
   });
-  fc.assert(property, { numRuns: 1000, examples: hasQuota ? [RESERVATION_FREED_LATE] : [] });
+  fc.assert(property, { numRuns: 1000, examples: hasQuota ? [RESERVATION_FREED_LATE, TURN_AT_LIMIT] : [] });
 }
 
 describe.each([false, true])('claims under random load (quota: %s)', { timeout: 900_000 }, (hasQuota) => {
