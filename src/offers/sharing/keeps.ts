@@ -22,8 +22,8 @@ export class Keep {
   held = Resources.empty;
   /** The outstanding offer, and its part of `wanted`. */
   offer: { readonly resources: Resources; readonly held: Resources; isRescinded?: boolean } | undefined;
-  /** Whether quota has refused it free resources, so that waiting for more is futile. */
-  hasReachedQuota = false;
+  /** Whether it has ever had all of `wanted`, or all that quota allows. A decline does not reset this. */
+  wasFilled = false;
 
   constructor(
     readonly agent: AgentState,
@@ -142,10 +142,10 @@ export class Keeps {
       claims.suspend(agent);
     const free = intersect(lacking, agent.available);
     const added = withinQuota(ledger, client.role, free);
-    keep.hasReachedQuota ||= added !== free;
     ledger.charge(agent, client, added);
     countHeld(ledger, client.role, added, 1);
     keep.held = keep.held.add(added);
+    keep.wasFilled ||= added !== free || keep.secured.contains(keep.wanted);
     if (!keep.held.isEmpty) this.#toOffer.add(keep);
   }
 

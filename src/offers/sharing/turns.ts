@@ -48,10 +48,6 @@ class Turn extends Keep {
   ) {
     super(agent, taker.client, 'turn');
   }
-
-  isCollecting(nowMs: number): boolean {
-    return nowMs < this.drainedAtMs && !this.hasReachedQuota && !this.secured.contains(this.wanted);
-  }
 }
 
 class Taker {
@@ -142,7 +138,7 @@ export class Turns {
 
   #advance(turn: Turn, nowMs: number): void {
     const { agent, client, taker } = turn;
-    if (turn.completeAtMs === undefined && !turn.isCollecting(nowMs)) {
+    if (turn.completeAtMs === undefined && (nowMs >= turn.drainedAtMs || turn.wasFilled)) {
       turn.completeAtMs = nowMs;
       turn.endsAtMs = nowMs + ANSWER_MS.min;
     }
