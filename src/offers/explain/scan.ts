@@ -297,7 +297,7 @@ export class ExplainScan {
         active: true,
         backPressure: false,
         offers: 0,
-          longestFinishedMs: 0,
+        longestFinishedMs: 0,
       },
       this.#context.ledger.teams,
     );
