@@ -22,7 +22,7 @@ export function updatePauses(ledger: Ledger, claim: Claim, nowMs: number): void 
   const isKnown = ledger.frameworks.size === 1 || claim.awaitedAtRevision === claim.revision;
   if (isInTime && isKnown && !claim.hasHold((hold) => hold.isPaused)) return;
   claim.awaitedAtRevision = claim.revision;
-  // Another framework's task may be a service. Only tasks that finish show otherwise, so restarts earn no longer hold.
+  // Another framework's task may be a service. Only finished tasks show otherwise, so restarts do not extend the hold.
   const mayFinish = ({ ageMs, frameworkId }: RunningUse) =>
     frameworkId === claim.client.frameworkId ||
     ageMs < longestTaskMs(ledger, frameworkId) ||
