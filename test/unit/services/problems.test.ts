@@ -79,7 +79,7 @@ function viewOf({
     projects: new Map(),
     backupRefusals: new Map(),
     backupGaps: new Map(),
-    hostPathMoveOf: () => undefined,
+    hostPathHomesOf: () => undefined,
     orphanedCopyOf: () => undefined,
     secrets: new SecretCatalog(),
     usage: new Map([['/web', { cpus: 0.25, mem_mb: 2 }]]),

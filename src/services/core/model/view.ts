@@ -90,7 +90,7 @@ export interface ServicesView {
   /** Returns the autoscaler's explanation of the instance count. Undefined unless the app autoscales. */
   autoscalingOf(appId: string): string | undefined;
   recentAgentsOf(appId: string): readonly RecentAgent[];
-  hostPathMoveOf(appId: string): HostPathHomes['move'];
+  hostPathHomesOf(appId: string): HostPathHomes | undefined;
   /** Returns the app's reservations, including those without an instance. */
   reservationsOf(appId: string): readonly ReservationStatus[];
   /** Returns the reservations of all apps, including the released ones of deleted apps. */

@@ -201,7 +201,7 @@ function diagnoseMissingBackup(
 }
 
 function diagnoseHostPathMove({ spec, view }: AppSnapshot): Diagnosis | undefined {
-  const move = view.hostPathMoveOf(spec.id);
+  const move = view.hostPathHomesOf(spec.id)?.move;
   if (move === undefined) return undefined;
   const cause = `${move.from} could not take it, so it started on ${move.to} without what it wrote to ${dataHostPathsOf(spec).join(', ')}`;
   return { code: 'data-left-behind', summary: `has moved away from its data on ${move.from}`, cause, since: move.at };

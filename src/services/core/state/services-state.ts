@@ -284,8 +284,8 @@ export class ServicesState implements ServicesView {
     return `Autoscales from ${formatAutoscale(app.spec.autoscale)}. ${reason}`;
   }
 
-  hostPathMoveOf(appId: string): HostPathHomes['move'] {
-    return this.#entries.get(appId)?.homes?.move;
+  hostPathHomesOf(appId: string): HostPathHomes | undefined {
+    return this.#entries.get(appId)?.homes;
   }
 
   recentAgentsOf(appId: string): readonly RecentAgent[] {

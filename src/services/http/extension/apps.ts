@@ -15,6 +15,7 @@ import { appStatusOf } from '../../core/read/problems.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
 import { findOwningProject } from '../../core/state/projects.js';
 import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
+import { dataHostPathsOf } from '../../spec/app-traits.js';
 import { namedMountsOf, withEarlierVolumes } from '../../spec/apps/compose-volumes.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import { mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
@@ -79,6 +80,7 @@ export function showApp({ isEarlierCommand, permissions, services }: ApiRequest,
   const now = Date.now();
   // Reservations of an earlier app with this id may belong to another role.
   const reservations = view.reservationsOf(id).filter((reservation) => permissions.maySee(reservation));
+  const homes = dataHostPathsOf(app.spec).length > 0 ? view.hostPathHomesOf(id)?.agents : undefined;
   const routes = app.spec.routes && routeFeedOf(services).report(permissions, id).routes;
   return jsonReply({
     ...buildAppReport(view, app, now),
@@ -91,6 +93,7 @@ export function showApp({ isEarlierCommand, permissions, services }: ApiRequest,
     heldInstance: findHeldInstance(view, app, now),
     areHealthKillsHeld: view.areHealthKillsHeld || undefined,
     reservations,
+    disconnectedHomes: homes?.flatMap(({ agentId, host }) => (view.agents.get(agentId)?.isAway ? host : [])),
     routes: routes?.map(({ backends, key, problems, servedBy, urls }) => ({
       key,
       ready: backends.length,

@@ -54,9 +54,14 @@ function hostPathWarning({ problem }: AppReport): TaskWarning | undefined {
   return { code: problem.code, message, remedy: HOST_PATH_REMEDY, commands: ['mesoctl agent list'] };
 }
 
-/** Warns if a stopped app has volumes on a disconnected agent, where its task may still write. */
-function unconfirmedStopWarning({ reservations = [], wanted }: AppReport): TaskWarning | undefined {
-  const hosts = new Set(reservations.flatMap(({ obstacle, place }) => (obstacle === 'away' ? place.host : [])));
+/** Warns if a stopped app has volumes or host paths on a disconnected agent, where its task may still write. */
+function unconfirmedStopWarning({
+  disconnectedHomes = [],
+  reservations = [],
+  wanted,
+}: AppReport): TaskWarning | undefined {
+  const ofVolumes = reservations.flatMap(({ obstacle, place }) => (obstacle === 'away' ? place.host : []));
+  const hosts = new Set([...ofVolumes, ...disconnectedHomes]);
   if (wanted > 0 || hosts.size === 0) return undefined;
   return {
     code: 'stop-unconfirmed',

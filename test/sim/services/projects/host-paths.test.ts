@@ -1,7 +1,10 @@
 /** A project's service returns to the agents where it has written to host paths, or its move is a problem. */
 import { describe, expect, test } from 'vitest';
 import { appStatusOf } from '../../../../src/services/core/read/problems.js';
+import type { ApiRequest } from '../../../../src/services/http/api-request.js';
+import { showApp } from '../../../../src/services/http/extension/apps.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
+import { collectTaskWarnings } from '../../../../src/views/fields/services/task-warnings.js';
 import { residentSpec } from '../resident-simulation.js';
 import { app } from './project-simulation.js';
 import { project, sharing, VolumeScenario } from './volume-scenario.js';
@@ -158,6 +161,23 @@ describe('a service with a writable host path', () => {
     });
     scenario.release({ action: 'restart' });
     expect(problemOf(scenario)).toBeUndefined();
+  });
+
+  test('warns that its stop is unconfirmed until its agent returns', () => {
+    const scenario = start();
+    const { world } = scenario;
+    const listWarnings = () => {
+      const request = { permissions: { maySee: () => true }, services: world.core } as unknown as ApiRequest;
+      return collectTaskWarnings(JSON.parse(String(showApp(request, '/shop/db').body))).map(({ message }) => message);
+    };
+    world.cluster.loseAgent('a2', 'unreachable');
+    world.tellOf('a2', { isAway: true, isUnreachable: true });
+    scenario.release({ action: 'stop' });
+    expect(listWarnings()).toEqual([expect.stringMatching(/^The stop is unconfirmed: a task may still run on a2,/)]);
+    world.tellOf('a2');
+    world.cluster.returnAgent('a2');
+    scenario.rest();
+    expect(listWarnings()).toEqual([]);
   });
 
   test('creates the volumes of all its replicas on their agent', () => {

@@ -94,7 +94,7 @@ export class FakeServices implements ActiveScheduler {
       usage: new Map(),
       backupRefusals: new Map(),
       backupGaps: new Map(),
-      hostPathMoveOf: () => undefined,
+      hostPathHomesOf: () => undefined,
       orphanedCopyOf: () => undefined,
       watchBackends: () => ({ take: () => new Set(this.apps.keys()) }),
       awayRevision: 0,
