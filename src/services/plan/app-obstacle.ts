@@ -135,7 +135,7 @@ function findRestoreObstacle({ isHeldByRestore, wait }: AppFacts): Obstacle | un
   if (isHeldByRestore !== true || wait === undefined) return undefined;
   return {
     code: 'volume-unavailable',
-    cause: 'its image is from a restored snapshot, and a later release may have upgraded or replaced its data',
+    cause: 'its definition is from a restored snapshot, and a later release may have upgraded or replaced its data',
     advice: {
       text: "Deploy the project's current file, even if it has not changed. Add --pull if a release after the snapshot used it.",
       commands: ['mesoctl project deploy'],

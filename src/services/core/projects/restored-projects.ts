@@ -1,7 +1,7 @@
-/** Tracks the apps whose images may be older than their data after a snapshot restore. `isHeldByRestore` keeps them from starting. */
+/** Tracks the apps whose images or mounts may be older than their data after a snapshot restore. `isHeldByRestore` keeps them from starting. */
 
 import type { Release } from '../../api/records/projects.js';
-import { findService, imagesOfService, isHeldByRestore } from '../model/releases.js';
+import { findService, isHeldByRestore } from '../model/releases.js';
 import { deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { writableVolumesOf } from './data-risk.js';
@@ -32,7 +32,7 @@ export function isAppHeld({ state }: ServicesContext, id: string): boolean {
 function appsWithData({ jobs, state }: ServicesContext, { plan, steps }: Release): readonly string[] {
   return Object.keys(steps).filter((id) =>
     [deployedServiceOf(state, jobs, id), findService(plan.spec, id), plan.before?.[id]].some(
-      (one) => one && imagesOfService(one).length > 0 && writableVolumesOf(one, plan.spec).length > 0,
+      (one) => one && writableVolumesOf(one, plan.spec).length > 0,
     ),
   );
 }

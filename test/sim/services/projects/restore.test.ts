@@ -4,7 +4,10 @@ import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { app, ProjectSimulation, shop } from './project-simulation.js';
 import { owning, sharing } from './volume-scenario.js';
 
-const HELD = { code: 'volume-unavailable', message: expect.stringContaining('its image is from a restored snapshot') };
+const HELD = {
+  code: 'volume-unavailable',
+  message: expect.stringContaining('its definition is from a restored snapshot'),
+};
 
 describe.each([
   ['a shared volume', sharing('db', ['data'])],
@@ -85,6 +88,14 @@ describe.each([
     const world = restored(() => {});
     crash(world);
     expect(world.started).toContain('serve 16');
+  });
+
+  test('waits without an image too, because a later release may have changed its mounts', () => {
+    const plain = shop([service], { volumes: file(16).volumes });
+    const world = restored(crash, plain);
+    expect([world.started, world.summary.verdict]).toMatchObject([[], HELD]);
+    expect(world.release(plain)).toBe('succeeded');
+    expect(world.started).toHaveLength(1);
   });
 
   test('does not wait if its volume allows rollbacks', () => {
