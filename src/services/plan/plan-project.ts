@@ -33,6 +33,7 @@ import {
   describeVolume,
   type ExistingVolume,
   planVolumes,
+  separateStrayCopies,
   volumeReferenceOf,
   warnOfUnusedData,
 } from './project-volumes.js';
@@ -61,6 +62,8 @@ export interface ProjectState extends PlanState {
    * in `current` may be omitted.
    */
   readonly volumes: readonly ExistingVolume[];
+  /** The project's orphans and the outdated copies of its shared volumes, which `volumes` omits. */
+  readonly strayCopies?: readonly ExistingVolume[] | undefined;
 }
 
 export interface ResolvedImages {
@@ -150,6 +153,7 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
     const found = change === 'none' ? [] : [...warnOfHostPaths(one, document.services[name], deployed)];
     return found.map((why) => ({ at: one.definition.at, why }));
   });
+  const strays = separateStrayCopies(changes, state.strayCopies);
   return {
     objects,
     backup: describeBackupChange(current?.backup, document.backup) || undefined,
@@ -157,7 +161,7 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
       ...warnings,
       ...unmatched,
       ...ofHostPaths,
-      ...prefixWarningPaths(at, warnOfUnusedData(document, changes, state)),
+      ...prefixWarningPaths(at, [...strays.warnings, ...warnOfUnusedData(document, strays.others, state)]),
       ...uncovered.map((why) => ({ at: [...at, 'backup'], why })),
     ],
     spec: toProjectSpec(document, Object.fromEntries(steps.map(({ entry, service }) => [entry.name, service]))),
@@ -205,7 +209,8 @@ function describeService(
   { name: project, services }: ProjectDocument | ProjectSpec,
   state: ProjectState,
 ): ProjectPlan['services'][number] {
-  const storedVolumes = new Set(state.volumes.map((one) => volumeReferenceOf(project, one)));
+  const copies = [...state.volumes, ...(state.strayCopies ?? [])];
+  const storedVolumes = new Set(copies.map((one) => volumeReferenceOf(project, one)));
   const renamedFrom = Object.entries(state.current?.services ?? {}).find(
     ([name, { spec }]) => !planned.before && !Object.hasOwn(services, name) && isRenamed(spec, planned.spec),
   )?.[1].spec;

@@ -87,6 +87,19 @@ export function volumeReferenceOf(project: string, { name, service }: ExistingVo
   return `${project}${service === undefined ? '' : `/${service}`}:${name}`;
 }
 
+/** Separates the volumes that are new only because their copies are orphaned or outdated, and warns of each. */
+export function separateStrayCopies(changes: ProjectChangeResponse['volumes'], strays: readonly ExistingVolume[] = []) {
+  const copyOf = ({ change, name }: (typeof changes)[number]) =>
+    change === 'create' ? strays.find((one) => one.name === name) : undefined;
+  const warnings = changes
+    .flatMap((one) => copyOf(one) ?? [])
+    .map(({ host, name }) => ({
+      at: ['volumes', name],
+      why: `${host} has an orphaned or outdated copy of this volume, which may hold its data: import or delete that copy. See "mesoctl volume list"`,
+    }));
+  return { others: changes.filter((one) => copyOf(one) === undefined), warnings };
+}
+
 /** Warns of each new volume that has the Docker name of one of `others`, or its key if that project may be renamed. */
 export function warnOfRenamedProject(
   changes: ProjectChangeResponse['volumes'],

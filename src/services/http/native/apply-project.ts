@@ -11,7 +11,7 @@ import { hasCurrentData, needsUnreserve } from '../../core/state/reservation-ind
 import { describeWarnings } from '../../plan/describe-plan.js';
 import { type ProjectPlan, planProject, planRollback } from '../../plan/plan-project.js';
 import { isTooLarge, nameOf, requireVersion } from '../../plan/planner.js';
-import { warnOfRenamedProject } from '../../plan/project-volumes.js';
+import { type ExistingVolume, separateStrayCopies, warnOfRenamedProject } from '../../plan/project-volumes.js';
 import { isProjectDocument } from '../../spec/native/parse-document.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { type ProjectSpec, projectNameOf, serviceIdOf, serviceNameOf } from '../../spec/project-spec.js';
@@ -76,7 +76,8 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
     Object.keys(findVisibleProject(request, other)?.[0].plan.spec.services ?? {}).every((one) =>
       Object.hasOwn(spec.services, one),
     );
-  const renamed = prefixWarningPaths(at, warnOfRenamedProject(volumes, ofRole, mayBeRenamed));
+  const withoutCopies = separateStrayCopies(volumes, state.strayCopies).others;
+  const renamed = prefixWarningPaths(at, warnOfRenamedProject(withoutCopies, ofRole, mayBeRenamed));
   // `apply` omits the file diffs, because its response must fit into the stored idempotency receipt.
   const services = isPlan ? plan.services : plan.services.map((service) => ({ ...service, files: [] }));
   return {
@@ -134,6 +135,7 @@ function projectStateOf(request: ApiRequest, name: string, project: Project | un
     deployed: Object.fromEntries(services.map(({ deployed }) => [deployed.spec.id, deployed])),
     releases: project ?? [],
     volumes: storedVolumesOf(request, project).filter((one) => one.project === name),
+    strayCopies: strayCopiesOf(request).filter((one) => one.project === name),
   };
 }
 
@@ -190,4 +192,19 @@ function storedVolumesOf({ permissions, services: { view } }: ApiRequest, own?: 
       host: place.host,
     }));
   });
+}
+
+/** Lists the visible orphans of all projects, and the outdated copies of their shared volumes. */
+function strayCopiesOf({ permissions, services: { view } }: ApiRequest) {
+  const outdated = view
+    .allReservations()
+    .filter((one) => one.isOutdated && !needsUnreserve(one) && one.appId.includes(':'))
+    .map(({ appId, place: { host }, role }) => ({ appId, host, role, volumes: [] }));
+  return [...view.orphans().filter(({ isPartial }) => !isPartial), ...outdated]
+    .filter(({ role }) => permissions.maySeeRole(role))
+    .flatMap(({ appId, host, volumes }): (ExistingVolume & { readonly project: string | undefined })[] => {
+      if (appId.includes(':')) return [{ ...splitSharedVolume(appId.slice(1)), host, size: 0 }];
+      const owner = { project: projectNameOf(appId), service: serviceNameOf(appId), host };
+      return volumes.map(({ containerPath: name, size }) => ({ ...owner, name, size }));
+    });
 }

@@ -139,6 +139,22 @@ describe('the data at a path', () => {
     expect(JSON.stringify(warnings).includes('no service mounts the earlier data in shop:a')).toBe(warns);
   });
 
+  it('is not said to start empty if an orphan has it', async () => {
+    const { converge, deploy, planOf, world } = await start(mounting({ '/d': 'a' }));
+    const [snapshot, later] = [new Map(world.stored), mounting({ '/d': 'b' }, { b: '16M' })];
+    await deploy(later);
+    world.stored.clear();
+    for (const [key, record] of snapshot) world.stored.set(key, record);
+    world.restoreCount++;
+    world.restart();
+    converge();
+    for (const services of [later.services, { pg: { ...DB, volumes: { d: 'b' } } }]) {
+      const plan = JSON.stringify(await planOf({ ...later, services }));
+      expect(plan).toContain('a1 has an orphaned or outdated copy of this volume');
+      expect(plan).not.toContain('starts empty');
+    }
+  });
+
   it.each([
     ['db', 'b', true],
     ['db:2', 'b', true],
