@@ -149,9 +149,10 @@ function findSharedVolumeObstacle({
   sharedVolumes = [],
 }: AppFacts): Obstacle | undefined {
   const idle = instances.filter(isIdle);
-  const own = reservations.filter(
-    ({ instanceId, place }) => place.volumes?.length && idle.some(({ id }) => id === instanceId),
-  );
+  // Moving an unfinished import or an outdated copy would not help. `findVolumeObstacle` explains those.
+  const own = reservations
+    .filter(({ isImporting, isOutdated, place }) => place.volumes?.length && !isImporting && !isOutdated)
+    .filter(({ instanceId }) => idle.some(({ id }) => id === instanceId));
   return idle.length === 0 || sharedVolumes.length === 0 ? undefined : findMountObstacle(sharedVolumes, own);
 }
 

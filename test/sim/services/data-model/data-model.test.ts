@@ -54,6 +54,13 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     ...MOVE,
     'app scale shop/db 2',
   ],
+  'leads on if an instance waits for an unfinished import on another agent than its shared volume': [
+    { do: 'app deploy', edit: { hasWal: true } },
+    ...MOVE,
+    'project delete shop',
+    { do: 'project deploy --force', edit: { volume: 'other', failing: 'db' } },
+    'app scale shop/db 2',
+  ],
   'leads on if a service mounts a deleted volume that no release creates': [
     deploy({ hasWal: true }),
     'gone',
@@ -149,7 +156,7 @@ const FAILED_SEEDS = [
   ...[1_000_683, 2_000_046, 2_000_568, 3_000_009, 3_000_434, 4_000_059, 4_001_548, 4_001_605, 5_000_575, 5_000_977],
   ...[
     5_001_878, 6_000_074, 7_000_252, 7_000_894, 8_002_564, 9_000_081, 9_001_043, 9_002_508, 9_002_787, 10_001_188,
-    10_001_535, 10_004_004, 10_004_990, 11_004_022, 11_006_128,
+    10_001_535, 10_004_004, 10_004_990, 11_004_022, 11_006_128, 12_001_950,
   ],
 ];
 
