@@ -31,7 +31,7 @@ export function deleteVolume(reference: string, flags: DeleteFlags): Promise<num
     if (flags.confirm === undefined) await findDeletable(shown, { agent: first.agentId }, catalog);
     await sendVolumeDeletion(first, catalog);
     console.printMessage(
-      first.state === 'lost'
+      first.state === 'lost' || (first.state === 'orphaned' && first.obstacle === 'absent')
         ? `${shown} is removed from the cluster. If the disk of ${first.host} returns, the volume becomes an orphan.`
         : `${shown} will be deleted from ${first.host}.`,
     );

@@ -71,7 +71,7 @@ export function showVolume(reference: string, flags: VolumeFlags & Pick<Services
       );
     if (row.state === 'unused' && row.framework?.isRemoved === false)
       console.hint('\nNo task runs on this volume now, but its framework may start one, for example after a drain.');
-    if (row.state === 'orphaned')
+    if (row.state === 'orphaned' && row.obstacle === undefined)
       console.hint(
         `\nNo app uses this volume. Next: ${sh`mesoctl volume export ${row.reference} FILE`} · ${sh`mesoctl volume delete ${row.reference}`}`,
       );

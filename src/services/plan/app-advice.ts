@@ -172,7 +172,12 @@ export function listMoveCommands(reservation: ReservationStatus, host: string): 
 }
 
 /** An import that names an orphan as its target adds an instance, and replaces none. */
-export function adviseOnOrphan({ host, name, paths }: OrphanedCopy): Advice {
+export function adviseOnOrphan({ host, isAbsent, name, paths }: OrphanedCopy): Advice {
+  if (isAbsent)
+    return {
+      text: `Start an agent with the disks of ${host}, or import a backup. As a last resort, "${sh`mesoctl volume delete ${name}`}" lets the instance start with empty volumes.`,
+      commands: listFillCommands(name, paths.length > 1 ? paths : undefined, '--agent AGENT'),
+    };
   return {
     text: `Export that copy and import it, which gives the instance its data. Then run "${sh`mesoctl volume delete ${name}`}". Without the import, that command lets the instance start with empty volumes.`,
     commands: listFillCommands(name, paths.length > 1 ? paths : undefined, sh`--agent ${host}`, name),

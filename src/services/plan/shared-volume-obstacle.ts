@@ -22,9 +22,11 @@ export function findCreationObstacle(
   size = 0,
 ) {
   if (current === undefined && otherCopy !== undefined) {
-    const text = `Import that copy or a backup, and then run "${sh`mesoctl volume delete ${otherCopy.name}`}". Without the import, that command lets the services start on an empty volume.`;
+    const text = otherCopy.isAbsent
+      ? `Start an agent with the disks of ${otherCopy.host}, or import a backup. ${describeRecovery(volume, otherCopy.name)}`
+      : `Import that copy or a backup, and then run "${sh`mesoctl volume delete ${otherCopy.name}`}". Without the import, that command lets the services start on an empty volume.`;
     const commands = [
-      sh`mesoctl volume export ${otherCopy.name} FILE`,
+      ...(otherCopy.isAbsent ? [] : [sh`mesoctl volume export ${otherCopy.name} FILE`]),
       sh`mesoctl volume import ${volume} FILE --agent AGENT`,
     ];
     const cause = `the only data of volume ${volume} is the outdated or orphaned copy on ${otherCopy.host}`;

@@ -124,8 +124,8 @@ export interface SharedVolumeStatus {
   readonly volume: string;
   /** The copy with the current data, which may be lost or not yet created. */
   readonly current?: ReservationStatus | undefined;
-  /** Another copy that may have data, set if there is no current copy. `name` is how commands refer to it. */
-  readonly otherCopy?: { readonly name: string; readonly host: string } | undefined;
+  /** Another copy that may have data, set if there is no current copy. */
+  readonly otherCopy?: Omit<OrphanedCopy, 'paths'> | undefined;
   /** True if there is no current copy, and the release in effect does not ask for one. */
   readonly isUndeclared?: boolean | undefined;
   /** Why the volume could not be created or grown with the last offer, as a clause. */
@@ -136,6 +136,8 @@ export interface OrphanedCopy {
   /** How commands refer to the copy. */
   readonly name: string;
   readonly host: string;
+  /** True if the copy cannot be exported, because its agent has left the cluster or is unreachable. */
+  readonly isAbsent?: true | undefined;
   /** The container paths of its volumes. */
   readonly paths: readonly string[];
 }

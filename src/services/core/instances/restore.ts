@@ -12,12 +12,17 @@ export function unusedTaskNumber(number: number, restoredAt = 0): number {
   return Math.max(number, Math.floor(restoredAt / 1000));
 }
 
+/** Stores the framework id, together with what the scheduler knows about snapshot restores. */
+export function putFrameworkRecord({ origin, outbox, state: { seenOrphans } }: ServicesContext, id: string): void {
+  outbox.put({ kind: 'framework', id, ...origin, ...(seenOrphans.length > 0 && { seenOrphans }) });
+}
+
 /** Detects a restore, which always gives the cluster a new id. Call it once all records are loaded. */
 export function detectRestore(context: ServicesContext, clusterId: string | undefined): void {
-  const { now, origin, outbox, state } = context;
+  const { now, origin, state } = context;
   if (clusterId !== undefined && clusterId !== origin.clusterId) {
     context.origin = { clusterId, restoredAt: origin.clusterId === undefined ? undefined : now.unixMs };
-    if (state.framework.id !== undefined) outbox.put({ kind: 'framework', id: state.framework.id, ...context.origin });
+    if (state.framework.id !== undefined) putFrameworkRecord(context, state.framework.id);
   }
   const { restoredAt } = context.origin;
   if (restoredAt === undefined) return;

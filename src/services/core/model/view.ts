@@ -142,5 +142,7 @@ export interface OrphanedReservation {
   readonly since: number;
   /** True if the reservation belongs to an app whose definition does not name `volumes`. */
   readonly isPartial: boolean;
+  /** True if the orphan is only remembered, because its agent no longer reports its reservations. */
+  readonly isAbsent?: true | undefined;
   readonly volumes: readonly ReservedVolume[];
 }

@@ -33,6 +33,7 @@ import type { FieldPath, SpecErrors } from '../../spec/spec-errors.js';
 import type { AgentUpdate, ArchiveEntry, Deployment, Group } from '../model/records.js';
 import type { ScopeAddresses } from '../model/scope-index.js';
 import type { SecretListChange } from '../model/secret-catalog.js';
+import type { OrphanedReservation } from '../model/view.js';
 import type {
   ConditionalJobChange,
   JobChangeResult,
@@ -46,7 +47,11 @@ import type { ProjectChange, ProjectChangeResult, ProjectRecord } from './projec
 /* ---------------------------------------------------------------- what is kept */
 
 export type StoredRecord =
-  | ({ readonly kind: 'framework'; readonly id: string } & StoreOrigin)
+  | ({
+      readonly kind: 'framework';
+      readonly id: string;
+      readonly seenOrphans?: readonly OrphanedReservation[];
+    } & StoreOrigin)
   /** An app with its rollout, so that the next scheduler can continue the rollout. */
   | {
       readonly kind: 'app';

@@ -1,6 +1,6 @@
 /**
- * Finds the reservations and volumes that no app knows. Orphans are derived from the inventory and never stored, and
- * nothing frees them until an operator deletes them. Pure.
+ * Finds the reservations and volumes that no app knows. Orphans are derived from the inventory, and nothing frees them
+ * until an operator deletes them. Only those in `seenOrphans` outlast their agent. Pure.
  */
 
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
@@ -13,17 +13,26 @@ import type { ReservationIndex } from './reservation-index.js';
 import type { InventoryEntry, ReservationInventory } from './reservation-inventory.js';
 import { runnableSpecsOf } from './resize-plan.js';
 
-interface OrphanSources extends Pick<ServicesView, 'framework'> {
+interface OrphanSources extends Pick<ServicesView, 'agents' | 'framework'> {
+  readonly seenOrphans: readonly OrphanedReservation[];
   readonly inventory: ReservationInventory;
   readonly reservations: ReservationIndex;
   appEntry(appId: string): AppEntry | undefined;
 }
 
 export function findOrphans(state: OrphanSources): readonly OrphanedReservation[] {
-  const { inventory } = state;
-  return [...inventory.agentIds]
+  const { agents, inventory, reservations, seenOrphans } = state;
+  const present = [...inventory.agentIds]
     .flatMap((id) => inventory.onAgent(id))
     .flatMap((entry) => orphanOf(state, entry) ?? []);
+  const presentIds = new Set(present.map(({ instanceId }) => instanceId));
+  const absent = seenOrphans.filter(
+    ({ agentId, instanceId }) =>
+      (!agents.has(agentId) || agents.get(agentId)?.isAway) &&
+      !presentIds.has(instanceId) &&
+      reservations.get(instanceId) === undefined,
+  );
+  return [...present, ...absent.map((one) => ({ ...one, isAbsent: true as const }))];
 }
 
 function orphanOf(state: OrphanSources, entry: InventoryEntry): OrphanedReservation | undefined {

@@ -97,6 +97,8 @@ export class ServicesState implements ServicesView {
    * instance id.
    */
   restoreHolds: ReadonlyMap<string, RestoreHold> = new Map();
+  /** The orphans with data of projects that were seen after a snapshot restore. They are stored with the framework id. */
+  seenOrphans: readonly OrphanedReservation[] = [];
   readonly scopes = new ScopeIndex();
   /** Definitions whose names must resolve before they are deployed, by app id. `reserveScopeNames` sets them. */
   readonly reservedNames = new Map<string, AppSpec>();
@@ -321,7 +323,7 @@ export class ServicesState implements ServicesView {
     if (current !== undefined) return { volume, current: this.#statusOf(current), shortage };
     const known = this.reservations.of(`/${volume}`).filter((one) => !needsUnreserve(one));
     const copy =
-      known.map(({ instanceId, place }) => ({ instanceId, host: place.host }))[0] ??
+      known.map(({ instanceId, place, state }) => ({ instanceId, host: place.host, isAbsent: state === 'lost' }))[0] ??
       this.orphans().find(({ appId, volumes }) => appId === `/${volume}` && volumes.length > 0);
     const isUndeclared = findVolumeSet(this.projects.get(splitSharedVolume(volume).project), volume) === undefined;
     return { volume, otherCopy: copy && nameCopy(volume, copy), shortage, isUndeclared };
@@ -440,6 +442,7 @@ export class ServicesState implements ServicesView {
   }
 }
 
-function nameCopy(owner: string, { host, instanceId }: Pick<OrphanedReservation, 'host' | 'instanceId'>) {
-  return { name: `${owner}/${uuidOf(instanceId).slice(0, 8)}`, host };
+function nameCopy(owner: string, copy: { host: string; instanceId: string; isAbsent?: boolean | undefined }) {
+  const { host, instanceId, isAbsent } = copy;
+  return { name: `${owner}/${uuidOf(instanceId).slice(0, 8)}`, host, ...(isAbsent && { isAbsent }) };
 }

@@ -6,7 +6,7 @@ import { isSchedulerCheck } from '../../spec/app-traits.js';
 import { loadArchiveEntry, markArchiveStart } from '../apps/archive.js';
 import { publishEvent } from '../events/publish.js';
 import { drainMsOf, killAfterDrain } from '../instances/instances.js';
-import { detectRestore } from '../instances/restore.js';
+import { detectRestore, putFrameworkRecord } from '../instances/restore.js';
 import type { ServicesEvent, StoredRecord } from '../protocol/protocol.js';
 import { inferLegacyVersionHealth } from '../rollouts/inferred-health.js';
 import { beginRollout, hasRolloutEnded } from '../rollouts/rollouts.js';
@@ -30,6 +30,7 @@ export function load(
       case 'framework':
         state.framework = { id: record.id, isConnected: false };
         context.origin = { clusterId: record.clusterId, restoredAt: record.restoredAt };
+        state.seenOrphans = record.seenOrphans ?? [];
         break;
       case 'app':
       case 'versions':
@@ -175,9 +176,9 @@ export function handleConnected(
   context: ServicesContext,
   { frameworkId, hasDigests = false, region }: Extract<ServicesEvent, { readonly kind: 'connected' }>,
 ): void {
-  const { state, outbox } = context;
+  const { state } = context;
   const isFirst = state.framework.id !== frameworkId;
-  if (isFirst) outbox.put({ kind: 'framework', id: frameworkId, ...context.origin });
+  if (isFirst) putFrameworkRecord(context, frameworkId);
   state.framework = { id: frameworkId, isConnected: true };
   state.region = region;
   publishEvent(context, isFirst ? 'scheduler_registered_event' : 'scheduler_reregistered_event', { frameworkId });

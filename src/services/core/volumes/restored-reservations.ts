@@ -13,8 +13,12 @@ import {
   type Reservation,
   type RestoreHold,
   type SeenCopy,
+  sharedVolumeIn,
 } from '../../api/records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
+import { projectNameOf } from '../../spec/project-spec.js';
+import { putFrameworkRecord } from '../instances/restore.js';
+import type { OrphanedReservation } from '../model/view.js';
 import { isProjectService } from '../state/projects.js';
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
@@ -57,6 +61,7 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
 /** Updates `state.restoreHolds`, and drops the records of copies that were deleted after the snapshot. */
 export function reviewRestoredReservations(context: ServicesContext): void {
   const { state } = context;
+  rememberOrphans(context);
   // Release missing reservations that held no data, so that their instances, which use only shared volumes, get new
   // ones.
   for (const one of [...state.reservations.all()])
@@ -67,7 +72,7 @@ export function reviewRestoredReservations(context: ServicesContext): void {
   if (unverified.length === 0 && state.restoreHolds.size === 0) return;
   for (const one of unverified) if (isUnwanted(one) && state.isMissing(one)) deleteReservationRecord(context, one);
   const copies = [
-    ...state.orphans().filter(({ isPartial, volumes }) => !isPartial && volumes.length > 0),
+    ...state.orphans().filter((one) => isWholeCopy(one) && !one.isAbsent),
     // An unfinished import may have finished since the snapshot, and a service may have moved back to an outdated copy.
     ...unverified
       .filter((one) => one.isImporting ?? (one.isOutdated && isOfProject(context, one)))
@@ -93,6 +98,27 @@ export function reviewRestoredReservations(context: ServicesContext): void {
     state.haveBackupInputsChanged = true;
     requestNewOffers(context, appId);
   }
+}
+
+/**
+ * Stores the orphans of projects, which may hold the only data that was written after the snapshot. If they were
+ * forgotten with their agent, their services would start on empty volumes.
+ */
+function rememberOrphans(context: ServicesContext): void {
+  const { state } = context;
+  if (state.restoreCount === undefined || state.framework.id === undefined) return;
+  // The id decides, because the project may have been deleted, or be missing from the snapshot.
+  const orphans = state
+    .orphans()
+    .filter((one) => isWholeCopy(one) && (sharedVolumeIn(one) ?? projectNameOf(one.appId)));
+  const keysOf = (all: typeof state.seenOrphans) => all.map((one) => `${one.agentId} ${one.instanceId}`).sort();
+  if (isDeepEqual(keysOf(orphans), keysOf(state.seenOrphans))) return;
+  state.seenOrphans = orphans;
+  putFrameworkRecord(context, state.framework.id);
+}
+
+function isWholeCopy({ isPartial, volumes }: OrphanedReservation): boolean {
+  return !isPartial && volumes.length > 0;
 }
 
 /**

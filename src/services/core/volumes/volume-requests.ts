@@ -94,6 +94,8 @@ export function deleteOrphan(
       wasOrphan: true,
       restoreCount: state.restoreCount,
     });
+    // The reconciliation drops the record if the agent is gone.
+    if (orphan.isAbsent) context.volumes.scheduleReconciliation(context, 0);
   } else if (known.instanceId === instanceId) {
     const releasedVolumes = [...(known.releasedVolumes ?? []), ...volumes.map(({ containerPath }) => containerPath)];
     const remaining = known.place.volumes?.filter(({ containerPath }) => !releasedVolumes.includes(containerPath));

@@ -49,7 +49,8 @@ export async function collectVolumes({ permissions, services: { jobs, view } }: 
     const { agentId, appId, host, instanceId, isPartial, role } = orphan;
     const shared = sharedVolumeIn(orphan);
     const owner = shared === undefined ? undefined : ownerOf(view, shared, role);
-    const common = { appId, instanceId, role, agentId, host, state: 'orphaned', isPartial, owner } as const;
+    const obstacle = view.agents.has(agentId) ? undefined : 'absent';
+    const common = { appId, instanceId, role, agentId, host, state: 'orphaned', isPartial, obstacle, owner } as const;
     // A reservation without volumes still holds resources, so it gets a row by which it can be deleted.
     if (orphan.volumes.length === 0) volumes.push({ ...common, id: instanceId, name: '', path: '', size: 0 });
     for (const { containerPath: name, id, size } of orphan.volumes)

@@ -109,6 +109,25 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     'snapshot restore',
     deploy(),
   ],
+  'does not recreate a volume whose orphan has left with its agent': [
+    deploy(),
+    'snapshot',
+    deploy({ volume: 'other' }),
+    'snapshot restore',
+    'gone',
+    'takeover',
+  ],
+  'does not start an instance empty whose orphan has left with its agent': [
+    deploy({ isPerInstance: true, hasWal: true }),
+    'snapshot',
+    'app scale shop/db 2',
+    'snapshot restore',
+    { do: 'gone', pick: 1 },
+    'takeover',
+    'project delete shop',
+    deploy(),
+    'app scale shop/db 2',
+  ],
   'starts no old image on upgraded data while an update is paused': [
     deploy({ isPerInstance: true }),
     'app scale shop/db 2',
@@ -150,6 +169,13 @@ it('saves a copy before the advice after a snapshot restore overwrites it', asyn
   const steps = [deploy(), ...['snapshot', ...MOVE, 'snapshot restore'].map((one) => ({ do: one }))];
   const { transcript } = await play({ seed: 1, steps });
   expect(transcript.join('\n')).toMatch(/export shop:data\/(\w+) \1-data\.tar .* import shop:data\/\1 FILE --replace/);
+});
+
+it('advises no export from an agent that is gone, and finds the backup of its orphan', async () => {
+  const later = [deploy({ volume: 'other' }), ...['schedule', 'snapshot restore', 'gone'].map((one) => ({ do: one }))];
+  const { covered, error, transcript } = await play({ seed: 1, steps: [deploy(), { do: 'snapshot' }, ...later] });
+  expect([error, covered.has('advised volume restore')]).toEqual([undefined, true]);
+  expect(transcript.join('\n')).not.toContain('volume export');
 });
 
 const FAILED_SEEDS = [

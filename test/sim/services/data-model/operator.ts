@@ -192,21 +192,10 @@ export class Operator {
       case 'agent reactivate':
         return world.setState(world.machineOf(name), 'up');
       case 'agent gone':
-        return this.#markGone(name);
+        return world.setState(world.machineOf(name), 'gone');
       default:
         throw new Error(`the model does not implement "mesoctl ${command}"`);
     }
-  }
-
-  /** The command gives up the agent's orphans, of which the cluster has no record, unless a service waits for them. */
-  async #markGone(host: string): Promise<void> {
-    const rows = this.oracle.hasRestoredSnapshot ? await this.listVolumes() : [];
-    const isAwaited = (orphan: VolumeRow) => rows.some((one) => one.appId === orphan.appId && one.mayBeOutdated);
-    const orphans = rows.filter(
-      (row) => row.host === host && row.state === 'orphaned' && !row.isPartial && !isAwaited(row),
-    );
-    this.oracle.deletionAccepted(orphans.flatMap((row) => this.#directoryOf(row) ?? []));
-    this.world.setState(this.world.machineOf(host), 'gone');
   }
 
   /** Gives the deployed `db` the image of the edited file, outside a release. */
