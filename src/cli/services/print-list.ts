@@ -13,6 +13,8 @@ export type ServicesListFlags = ServicesSessionFlags &
 
 export interface ServicesListSpec<Row> {
   readonly columns: readonly Column<Row>[];
+  /** By key, the columns that appear without `--columns` only if a row passes the test. */
+  readonly optionalColumns?: Readonly<Record<string, (row: Row) => boolean>>;
   /** Fetches the rows, with problems first. */
   readonly fetchRows: (session: ServicesSession) => Promise<readonly Row[]>;
   readonly nameOf: (row: Row) => string;
@@ -34,11 +36,12 @@ export function printList<Row extends { readonly severity: Severity }>(
 
 /** Returns a function that prints rows. Throws BAD_INPUT for invalid flags. */
 export function createListPrinter<Row extends { readonly severity: Severity }>(
-  { columns: known, empty, explain, nameOf, recordOf }: Omit<ServicesListSpec<Row>, 'fetchRows'>,
+  { columns: known, empty, explain, nameOf, optionalColumns, recordOf }: Omit<ServicesListSpec<Row>, 'fetchRows'>,
   flags: ServicesListFlags,
 ): (rows: readonly Row[], session: Pick<ServicesSession, 'console' | 'nowMs'>) => Promise<void> {
   const format = resolveOutputFormat(flags);
-  const columns = chooseColumns(flags.columns, format, known);
+  const chosen = chooseColumns(flags.columns, format, known);
+  const optional = flags.columns === undefined ? optionalColumns : undefined;
   return async (rows, { console, nowMs }) => {
     const [first] = rows;
     if (first === undefined) console.printMessage(empty.text);
@@ -48,6 +51,7 @@ export function createListPrinter<Row extends { readonly severity: Severity }>(
     if (format === 'name') return console.print(rows.map((row) => `${nameOf(row)}\n`).join(''));
     const context = plainCellFormatContext(nowMs() / 1000);
     const available = flags.columns === undefined ? console.columns : undefined;
+    const columns = chosen.filter(({ key }) => optional?.[key] === undefined || rows.some(optional[key]));
     const table = new ListTable(rows, context, { columns, available, color: console.color });
     const lines = [...(flags['no-header'] ? [] : [table.header()]), ...rows.map((row) => table.line(row, context))];
     await console.print(`${lines.join('\n')}\n`);

@@ -12,11 +12,14 @@ import { openConsole } from '../output/console.js';
 import { createListPrinter, type ServicesListFlags } from '../services/print-list.js';
 import { send, withServicesSession } from '../services/services-session.js';
 import { noBackupKeyError, openWithFile, openWithSecret, resolveBackupScope } from './backup-scope.js';
-import { isBackupOf } from './restore-plan.js';
+import { isBackupOf, projectOf } from './restore-plan.js';
 import { withVolumeCatalog } from './volume-catalog.js';
 import { isCurrent } from './volume-reference.js';
 
-/** Runs the backup jobs sequentially, and returns the first exit status other than 0. */
+/**
+ * Runs the backup jobs sequentially, and returns the first exit status other than 0. A volume that awaits the choice of a
+ * copy has no job, so the command is refused after it has saved the others.
+ */
 export function backUpVolumes(
   reference: string,
   flags: JobRunFlags & { readonly init?: boolean; readonly 'accept-shrink'?: boolean },
@@ -30,12 +33,15 @@ export function backUpVolumes(
     const rows = scope.owners.flatMap((owner) => owner.rows.filter(({ name }) => owner.volumeNames.includes(name)));
     for (const warning of scope.uncovered ?? []) console.printMessage(`Warning: ${warning}.`);
     const held = findHeldVolume(rows);
-    if (held !== undefined)
-      throw new MesoError(
+    const refusal =
+      held &&
+      new MesoError(
         'REFUSED',
         `cannot back up ${held.reference}: after the snapshot restore, another copy may have newer data. Export that copy, and then import or delete it`,
         { suggestions: ['mesoctl volume list'] },
       );
+    const jobs = new Set(rows.flatMap(({ backup }) => backup?.jobId ?? []));
+    if (refusal && jobs.size === 0) throw refusal;
     if (rows.some((row) => row.isUnrestored && isCurrent(row)))
       throw new MesoError(
         'REFUSED',
@@ -44,7 +50,6 @@ export function backUpVolumes(
           suggestions: [sh`mesoctl volume restore ${reference} --replace`],
         },
       );
-    const jobs = new Set(rows.flatMap(({ backup }) => backup?.jobId ?? []));
     const lost = rows.find(({ state }) => state === 'lost');
     if (jobs.size === 0 && lost !== undefined)
       throw new MesoError('NOT_FOUND', `cannot back up ${lost.reference}: it was lost with the agent ${lost.host}`, {
@@ -73,6 +78,7 @@ export function backUpVolumes(
       if (status > 128 || (status !== 0 && creates)) return status;
       failure ||= status;
     }
+    if (refusal) throw refusal;
     return failure;
   });
 }
@@ -119,8 +125,12 @@ export async function listBackups(
   await withVolumeCatalog(flags, async (catalog) => {
     const scope = await resolveBackupScope(reference, catalog, { includesExcluded: true });
     const all = await (await openWithSecret(scope, catalog)).snapshots();
+    // A whole project also has the backups of volumes that its services no longer mount.
+    const isWhole = scope.mounted !== undefined && reference.replace(/^\//, '') === projectOf(scope.name);
+    const isOwn = (one: Snapshot) =>
+      (isWhole && projectOf(one.app) === scope.name) || scope.owners.some((owner) => isBackupOf(owner, one, scope));
     await print(
-      rowsOf(all, (one) => one.role === scope.role && scope.owners.some((owner) => isBackupOf(owner, one, scope))),
+      rowsOf(all, (one) => one.role === scope.role && isOwn(one)),
       catalog.cluster,
     );
   });

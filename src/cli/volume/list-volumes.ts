@@ -40,15 +40,17 @@ export function listVolumes(
       hint: 'An app gets a volume with: mesoctl app run NAME --image IMAGE -v data:/data',
     },
     explain: 'mesoctl volume show',
+    // Scripts read BACKUP as the last column, so FRAMEWORK follows it only where it has a value or is requested.
+    optionalColumns: { framework: ({ framework }: VolumeRow) => framework !== undefined },
   };
   const print = createListPrinter(spec, flags);
   return withVolumeCatalog(flags, async (catalog) => {
-    const rows = (await catalog.find(app, flags.agent)).filter(({ state }) => !flags.orphaned || state === 'orphaned');
-    // Scripts read BACKUP as the last column, so FRAMEWORK follows it only where it has a value or is requested.
-    if (flags.columns !== undefined || rows.some(({ framework }) => framework !== undefined))
-      return print(sortVolumes(rows), catalog.cluster);
-    const columns = VOLUME_COLUMNS.filter(({ key }) => key !== 'framework');
-    return createListPrinter({ ...spec, columns }, flags)(sortVolumes(rows), catalog.cluster);
+    const found = await catalog.find(app, flags.agent);
+    // To the other commands, the name of a project means its volumes only if one of them is shared.
+    const isOfProject = ({ appId }: VolumeRow) => appId?.startsWith(`/${app}/`);
+    const all =
+      app === undefined || found.length > 0 ? found : (await catalog.find(undefined, flags.agent)).filter(isOfProject);
+    return print(sortVolumes(all.filter(({ state }) => !flags.orphaned || state === 'orphaned')), catalog.cluster);
   });
 }
 

@@ -43,7 +43,7 @@ interface Candidates {
 }
 
 const isShared = ({ app }: { readonly app: string }) => app.includes(':');
-const projectOf = (app: string) => app.replace(/[/:].*/, '');
+export const projectOf = (app: string) => app.replace(/[/:].*/, '');
 const withoutProject = (app: string) => app.slice(projectOf(app).length);
 
 /**

@@ -76,6 +76,11 @@ export function restoreVolumes(reference: string, id: string | undefined, flags:
               transfer.report(`Warning: any writes to ${row.reference} since that backup were overwritten.`);
             restored.push({ volume: volumeToJson(row), backup: backupToJson(snapshot) });
           }
+      }).catch((error: unknown) => {
+        const source = `${flags.from ? sh` --from ${flags.from}` : ''}${file ? sh` --env-file ${file}` : ''}`;
+        const repeat = `${sh`mesoctl volume restore ${reference}`}${id ? sh` ${id}` : ''}${source}${agent ? sh` --agent ${agent}` : ''}`;
+        if (restored.length > 0) transfer.report(`The restore is unfinished. To finish it, run: ${repeat} --replace`);
+        throw error;
       });
       const isWhole = id === undefined && !/[/:]/.test(scope.name);
       const unmatched = (isWhole ? listUnmatched(scope, all, flags) : []).map(

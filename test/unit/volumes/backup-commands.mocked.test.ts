@@ -21,7 +21,14 @@ const backupOf = (backup: string, more = {}) =>
     data,
     ...more,
   }));
-const initial = () => ({ lines: [] as string[], snapshots: backupOf('new'), exclude: [] as string[], state: 'spare' });
+const initial = () => ({
+  lines: [] as string[],
+  snapshots: backupOf('new'),
+  exclude: [] as string[],
+  state: 'spare',
+  interruptedAt: '',
+  fields: {} as Record<string, object>,
+});
 let world = initial();
 const record = (...lines: string[]) => world.lines.push(...lines);
 const volumes = () =>
@@ -34,6 +41,7 @@ const volumes = () =>
     state: world.state,
     data,
     instanceId: 'x.instance-a0000000-0000-0000-0000-000000000000',
+    ...world.fields[name],
   }));
 const rowsOf = (appId: string) => toVolumeRows(volumes() as never).filter((row) => row.appId === appId);
 const sharedVolumes = NAMES.map((name) => ({ volume: `shop:${name}`, containerPath: `/${name}` }));
@@ -51,9 +59,10 @@ const services = {
 };
 
 vi.mock('../../../src/cli/services/services-session.js', () => ({
-  withServicesSession: (_: object, work: Work) => work({ services }),
+  withServicesSession: (_: object, work: Work) => work({ services, console: { printMessage: record } }),
   send: (_: object, work: Work) => work({}),
 }));
+vi.mock('../../../src/cli/job/run-job.js', () => ({ followNewRun: async () => record('run') && 0 }));
 vi.mock('../../../src/cli/volume/volume-catalog.js', () => ({
   withVolumeCatalog: (_: object, work: Work) => work({ callServices: (call: Work) => call(services), ofApp: rowsOf }),
 }));
@@ -76,11 +85,10 @@ vi.mock('../../../src/cli/volume/run-transfer.js', () => ({
     record(...(await work({ report: record, count: () => [] })).messages),
 }));
 vi.mock('../../../src/cli/volume/import-volume.js', () => ({
-  importArchive: (volume: string) => ({
-    messages: [],
-    summary: [`import ${volume}`],
-    row: rowsOf(volume.replace('/a0000000', ''))[0],
-  }),
+  importArchive(volume: string) {
+    if (volume === world.interruptedAt) throw new Error('interrupted');
+    return { messages: [], summary: [`import ${volume}`], row: rowsOf(volume.replace('/a0000000', ''))[0] };
+  },
 }));
 
 beforeEach(() => {
@@ -129,7 +137,31 @@ it('lists the backups of an excluded volume, with the part of the id that differ
   expect(world.lines[1]).toMatch(/shop:wal .* db97ce8aa674$/);
 });
 
+it('lists the backups of a volume that no service of the project mounts any more', async () => {
+  const others = ['shop:pages', 'shop/wiki', 'shopping:data'].flatMap((app) => backupOf('old', { app, name: 'x' }));
+  world.snapshots = others.filter((_, index) => index % 2 === 0);
+  await listBackups('shop:data', {} as never);
+  expect(world.lines).toEqual([]);
+  await listBackups('shop', {} as never);
+  expect(world.lines).toEqual([expect.stringContaining('shop:pages'), expect.stringContaining('shop/wiki')]);
+});
+
+it.each([
+  ['new', 'mesoctl volume restore shop new --replace'],
+  [undefined, 'mesoctl volume restore shop --replace'],
+])('prints the command that finishes an interrupted restore with the ID %s', async (id, command) => {
+  world.interruptedAt = '/shop:wal/a0000000';
+  await expect(restore('shop', id)).rejects.toThrow('interrupted');
+  expect(world.lines.at(-1)).toBe(`The restore is unfinished. To finish it, run: ${command}`);
+});
+
 it('names the lost volume that cannot be backed up', async () => {
   world.state = 'lost';
   await expect(backUpVolumes('shop', {} as never)).rejects.toThrow(/shop:data.*lost with the agent a1/);
+});
+
+it('backs up the other volumes while one awaits the choice of a copy, and is then refused', async () => {
+  world.fields = { data: { mayBeOutdated: true }, wal: { backup: { jobId: 'shop.backup-wal' } } };
+  await expect(backUpVolumes('shop', {} as never)).rejects.toThrow(/cannot back up shop:data.*another copy/);
+  expect(world.lines).toContain('run');
 });
