@@ -452,3 +452,20 @@ it.each([
     expect(findIncidents([{ time: 0, until: 300, states }], 0)).toEqual([]);
   },
 );
+
+it('lists the claim that holds the idle cpus of an agent, and not the framework that holds its spare memory', () => {
+  const cluster = new ClaimCluster(1);
+  cluster.run('b', 0, 't1 t2 t3', { max_completion_time: { nanoseconds: 600e9 } });
+  for (const task of ['t1', 't2', 't3']) cluster.agent(0).update(task, 'TASK_RUNNING');
+  const { advance, list } = leaderOf(cluster.harness);
+  const claimant = cluster.scheduler('a');
+  for (let second = 0; second < 200; second += 2) {
+    cluster.claim('a', 4, { name: 'train' });
+    if (second === 2) cluster.scheduler('b').call({ type: 'REVIVE' });
+    for (const offer of claimant.takeOffers()) claimant.decline([offer], 5);
+    advance(1);
+  }
+  const offers = [...cluster.harness.core.view.offers.values()];
+  expect(offers).toMatchObject([{ frameworkId: cluster.scheduler('b').id }]);
+  expect(list().map(({ title }) => title)).toEqual(['role a keeps resources idle for train']);
+});

@@ -180,7 +180,7 @@ function adviseOnTask(taskId: string): Symptom['advice'] {
 function* ofOffers(observation: Observation): Generator<FrameworkSymptom> {
   const held = groupBy(listOverdueOffers(observation), ({ frameworkId, role }) => `${frameworkId}/${role}`);
   for (const [key, offers] of held) {
-    if (!offers.some((offer) => blocksOthers(observation.view, offer))) continue;
+    if (!blocksOthers(observation.view, offers)) continue;
     const [{ frameworkId, madeAtUnixMs, role }] = offers;
     yield {
       framework_id: frameworkId,

@@ -23,11 +23,18 @@ export function listOverdueOffers({ now, view }: Observation): OfferView[] {
   return overdue;
 }
 
-/** Whether the offer delays another framework. On an agent whose CPUs are all in use, the tasks do that instead. */
-export function blocksOthers(view: MasterView, offer: OfferView): boolean {
-  const agent = view.agents.get(offer.agentId);
-  if (agent === undefined || !view.isOfferAwaited(offer)) return false;
-  return agent.allocated().quantityMilli('cpus') < agent.total.quantityMilli('cpus');
+/**
+ * Whether one of the offers delays another framework. On an agent whose CPUs are all in use or held for claims, the
+ * tasks and claims do that instead.
+ */
+export function blocksOthers(view: MasterView, offers: readonly OfferView[]): boolean {
+  const holds = groupBy(view.claimHolds(), ({ agentId }) => agentId);
+  return offers.some((offer) => {
+    const agent = view.agents.get(offer.agentId);
+    if (agent === undefined || !view.isOfferAwaited(offer)) return false;
+    const claimed = Resources.sum(holds.get(offer.agentId)?.map(({ held }) => held) ?? []);
+    return agent.allocated().quantityMilli('cpus') + claimed.quantityMilli('cpus') < agent.total.quantityMilli('cpus');
+  });
 }
 
 /**
