@@ -41,6 +41,7 @@ export class WithheldResources {
     if (known === undefined) return undefined;
     return {
       ...known,
+      mayBeService: this.mayBeServices,
       endsAt: (this.mayBeServices ? this.context.now.unixMs + OUTLAST_MS : known.since) + UNLIMITED_MS,
     };
   }

@@ -1,4 +1,5 @@
 /** The free resources of one agent over time. Amounts are thousandths, and times are Unix ms. */
+import { SCALAR_NAMES } from '../capacity.js';
 import type { ScalarMilliAmounts } from '../resource-profile.js';
 
 /**
@@ -20,6 +21,8 @@ export interface Use extends Load {
   readonly endsAt: number;
   /** When a use without a limit began, if that is not `UNLIMITED_MS` before `endsAt`. */
   readonly since?: number;
+  /** True for a use without a limit that may never end, so that a slot cannot count on its resources. */
+  readonly mayBeService?: boolean;
 }
 
 /** The amounts that are free from `at` until the next step. */
@@ -55,6 +58,9 @@ export class Timeline {
    */
   #unknownFrom = Infinity;
   #unlimitedFrom: number | undefined;
+  /** What that slot would need at `#unknownFrom`, and the sum of the tasks without a limit, whose end gives it a part. */
+  #unknownNeed: ScalarMilliAmounts | undefined;
+  readonly #unlimited = { cpus: 0, mem: 0, disk: 0, gpus: 0 };
 
   constructor(
     private readonly total: ScalarMilliAmounts,
@@ -68,7 +74,8 @@ export class Timeline {
     for (const use of uses.toSorted((a, b) => b.endsAt - a.endsAt || 0)) {
       if (use.endsAt < (later.at(-1)?.at ?? Infinity)) later.push(copyStep(step, use.endsAt));
       this.#take(step, use, 1);
-      if (use.endsAt < Infinity && !isKnownTime(use.endsAt, now)) this.#unlimitedFrom = now;
+      if (use.endsAt < Infinity && !isKnownTime(use.endsAt, now))
+        this.#addUnlimited(use, now, use.mayBeService ? 0 : 1);
     }
     this.#steps = [step, ...later.reverse()];
   }
@@ -84,7 +91,8 @@ export class Timeline {
     for (let i = 0, step: Step | undefined = steps[0]; step !== undefined && start <= latest; step = steps[++i]) {
       const until = steps[i + 1]?.at ?? Infinity;
       if (until <= start) continue;
-      if (!this.#holds(step, load)) start = until;
+      const isLate = Math.min(until, start + durationMs) > this.#unknownFrom && isKnownTime(step.at, this.now);
+      if (!this.#holds(step, load) || (isLate && !this.#leavesUnknownNeed(step, load))) start = until;
       // A slot with an unknown start may be due at any time, so the load must also fit beside it.
       else if (until >= start + durationMs && (until > this.#unknownStart || start + durationMs <= this.#unknownFrom))
         return start;
@@ -112,8 +120,9 @@ export class Timeline {
     if (!isKnownTime(start, this.now)) {
       this.#unknownStart = Math.min(start, this.#unknownStart || start);
       const from = Math.max(notBefore, this.#unlimitedFrom ?? this.now);
-      if (from < this.#unknownFrom) this.#unknownFrom = Math.min(this.#unknownFrom, this.soonestFor(load, from));
-    } else if (!isKnownTime(end, this.now)) this.#unlimitedFrom = Math.min(start, this.#unlimitedFrom ?? start);
+      const soonest = from < this.#unknownFrom ? this.soonestFor(load, from) : Infinity;
+      if (soonest < this.#unknownFrom) [this.#unknownFrom, this.#unknownNeed] = [soonest, load.amounts];
+    } else if (!isKnownTime(end, this.now)) this.#addUnlimited(load, start, end < Infinity ? count : 0);
     for (const step of this.#steps.slice(this.#split(start), this.#split(end))) {
       this.#take(step, load, count);
       if (load.sparesGpus === true) step.sparing += count;
@@ -137,6 +146,22 @@ export class Timeline {
     if (step === undefined || step.at === at) return Math.max(0, index);
     this.#steps.splice(index + 1, 0, copyStep(step, at));
     return index + 1;
+  }
+
+  #addUnlimited({ amounts }: Load, start: number, count: number): void {
+    this.#unlimitedFrom = Math.min(start, this.#unlimitedFrom ?? start);
+    for (const name of SCALAR_NAMES) this.#unlimited[name] += count * amounts[name];
+  }
+
+  /**
+   * Whether the slot with an unknown start would still fit if the tasks without a limit ended. Each of many small tasks
+   * may fit beside it, and together they could otherwise postpone it forever.
+   */
+  #leavesUnknownNeed(step: Step, { amounts }: Load): boolean {
+    const need = this.#unknownNeed;
+    return SCALAR_NAMES.every(
+      (name) => amounts[name] === 0 || amounts[name] + (need?.[name] ?? 0) <= step[name] + this.#unlimited[name],
+    );
   }
 
   #holds(step: Step, load: Load): boolean {
