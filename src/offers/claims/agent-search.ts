@@ -5,7 +5,7 @@
 import { Heap } from '../../base/heap.js';
 import type { AgentState } from '../allocator/allocator-state.js';
 import { Resources } from '../resources/resources.js';
-import type { Claim, ClaimPlacement, Hold } from './claim.js';
+import { type Claim, type ClaimPlacement, HOLD_TIMEOUT, type Hold } from './claim.js';
 import type { ClaimBlocker } from './types.js';
 
 /** A chosen agent whose shortfall has not decreased for this long is replaced, if another agent is eligible. */
@@ -38,6 +38,10 @@ const PREFERENCE = {
   stalled: 7,
   maintenance: 8,
   ofOtherClaim: 9,
+  /** In the first attempt of a service, the piece needs the end of a task whose time limit is beyond that attempt. */
+  distant: 10,
+  /** Tasks that are not expected to end have outlasted an attempt here. */
+  overdue: 11,
 } as const;
 
 interface Position {
@@ -91,9 +95,12 @@ export class AgentSearch {
     const capacity = Math.max(pinned, claim.countFitting(agent, claim.request.longRunningOn(agent.id)));
     this.#fitEmpty += fitEmpty;
     this.#fitEventually += capacity;
-    if (hold !== undefined && hold.claim !== claim && !claim.mayDisplace(hold.claim)) return;
+    const isTaken = hold !== undefined && hold.claim !== claim;
+    if (isTaken && !claim.mayDisplace(hold.claim)) return;
     for (let nth = 1; nth <= capacity; nth++) {
-      const position = this.#withWait(this.#position(agent, hold, unused, nth), nth);
+      const rated = this.#withWait(this.#position(agent, hold, unused, nth), nth);
+      if (isTaken && rated.preference === PREFERENCE.overdue) return;
+      const position = this.#isDistant(rated, nth) ? { ...rated, preference: PREFERENCE.distant } : rated;
       if (!this.#improves(position)) return;
       this.#best.push(position);
       if (this.#best.size > this.#pieces) this.#best.pop();
@@ -106,10 +113,15 @@ export class AgentSearch {
       if (this.#fitEmpty < this.#pieces) return 'TOO_LARGE';
       return this.#fitEventually < this.#pieces ? 'LONG_RUNNING' : 'OTHER_CLAIMS';
     }
+    const { claim } = this;
+    const staysPaused = claim.request.together && this.#best.first?.preference === PREFERENCE.overdue;
     const placement = new Map<AgentState, number>();
     for (let next = this.#best.pop(); next !== undefined; next = this.#best.pop())
       placement.set(next.agent, (placement.get(next.agent) ?? 0) + 1);
-    return placement;
+    const isOwnOrFree = (agent: AgentState) => (this.context.holds.get(agent)?.claim ?? claim) === claim;
+    if (!staysPaused || [...placement.keys()].every(isOwnOrFree)) return placement;
+    // A gang takes no agent from another claim unless it would then hold resources.
+    return claim.isPlaced ? new Map(Array.from(claim.holds, ([agent, { pieces }]) => [agent, pieces])) : 'OTHER_CLAIMS';
   }
 
   #improves(position: Position): boolean {
@@ -134,6 +146,19 @@ export class AgentSearch {
     return { ...position, waitMs: Number.POSITIVE_INFINITY };
   }
 
+  /** A service does not wait for a distant time limit until it has tried the tasks that may end sooner. */
+  #isDistant({ agent, preference, shortfall }: Position, nth: number): boolean {
+    const { claim } = this;
+    const { nowMs } = this.context;
+    const isFirstAttempt = claim.request.isLongRunning === true && nowMs - claim.arrivedAtMs < HOLD_TIMEOUT.firstMs;
+    const isFixed = preference === PREFERENCE.pinned || preference === PREFERENCE.overdue;
+    if (!isFirstAttempt || shortfall === 0 || isFixed || this.#timedLeft-- <= 0) return false;
+    const sooner = claim.request
+      .usesOn(agent.id, nowMs)
+      .filter(({ leftMs }) => leftMs < HOLD_TIMEOUT.firstMs || leftMs === Infinity);
+    return claim.countFitting(agent, agent.allocated, Resources.sum(sooner.map(({ resources }) => resources))) < nth;
+  }
+
   /**
    * Rates the agent for its `nth` piece without reading its tasks. `waitMs` is a lower bound, which `#withWait`
    * refines.
@@ -148,18 +173,20 @@ export class AgentSearch {
   #preference(agent: AgentState, hold: Hold | undefined, nth: number, isFree: boolean): number {
     const { overdueAgents, request } = this.claim;
     const isPlanned = nth <= (request.preferredAgents?.get(agent.id) ?? 0) && !overdueAgents.has(agent);
+    const isOverdue = !isFree && overdueAgents.has(agent);
     if (hold !== undefined && hold.claim !== this.claim) {
+      if (isOverdue) return PREFERENCE.overdue;
       if (hold.claim.client !== this.claim.client || !(isPlanned || isFree)) return PREFERENCE.ofOtherClaim;
       return isPlanned ? PREFERENCE.planned : PREFERENCE.lastFree;
     }
     if (nth <= (hold?.pinned ?? 0)) return PREFERENCE.pinned;
     if (isPlanned) return PREFERENCE.planned;
+    if (isOverdue) return PREFERENCE.overdue;
     // A framework that plans, and so sets `position`, excludes the agents whose maintenance is too near.
     if (this.context.hasMaintenance(agent.id))
       return isFree && request.position !== undefined ? PREFERENCE.lastFree : PREFERENCE.maintenance;
     const isChosen = nth <= (hold?.pieces ?? 0);
     if (isFree) return isChosen ? PREFERENCE.chosenAndFree : PREFERENCE.free;
-    if (overdueAgents.has(agent)) return PREFERENCE.stalled;
     const stalledAfterMs = this.claim.isBackfilled ? BACKFILLED_STALLED_AFTER_MS : STALLED_AFTER_MS;
     if (hold !== undefined && this.context.nowMs - hold.progressAtMs >= stalledAfterMs) return PREFERENCE.stalled;
     return isChosen ? PREFERENCE.chosen : PREFERENCE.busy;

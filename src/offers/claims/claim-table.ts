@@ -94,7 +94,7 @@ export class ClaimTable implements AllocatorClaims {
     const claim = this.#findOrCreate(request);
     const isReclaimed = claim.launched > 0 && nowMs - claim.launchedAtMs >= RECLAIM_AFTER_MS;
     if (isReclaimed || request.count !== claim.request.count) {
-      if (claim.launched > 0) claim.sequence = this.#sequence++;
+      if (claim.launched > 0) [claim.sequence, claim.arrivedAtMs] = [this.#sequence++, nowMs];
       if (request.together) this.#unpin(claim);
       claim.launched = 0;
       claim.revision++;
@@ -248,7 +248,8 @@ export class ClaimTable implements AllocatorClaims {
     claim.isBackfilled = hold.acceptedPieces === 0;
     if (claim.isBackfilled) return;
     const pieces = Math.min(hold.acceptedPieces, hold.pieces, claim.remaining);
-    if (claim.isExtra) this.tenants.of(claim.request.frameworkId, claim.request.role).takeExtra(this.#nowMs);
+    const { frameworkId, isLongRunning = false, role } = claim.request;
+    if (claim.isExtra) this.tenants.of(frameworkId, role).takeExtra(isLongRunning, this.#nowMs);
     claim.launched += pieces;
     claim.fairPieces -= pieces;
     if (claim.fairPieces <= 0) claim.blocker = 'FAIR_SHARE';
@@ -507,6 +508,7 @@ export class ClaimTable implements AllocatorClaims {
       this.ledger.getOrCreateClient(request.frameworkId, request.role),
       request,
       this.#sequence++,
+      this.#nowMs,
     );
     this.#claims.add(claim);
     const siblings = this.#byClient.get(claim.client) ?? new Map<number, Claim>();

@@ -12,6 +12,9 @@ import type { ClaimBlocker, ClaimRequest, ClaimStatus } from './types.js';
  */
 export const HOLD_TIMEOUT = { firstMs: 600_000, maxMs: 86_400_000 };
 
+/** How long later claims of roles with a lower share may overtake a claim. A stream of them would otherwise starve it. */
+const OVERTAKE_MS = 600_000;
+
 /** The number of pieces on each chosen agent. */
 export type ClaimPlacement = ReadonlyMap<AgentState, number>;
 
@@ -64,6 +67,8 @@ export class Claim {
     public request: ClaimRequest,
     /** The order of arrival. An older claim has a lower number. */
     public sequence: number,
+    /** The time of that arrival. A claim that asks for more after a launch arrives again. */
+    public arrivedAtMs: number,
   ) {
     this.piece = new Piece(request.piece, client);
   }
@@ -137,7 +142,7 @@ export class Claim {
    * one. Unless a guarantee decides, only the older claim may, so two claims do not displace each other in turn.
    */
   mayDisplace(other: Claim): boolean {
-    if (this.isPaused || other.isPaused) return !this.isPaused;
+    if (other.isPaused) return !this.isPaused;
     return this.#precedes(other) && !other.hasHold((hold) => hold.pinned > 0 || hold.hasReadyOffer);
   }
 
@@ -146,7 +151,8 @@ export class Claim {
       return this.rank.isGuaranteed;
     if (yieldsToService(this, other) || yieldsToService(other, this)) return this.request.isLongRunning === true;
     if (this.position !== other.position) return this.position < other.position;
-    return this.sequence < other.sequence && compareClaims(this, other) <= 0;
+    const isOverdue = other.arrivedAtMs - this.arrivedAtMs >= OVERTAKE_MS;
+    return this.sequence < other.sequence && (isOverdue || compareClaims(this, other) <= 0);
   }
 
   status(): ClaimStatus {

@@ -51,7 +51,7 @@ export function buildReasonDetail(
     case 'OFFERED':
       return heldDetail(context, code, pair);
     case 'CLAIMED':
-      return claimedDetail(context, pair);
+      return withTurns(context, pair, claimedDetail(context, pair));
     case 'QUOTA_LIMIT':
       return limitDetail(context, pair);
     case 'HEADROOM':

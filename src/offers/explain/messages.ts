@@ -239,7 +239,7 @@ export function recommendedStepFor(
     case 'CLAIMED':
       return step(
         detail.holders?.[0]?.keptFor === undefined
-          ? `Wait until the work that has claimed ${best} has run, or add agents. A role with a quota guarantee goes first.`
+          ? `Wait until the work that has claimed ${best} has run, or add agents.${detail.getsTurns ? TURNS_ADVICE : ' A role with a quota guarantee goes first.'}`
           : 'Wait until that framework has launched or its time is up, which takes at most 6 minutes for a replacement. A quota guarantee takes precedence.',
         'mesoctl offer claims',
         sh`mesoctl task list --filter host==${best}`,

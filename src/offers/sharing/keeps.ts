@@ -8,6 +8,7 @@ import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { limitToOfferFraction } from '../allocator/offer-fraction.js';
 import { CONSTANT_RANDOM } from '../allocator/shrink.js';
+import type { Hold } from '../claims/claim.js';
 import type { ClaimTable } from '../claims/claim-table.js';
 import { type ClaimDecisions, countHeld, withinQuota } from '../claims/holding.js';
 import { Resources } from '../resources/resources.js';
@@ -29,6 +30,8 @@ export class Keep {
     readonly agent: AgentState,
     readonly client: FrameworkRoleClient,
     readonly purpose: 'replacement' | 'turn',
+    /** Whether the hold on its agent goes first for now. */
+    readonly yieldsTo: (hold: Hold | undefined) => boolean = () => false,
   ) {}
 
   get secured(): Resources {
@@ -118,7 +121,7 @@ export class Keeps {
 
   /** Offers what `fill` has held, and returns the decisions since the last call. */
   serve(): ClaimDecisions {
-    let left = MAX_OFFERS_PER_PASS;
+    let left = Math.min(MAX_OFFERS_PER_PASS, this.#toOffer.size);
     for (const keep of this.#toOffer) {
       if (left-- === 0) break;
       this.#toOffer.delete(keep);
@@ -149,28 +152,37 @@ export class Keeps {
     if (!keep.held.isEmpty) this.#toOffer.add(keep);
   }
 
-  #mayKeep({ agent, client }: Keep): boolean {
+  #mayKeep({ agent, client, yieldsTo }: Keep): boolean {
     if (!this.#isEnforced || !agent.active || !agent.whitelisted || agent.overcommitted) return false;
     if (findAgentClientMismatch(agent, client) !== undefined) return false;
     const hold = this.context.claims.holds.get(agent);
     if (hold === undefined) return true;
     const { claim } = hold;
-    if (hold.pinned > 0 || (claim.rank.isGuaranteed && !hasGuarantee(client.role))) return false;
+    if (hold.pinned > 0 || yieldsTo(hold) || (claim.rank.isGuaranteed && !hasGuarantee(client.role))) return false;
     // The client's own claim may be for the replacement, unless it is for a run.
     return claim.client !== client || hold.isPaused || (client.isBuiltInScheduler && !claim.request.isLongRunning);
   }
 
-  /** Makes an ordinary offer of the held and the free resources. What the client declines is held again. */
+  /**
+   * Makes one ordinary offer of the free resources and of all that is held for the client on the agent, because few
+   * frameworks combine two offers. What the client declines is held again.
+   */
   #offer(keep: Keep): void {
     const { ledger, maxOfferFraction, minimum } = this.context;
-    const { agent, client, held } = keep;
-    if (keep.offer !== undefined) {
-      // Few frameworks combine two offers, so the one that this framework holds is replaced by a larger one.
-      if (keep.offer.isRescinded !== true) this.rescindOn(agent);
-      keep.offer.isRescinded = true;
+    const { agent, client } = keep;
+    const own = this.byAgent.get(agent)?.filter((other) => other.client === client) ?? [];
+    const [outstanding] = own.flatMap(({ offer }) => offer ?? []);
+    if (outstanding !== undefined) {
+      if (outstanding.isRescinded !== true) this.rescindOn(agent);
+      outstanding.isRescinded = true;
       return;
     }
-    if (!ledger.isOpen(client.slot)) return;
+    if (!ledger.isOpen(client.slot)) {
+      // The keep stays in line, so that ordinary offers cannot use up the framework's offer limit again before it.
+      this.#toOffer.add(keep);
+      return;
+    }
+    const held = Resources.sum(own.map((one) => one.held));
     const fraction = { maxOfferFraction, minimum, names: ledger.names, random: CONSTANT_RANDOM };
     const free = agent.available.filter((entry) => !entry.kind.shared && isResourceVisible(client, entry));
     const extras = withinQuota(ledger, client.role, limitToOfferFraction(fraction, keep, free, held));
@@ -181,8 +193,8 @@ export class Keeps {
     ledger.charge(agent, client, extras);
     ledger.countNewOffer(client);
     countHeld(ledger, role, held, -1);
-    keep.held = Resources.empty;
-    keep.offer = { resources, held };
+    for (const one of own)
+      if (!one.held.isEmpty) [one.held, one.offer] = [Resources.empty, { resources, held: one.held }];
     this.#decisions.offers.push({ frameworkId, agentId: agent.id, role: role.path, resources });
   }
 

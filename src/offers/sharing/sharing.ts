@@ -72,8 +72,12 @@ export class Sharing implements AllocatorSharing {
     tenant.noteSize(task.resources);
     if (task.isService !== true) tenant.batchTasks++;
     const agent = this.keeps.byAgent.size === 0 ? undefined : this.context.ledger.agentOfId.get(task.agentId);
-    if (agent !== undefined)
-      this.#turns.onTaskAdded(agent, tenant, this.#places.onTaskAdded(agent, tenant, task), nowMs);
+    if (agent === undefined) return;
+    // The built-in scheduler keeps its runs out of the places of its apps, so they neither use nor borrow one.
+    const isRun = task.isService !== true && this.context.ledger.findClient(task.frameworkId, role)?.isBuiltInScheduler;
+    const isReplacement = isRun !== true && this.#places.onTaskAdded(agent, tenant, task);
+    const kind = task.isService === true ? 'service' : 'other';
+    this.#turns.onTaskAdded(agent, tenant, isReplacement ? 'replacement' : kind, nowMs);
   }
 
   onTaskEnded(task: SharedTask, { outcome, ranMs }: { outcome: TaskOutcome; ranMs: number }, nowMs: number): void {
@@ -84,6 +88,9 @@ export class Sharing implements AllocatorSharing {
     const tenant = this.tenants.of(task.frameworkId, role);
     if (task.isService !== true) tenant.batchTasks--;
     tenant.onTaskEnded(task.resources, nowMs);
+    // A task that has no place, or loses it with its agent, shows demand as REVIVE does.
+    const client = outcome === 'removed' ? this.context.ledger.findClient(task.frameworkId, role) : undefined;
+    if (client !== undefined) this.#turns.wake(client);
     if (agent === undefined) return;
     if (outcome === 'finished') {
       framework.longestFinishedMs = Math.max(framework.longestFinishedMs, ranMs);
@@ -114,7 +121,10 @@ export class Sharing implements AllocatorSharing {
   }
 
   onAgentRemoved(agent: AgentState): void {
-    for (const keep of this.keeps.byAgent.get(agent) ?? []) this.#drop(keep);
+    for (const keep of this.keeps.byAgent.get(agent) ?? []) {
+      if (keep.purpose === 'replacement') this.#turns.wake(keep.client);
+      this.#drop(keep);
+    }
   }
 
   /** Frees what claims and keeps hold on the agent until the next slice, so that the ledger can change it. */

@@ -6,11 +6,28 @@ import type { Resources } from '../resources/resources.js';
 
 /** Resources are kept in vain, or used above the fair share, for at most one part in `REST_FACTOR + 1` of the time. */
 export const REST_FACTOR = 4;
-/** An extra task that has not been given back for this long counts as ordinary use. */
-const EXTRA_FORGIVEN_MS = 3_600_000;
+/**
+ * An extra task that has not been given back after `max` counts as ordinary use. For a service, the time starts at `min`
+ * and doubles with each one that is kept, so that a new service does not block the updates of the others for long.
+ */
+const FORGIVEN_MS = { min: 60_000, max: 3_600_000 };
+/** The time constant of the moving average of a share. */
+const RECENT_MS = 600_000;
 export const EPSILON = 1e-9;
 
 export const STANDARD_SCALARS = STANDARD_RESOURCE_NAMES.slice(0, STANDARD_SCALAR_COUNT);
+
+/** A task that was started above the fair share. */
+interface Extra {
+  /** The use before it. */
+  readonly share: number;
+  readonly atMs: number;
+  readonly forgivenAtMs: number;
+  /** The number of earlier ones that were not given back. */
+  readonly kept: number;
+  /** When the next may start, if this one has been given back. */
+  nextAtMs?: number;
+}
 
 export class Tenant {
   readonly used = new Quantities();
@@ -20,8 +37,8 @@ export class Tenant {
   readonly largest = new Quantities();
   /** The number of tasks that are not known to be services. */
   batchTasks = 0;
-  /** The last task that was started above the fair share. `share` is the use before it. */
-  #extra: { readonly share: number; readonly atMs: number; nextAtMs?: number } | undefined;
+  #extra: Extra | undefined;
+  #recent = { share: 0, atMs: Number.NEGATIVE_INFINITY };
 
   constructor(
     private readonly ledger: Ledger,
@@ -34,6 +51,16 @@ export class Tenant {
     return this.ledger.dominantShare((index) => this.used.get(index) + this.vacated.get(index));
   }
 
+  /** The sum of the share and its moving average. Tenants that have room for only one task alternate by it. */
+  get load(): number {
+    return this.share + this.#recent.share;
+  }
+
+  sampleShare(nowMs: number): void {
+    const weight = Math.exp((this.#recent.atMs - nowMs) / RECENT_MS);
+    this.#recent = { share: weight * this.#recent.share + (1 - weight) * this.share, atMs: nowMs };
+  }
+
   noteSize(resources: Resources): void {
     for (let index = 0; index < STANDARD_SCALAR_COUNT; index++) {
       const milli = resources.scalarMilli(STANDARD_SCALARS[index] ?? '');
@@ -44,13 +71,17 @@ export class Tenant {
   /** Whether the framework may start one task above its fair share, as an update does that stops nothing first. */
   mayTakeExtra(nowMs: number): boolean {
     if (this.#extra === undefined) return true;
-    const { atMs, nextAtMs = Infinity, share } = this.#extra;
-    return nowMs - atMs >= EXTRA_FORGIVEN_MS || (nowMs >= nextAtMs && this.share <= share + EPSILON);
+    const { forgivenAtMs, nextAtMs = Infinity, share } = this.#extra;
+    return nowMs >= forgivenAtMs || (nowMs >= nextAtMs && this.share <= share + EPSILON);
   }
 
   /** Call this before the task is counted as used. */
-  takeExtra(nowMs: number): void {
-    this.#extra = { share: this.share, atMs: nowMs };
+  takeExtra(isService: boolean, nowMs: number): void {
+    const last = this.#extra;
+    const isRecent = last !== undefined && nowMs - last.forgivenAtMs < FORGIVEN_MS.max;
+    const kept = isRecent ? last.kept + Number(last.nextAtMs === undefined) : 0;
+    const waitMs = Math.min(FORGIVEN_MS.max, isService ? FORGIVEN_MS.min * 2 ** kept : Infinity);
+    this.#extra = { share: this.share, atMs: nowMs, forgivenAtMs: nowMs + waitMs, kept };
   }
 
   /** Notes whether a task that has ended gives the extra one back. `leaving` is still counted as used. */

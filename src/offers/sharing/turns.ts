@@ -45,17 +45,22 @@ class Turn extends Keep {
     readonly sinceMs: number,
     /** When the tasks that the turn waits for should have finished. */
     readonly drainedAtMs: number,
+    yieldsTo: Keep['yieldsTo'],
   ) {
-    super(agent, taker.client, 'turn');
+    super(agent, taker.client, 'turn', yieldsTo);
   }
 }
 
 class Taker {
   readonly turns = new Set<Turn>();
   readonly triedAtMs = new WeakMap<AgentState, number>();
+  /** The time of the last launch in a turn. */
+  launchedAtMs = Number.NEGATIVE_INFINITY;
   /** The number of simultaneous turns that the framework has earned. */
   width = 1;
   restsUntilMs = Number.NEGATIVE_INFINITY;
+  /** The rests that apply to one agent only. */
+  agentRestsUntilMs: WeakMap<AgentState, number> | undefined;
   /** The time since which claims that are about to start have refused it a turn. */
   excludedSinceMs: number | undefined;
 
@@ -89,24 +94,25 @@ export class Turns {
   }
 
   /** Ends the turn that the task uses, if there is one. */
-  onTaskAdded(agent: AgentState, tenant: Tenant, isReplacement: boolean, nowMs: number): void {
+  onTaskAdded(agent: AgentState, tenant: Tenant, kind: 'replacement' | 'service' | 'other', nowMs: number): void {
     const turn = this.#turns.get(agent);
     if (turn?.taker.tenant !== tenant) return;
-    if (turn.isExtra && !isReplacement) tenant.takeExtra(nowMs);
+    if (turn.isExtra && kind !== 'replacement') tenant.takeExtra(kind === 'service', nowMs);
     turn.taker.width++;
+    turn.taker.launchedAtMs = nowMs;
     this.drop(turn);
   }
 
   /** Whether the client is waiting for its next turn, and may get one now. */
   isDue(client: FrameworkRoleClient | undefined, nowMs: number): boolean {
     const taker = client && this.#takers.get(client);
-    return taker !== undefined && taker.turns.size === 0 && nowMs >= taker.restsUntilMs;
+    return taker !== undefined && taker.turns.size < taker.width && nowMs >= taker.restsUntilMs;
   }
 
-  /** Ends the client's rest, because it has asked for offers. */
+  /** Ends the client's rest, because it has asked for offers or lost a task. */
   wake(client: FrameworkRoleClient): void {
     const taker = this.#takers.get(client);
-    if (taker !== undefined) taker.restsUntilMs = Number.NEGATIVE_INFINITY;
+    if (taker !== undefined) [taker.restsUntilMs, taker.agentRestsUntilMs] = [Number.NEGATIVE_INFINITY, undefined];
   }
 
   drop(keep: Keep): void {
@@ -124,10 +130,11 @@ export class Turns {
     let hasTakers = false;
     let candidates: Set<AgentState> | undefined;
     for (const [client, fair] of fairShares(this.context.ledger.tree.root, 1)) {
+      const tenant = this.tenants.of(client.frameworkId, client.role.path);
+      tenant.sampleShare(nowMs);
       if (client.isBuiltInScheduler || this.context.claims.hasClaims(client)) continue;
       hasTakers = true;
-      const taker =
-        this.#takers.get(client) ?? new Taker(client, this.tenants.of(client.frameworkId, client.role.path));
+      const taker = this.#takers.get(client) ?? new Taker(client, tenant);
       this.#takers.set(client, taker);
       if (nowMs < taker.restsUntilMs || taker.turns.size >= taker.width) continue;
       candidates ??= this.#listCandidates(nowMs);
@@ -138,6 +145,11 @@ export class Turns {
 
   #advance(turn: Turn, nowMs: number): void {
     const { agent, client, taker } = turn;
+    const { claims } = this.context;
+    if (turn.yieldsTo(claims.holds.get(agent))) {
+      this.drop(turn);
+      return;
+    }
     if (turn.completeAtMs === undefined && (nowMs >= turn.drainedAtMs || turn.wasFilled)) {
       turn.completeAtMs = nowMs;
       turn.endsAtMs = nowMs + ANSWER_MS.min;
@@ -145,7 +157,6 @@ export class Turns {
     if (turn.completeAtMs !== undefined && turn.offer !== undefined)
       turn.endsAtMs = Math.min(turn.completeAtMs + ANSWER_MS.max, nowMs + ANSWER_MS.held);
     this.keeps.touch(agent);
-    const { claims } = this.context;
     const isEligible = client.active && !claims.hasClaims(client) && !isFreeGang(claims.holds.get(agent)?.claim);
     if (nowMs < turn.endsAtMs && isEligible && this.keeps.isEnforced) return;
     if (turn.offer !== undefined && this.keeps.isEnforced) {
@@ -153,8 +164,11 @@ export class Turns {
       this.context.ledger.filters.add(client.slot, agent.slot, agent.total, nowMs + ANSWER_MS.min, undefined);
       this.keeps.rescindOn(agent, client.frameworkId);
     }
-    taker.width = 1;
-    taker.restsUntilMs = nowMs + REST_FACTOR * (nowMs - turn.sinceMs);
+    const restsUntilMs = nowMs + REST_FACTOR * (nowMs - turn.sinceMs);
+    // A framework that has launched elsewhere meanwhile has demand, so only this agent did not suit it.
+    if (taker.launchedAtMs > turn.sinceMs)
+      taker.agentRestsUntilMs = (taker.agentRestsUntilMs ?? new WeakMap()).set(agent, restsUntilMs);
+    else [taker.width, taker.restsUntilMs] = [1, restsUntilMs];
     this.drop(turn);
   }
 
@@ -174,20 +188,25 @@ export class Turns {
   }
 
   #startTurns(taker: Taker, fair: number, candidates: Set<AgentState>, nowMs: number): void {
-    const { client, tenant, triedAtMs, turns } = taker;
+    const { agentRestsUntilMs, client, tenant, triedAtMs, turns } = taker;
     const isExtra = tenant.share >= fair - EPSILON;
     const isEarly = nowMs - (this.#waitingSinceMs ?? nowMs) < EXTRA_AFTER_MS;
     if (isExtra && (isEarly || turns.size > 0 || !tenant.mayTakeExtra(nowMs))) return;
-    const agents = [...candidates].filter((agent) => findAgentClientMismatch(agent, client) === undefined);
+    const agents = [...candidates].filter(
+      (agent) =>
+        nowMs >= (agentRestsUntilMs?.get(agent) ?? nowMs) && findAgentClientMismatch(agent, client) === undefined,
+    );
     const triedAt = (agent: AgentState) => triedAtMs.get(agent) ?? -1;
     agents.sort((a, b) => triedAt(a) - triedAt(b) || this.#cpusBesideOthers(b) - this.#cpusBesideOthers(a));
     const starting = new Map<Claim, boolean>();
+    const yieldsTo = (hold: Hold | undefined) => !isExtra && this.#yields(taker, hold);
     for (const agent of agents) {
       const size = turns.size < taker.width ? this.#sizeOf(taker, isExtra ? 0 : fair) : Resources.empty;
       if (size.isEmpty) return;
-      if (!this.#mayTake(taker, this.context.claims.holds.get(agent), starting, nowMs)) continue;
+      const hold = this.context.claims.holds.get(agent);
+      if (yieldsTo(hold) || !this.#mayTake(taker, hold, starting, nowMs)) continue;
       candidates.delete(agent);
-      this.#start(new Turn(agent, taker, isExtra, nowMs, nowMs + this.#drainMsOf(agent, nowMs)), size);
+      this.#start(new Turn(agent, taker, isExtra, nowMs, nowMs + this.#drainMsOf(agent, nowMs), yieldsTo), size);
     }
   }
 
@@ -207,18 +226,19 @@ export class Turns {
   }
 
   /**
-   * Returns what the framework lacks for the share `fair`, beside its other turns. Like an offer under DRF, a first turn
-   * has room for a whole task even if that exceeds the share.
+   * Returns what the framework lacks for the share `fair`, beside its other turns. Like an offer under DRF, a turn has
+   * room for a whole task even if that exceeds the share.
    */
   #sizeOf({ tenant, turns }: Taker, fair: number): Resources {
     const { totals } = this.context.ledger;
     const taken = Resources.sum(Array.from(turns, ({ wanted }) => wanted));
-    const amounts = STANDARD_SCALARS.map((name, index) => {
+    const lacking = STANDARD_SCALARS.map((name, index) => {
       const used = tenant.used.get(index) + tenant.vacated.get(index) + taken.scalarMilli(name);
-      const lacking = Math.max(0, Math.floor(fair * totals.all.get(index)) - used);
-      return [name, turns.size === 0 ? Math.max(lacking, tenant.largest.get(index)) : lacking] as const;
+      return [name, Math.max(0, Math.floor(fair * totals.all.get(index)) - used)] as const;
     });
-    return amounts[0]?.[1] === 0 ? Resources.empty : scalars(amounts);
+    const amounts = lacking.map(([name, milli], index) => [name, Math.max(milli, tenant.largest.get(index))] as const);
+    const [cpus] = turns.size === 0 ? amounts : lacking;
+    return cpus?.[1] === 0 ? Resources.empty : scalars(amounts);
   }
 
   /**
@@ -229,17 +249,10 @@ export class Turns {
     if (hold === undefined || hold.isPaused) return true;
     const { claim } = hold;
     if (hold.pinned > 0 || claim.rank.isGuaranteed || isFreeGang(claim)) return false;
-    // A piece that is no larger than the taker's tasks competes with them on equal terms, and cannot starve.
-    // Neither can a claimant that already uses more than the taker.
-    const { ledger } = this.context;
-    const pieceShare = ledger.dominantShare((index) =>
-      claim.request.piece.scalarMilli(ledger.names.names[index] ?? ''),
-    );
-    if (!claim.request.together && pieceShare <= ledger.dominantShare((index) => taker.tenant.largest.get(index)))
-      return true;
-    const claimant = this.tenants.of(claim.request.frameworkId, claim.request.role);
-    if (!claim.request.together && claimant.share > taker.tenant.share + EPSILON) return true;
-    const windowMs = longestTaskMs(ledger, taker.client.frameworkId);
+    // Separate batch tasks give way if they cannot starve: they are no larger than the taker's, or already use more.
+    const isAhead = this.#claimant(claim).share > taker.tenant.share + EPSILON;
+    if (isStream(claim) && (isAhead || this.#isEqualRival(taker, claim))) return true;
+    const windowMs = longestTaskMs(this.context.ledger, taker.client.frameworkId);
     const endsSoon = ({ ageMs, leftMs }: RunningUse) => Math.min(ageMs, Math.abs(leftMs)) < windowMs;
     const group = claim.request.together ? claim.holds.values() : [hold];
     const isStarting = starting.get(claim) ?? [...group].every((one) => fitsAfter(one, endsSoon, nowMs));
@@ -249,6 +262,28 @@ export class Turns {
     if (nowMs - taker.excludedSinceMs < windowMs + LAUNCH_MS) return false;
     taker.excludedSinceMs = undefined;
     return true;
+  }
+
+  /** Whether the claim's pieces are no larger than the taker's tasks, so that what one releases suits the other. */
+  #isEqualRival({ tenant }: Taker, { request }: Claim): boolean {
+    const { ledger } = this.context;
+    const pieceShare = ledger.dominantShare((index) => request.piece.scalarMilli(ledger.names.names[index] ?? ''));
+    return pieceShare <= ledger.dominantShare((index) => tenant.largest.get(index));
+  }
+
+  /** Between two streams of tasks that are both below their fair shares, the one that has had less goes first. */
+  #yields(taker: Taker, hold: Hold | undefined): boolean {
+    if (hold === undefined || hold.isPaused || !isStream(hold.claim)) return false;
+    const hasFinished = longestTaskMs(this.context.ledger, taker.client.frameworkId) > 0;
+    return (
+      hasFinished &&
+      this.#isEqualRival(taker, hold.claim) &&
+      this.#claimant(hold.claim).load < taker.tenant.load - EPSILON
+    );
+  }
+
+  #claimant({ request }: Claim): Tenant {
+    return this.tenants.of(request.frameworkId, request.role);
   }
 
   /** Returns how long the agent's tasks should take to finish, or 0 if none has finished for that long. */
@@ -263,6 +298,11 @@ export class Turns {
     const others = allocations.entries().filter(([slot]) => clients[slot]?.isBuiltInScheduler !== true);
     return others.reduce((cpus, [, charged]) => cpus - charged.scalarMilli('cpus'), total.scalarMilli('cpus'));
   }
+}
+
+/** Whether the claim is for batch tasks that start separately. */
+function isStream({ request }: Claim): boolean {
+  return !request.together && request.isLongRunning !== true;
 }
 
 /** Whether the claim is a gang that waits only for turns, and has not had its offers yet. */

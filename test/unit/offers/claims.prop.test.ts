@@ -30,6 +30,8 @@ const isUnder = (role: string, top: string) => role === top || role.startsWith(`
 class Model extends ClaimCluster {
   readonly requests = new Map<ClaimKey, Pick<ClaimRequest, 'piece' | 'count' | 'together' | 'onePerAgent'>>();
   readonly limits = new Map<string, number>();
+  /** The agents on which a long-running task has run since the last complete run. */
+  readonly hadServices = new Set<string>();
 
   constructor(seed: number) {
     super({ seed, ...pick([{}, { roleSorter: 'random' as const }, { maxOffersPerFramework: 2 }], seed) });
@@ -67,6 +69,7 @@ class Model extends ClaimCluster {
 
   override slice(budget?: number, agentIds?: ReadonlySet<string>) {
     const allowed = [...this.limits].map(([role, limit]) => [role, Math.max(limit, this.consumed(role))] as const);
+    for (const { agentId, isLongRunning } of this.tasks) if (isLongRunning) this.hadServices.add(agentId);
     const result = super.slice(budget, agentIds);
     for (const [role, cpus] of allowed) assert(this.consumed(role) <= cpus, `${role} exceeds its limit`);
     for (const [key, { piece, count, together }] of this.requests) {
@@ -76,8 +79,8 @@ class Model extends ClaimCluster {
       if (together && ready.length > 0)
         assert(sumOf(ready).scalar('cpus') >= count * cpus, 'a gang is offered in part');
       // Quota can keep a claim from holding what is free, and so can a pause.
-      const hasLongRunning = [...this.tasks].some(({ isLongRunning }) => isLongRunning);
-      if (this.limits.size > 0 || this.nowMs >= (hasLongRunning ? 5000 : FIRST_ATTEMPT_MS)) continue;
+      const mayPause = this.nowMs >= FIRST_ATTEMPT_MS || agents.some(({ agentId }) => this.hadServices.has(agentId));
+      if (this.limits.size > 0 || mayPause) continue;
       const lacking = agents
         .filter(({ held, pieces }) => held.scalar('cpus') < pieces * cpus)
         .map(({ agentId }) => agentId);
@@ -124,6 +127,7 @@ class Model extends ClaimCluster {
   /** Finishes the run in progress and makes a full one. `explain` ignores skip bits, so it exposes stale ones. */
   settle(afterMs: number): void {
     this.run(afterMs);
+    this.hadServices.clear();
     this.run();
     this.checkSums();
     if (this.limits.size > 0) return;
@@ -256,6 +260,24 @@ const TURN_AT_LIMIT: typeof RESERVATION_FREED_LATE = [
   ],
 ];
 
+/** A sequence in which a framework is at its offer limit while its turn is complete. */
+const TURN_AT_OFFER_LIMIT: typeof RESERVATION_FREED_LATE = [
+  507655880,
+  [
+    ['claim', 298, 67],
+    ['run', 70, 193],
+    ['launch', 361, 107],
+    ['claim', 37, 30],
+    ['finish', 34, 35],
+    ['run', 277, 131],
+    ['launch', 333, 328],
+    ['launch', 56, 239],
+    ['run', 389, 388],
+    ['claim', 154, 375],
+    ['run', 248, 85],
+  ],
+];
+
 /** Checks the invariants after each step of random sequences, and calls `atEnd` on the emptied cluster. */
 function checkSequences(hasQuota: boolean, atEnd: (model: Model) => void): void {
   const names = (Object.keys(STEPS) as StepName[]).filter((name) => hasQuota || name !== 'quota');
@@ -269,7 +291,8 @@ function checkSequences(hasQuota: boolean, atEnd: (model: Model) => void): void 
     model.reset();
     atEnd(model);
   });
-  fc.assert(property, { numRuns: 1000, examples: hasQuota ? [RESERVATION_FREED_LATE, TURN_AT_LIMIT] : [] });
+  const examples = hasQuota ? [RESERVATION_FREED_LATE, TURN_AT_LIMIT] : [TURN_AT_OFFER_LIMIT];
+  fc.assert(property, { numRuns: 1000, examples });
 }
 
 describe.each([false, true])('claims under random load (quota: %s)', { timeout: 900_000 }, (hasQuota) => {

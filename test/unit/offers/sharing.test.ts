@@ -138,6 +138,22 @@ describe('turns beside an array', () => {
     expect(cluster.cpusOf(SHOP)).toBe(6);
   });
 
+  it.each([
+    ['removed', 2],
+    ['failed', 2],
+    ['finished', 0],
+  ] as const)('resume during a rest if an agent is lost whose task was %s: %i cpus', (outcome, cpus) => {
+    const cluster = new Cluster(0);
+    cluster.allocator.addAgent(agent('lost', 'cpus:1'));
+    const task = cluster.start(SHOP, 'lost', 'cpus:1');
+    // The first turn begins after 20 s, and ends unused.
+    cluster.play(35, () => 0);
+    cluster.finish(task, outcome);
+    cluster.allocator.removeAgent('lost');
+    cluster.play(16, (offered) => (offered >= 2 && cluster.cpusOf(SHOP) === offered ? 2 : 0));
+    expect(sumOf([...cluster.tasks].filter((one) => isOf(SHOP, one))).scalar('cpus')).toBe(cpus);
+  });
+
   it('are named in the advice to a framework that waits', () => {
     const { allocator } = new Cluster(1);
     const explained = allocator.explain({ ...SHOP, wanted: res('cpus:2') }, { monotonicMs: 0, unixMs: 0 });

@@ -7,7 +7,7 @@ import type { Invariant } from './session.js';
 interface SharingBug extends SourceChange {
   readonly name: string;
   readonly invariant: Invariant;
-  /** The first seed that finds it. */
+  /** A seed that finds it, from which the search starts. */
   readonly seed: number;
   readonly scenarios?: readonly Scenario[];
 }
@@ -61,5 +61,66 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     },
     invariant: 'gang',
     seed: 494,
+  },
+  {
+    name: 'the claims of an array overtake a gang forever',
+    ...{ file: 'offers/claims/claim.ts', from: 'other.arrivedAtMs - this.arrivedAtMs >= OVERTAKE_MS', to: 'false' },
+    invariant: 'gang',
+    seed: 40_392,
+  },
+  {
+    name: 'a paused gang stays on an agent that is full of services',
+    ...{ file: 'offers/claims/agent-search.ts', from: '!isFree && overdueAgents.has(agent)', to: 'false' },
+    invariant: 'gang',
+    seed: 70_966,
+  },
+  {
+    name: 'an app waits for a distant time limit',
+    ...{ file: 'offers/claims/agent-search.ts', from: 'this.#isDistant(rated, nth)', to: 'false' },
+    invariant: 'extra instance',
+    seed: 80_346,
+  },
+  {
+    name: 'a stream of turns postpones an app',
+    ...{ file: 'offers/sharing/turns.ts', from: 'request.isLongRunning !== true', to: 'true' },
+    invariant: 'extra instance',
+    seed: 40_311,
+  },
+  {
+    name: 'a stream of turns starves an array',
+    ...{ file: 'offers/sharing/turns.ts', from: 'this.#yields(taker, hold)', to: 'false' },
+    invariant: 'idle resources',
+    seed: 60_477,
+  },
+  {
+    name: 'a run borrows the place of an app',
+    ...{ file: 'offers/sharing/sharing.ts', from: 'isRun !== true', to: 'true' },
+    invariant: 'replacement',
+    seed: 63_945,
+  },
+  {
+    name: 'a place and a turn on one agent are offered separately',
+    ...{ file: 'offers/sharing/keeps.ts', from: 'other.client === client', to: 'other === keep' },
+    invariant: 'replacement',
+    seed: 100_576,
+  },
+  {
+    name: 'backfill postpones a gang that also waits for another framework',
+    ...{ file: 'services/placement/backfill/timeline.ts', from: '!this.#leavesUnknownNeed(step, load)', to: 'false' },
+    invariant: 'gang',
+    seed: 102_622,
+  },
+  {
+    name: 'backfill counts on the end of services',
+    ...{ file: 'services/placement/backfill/timeline.ts', from: 'use.mayBeService ? 0 : 1', to: '1' },
+    invariant: 'gang',
+    seed: 121_491,
+  },
+  {
+    name: 'a new service blocks updates for an hour',
+    ...{ file: 'offers/sharing/tenant.ts', from: 'FORGIVEN_MS.min * 2 ** kept', to: 'Infinity' },
+    invariant: 'extra instance',
+    seed: 897,
+    scenarios: [REPORTED.marathonAboveShare],
   },
 ];

@@ -26,6 +26,18 @@ export const REPORTED = {
     array: { role: 'ml', cpus: 0.25, mem: 32, seconds: 38, hasLimit: true },
     steps: [{ do: 'add', cpus: 2 }],
   },
+  /** A new app uses up Marathon's one task above its fair share, and an array then blocks its updates. */
+  marathonAboveShare: {
+    ...cluster,
+    owner: 'marathon',
+    role: 'shop',
+    services: [service('s0', 1, 4)],
+    array: { role: 'ml', cpus: 0.25, mem: 32, seconds: 38, hasLimit: true },
+    steps: [
+      { do: 'add', cpus: 1 },
+      { do: 'surge', service: 's101' },
+    ],
+  },
   /** An array starves Aurora while it holds an offer of leftovers. */
   auroraBesideArray: {
     ...cluster,

@@ -91,9 +91,7 @@ export function scenarioOf(seed: number): Scenario {
   });
   const gang = { do: 'gang', nodes: pick(random, [2, agents]), role: pick(random, ['train', batchRole()]) } as const;
   const blockedGang = hasGang ? { role: batchRole(), by: pick(random, ['services', 'run'] as const) } : undefined;
-  // An app claims the agent of a run with a time limit rather than that of a stream without one (docs/batch.md).
-  const toilChance = owner === 'apps' && blockedGang?.by === 'run' ? 0 : 0.2;
-  const toil = maybe(batch === 'toil' ? 1 : toilChance, stream(pick(random, ['*', 'toil']), [1, 2, 3]));
+  const toil = maybe(batch === 'toil' ? 1 : 0.2, stream(pick(random, ['*', 'toil']), [1, 2, 3]));
   if (batch !== 'toil' && random.next() < (toil ? 0.5 : batch === 'array' ? 0.2 : 0)) steps.push({ do: 'measure' });
   if (batch === 'toil' || (batch === 'array' && agents > 1 && random.next() < 0.3)) steps.push(gang);
   else if (batch === 'gang' && blockedGang?.by === 'services' && toil === undefined) steps.push({ do: 'probe' });

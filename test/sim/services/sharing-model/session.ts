@@ -51,6 +51,7 @@ class Session {
   readonly #updateTimes = new Map<Step, number>();
   /** The CPU seconds that the array and Toil have used, and those that they were entitled to. */
   readonly #use = { array: { got: 0, due: 0 }, toil: { got: 0, due: 0 } };
+  #samples = 0;
   #isSharing = false;
   #sharedSince = 0;
   #hasAdded = false;
@@ -162,7 +163,7 @@ class Session {
     const lab = this.#lab;
     const { instances, name } = service;
     // A framework above its share gets one extra task at a time, and may already have spent it on a new service.
-    if (!this.#fits(service.cpus) || (this.#hasAdded && !this.#isWithinShare(service.cpus))) return;
+    if (!this.#fits(service.cpus) || (this.#hasAdded && !this.#mayGrow(service.cpus))) return;
     const old = this.#tasksOf(name);
     const wait = (isDone: () => boolean) =>
       this.#expect('extra instance', this.#turnSeconds, isDone, `the update of ${name} is stuck`);
@@ -179,7 +180,7 @@ class Session {
 
   #add(cpus: number): void {
     const { array, blockedGang } = this.scenario;
-    if ((array ?? blockedGang) === undefined || !this.#fits(cpus) || !this.#isWithinShare(cpus)) return;
+    if ((array ?? blockedGang) === undefined || !this.#fits(cpus) || !this.#mayGrow(cpus)) return;
     const { name } = this.#deploy({ name: `s${100 + this.#services.length}`, cpus, instances: 1 });
     this.#hasAdded = true;
     this.#expect('fair share', this.#turnSeconds, () => this.#tasksOf(name).length > 0, `${name} does not start`);
@@ -200,7 +201,15 @@ class Session {
     return (agents * agentCpus) / new Set(roles).size / roles.filter((other) => other === role).length;
   }
 
-  #isWithinShare(addedCpus: number): boolean {
+  /** Whether the master knows that the owner's tasks are services. */
+  get #isKnown(): boolean {
+    const { isMarked, owner } = this.scenario;
+    return isMarked === true || owner === 'marathon' || owner === 'apps';
+  }
+
+  /** Above the fair share, known services still get a few tasks, up to the size of their largest. */
+  #mayGrow(addedCpus: number): boolean {
+    if (this.#isKnown && this.#services.some(({ cpus }) => cpus >= addedCpus)) return true;
     return this.#serviceCpus() + addedCpus <= this.#fairCpus(this.scenario.role);
   }
 
@@ -217,10 +226,8 @@ class Session {
 
   /** A gang that waits for services must leave the rest to other roles: at once if they are known, or after one attempt. */
   #probe(): void {
-    const { isMarked, owner } = this.scenario;
     if (!this.#fits(0.5)) return;
-    const isKnown = isMarked || owner === 'marathon' || owner === 'apps';
-    const left = isKnown ? 0 : Math.max(0, this.#sharedSince + SECONDS.attempt - this.#lab.now);
+    const left = this.#isKnown ? 0 : Math.max(0, this.#sharedSince + SECONDS.attempt - this.#lab.now);
     this.#submit('probe', { role: 'other', cpus: 0.5, mem: 32 });
     const hasStarted = () => this.#runsOf('probe').length > 0;
     this.#expect('idle resources', left + 2 * SECONDS.toAnswer, hasStarted, 'a run waits beside idle resources');
@@ -230,6 +237,9 @@ class Session {
   #sampleUse(): void {
     const { array, blockedGang, toil } = this.scenario;
     const streams = { array, toil };
+    // What a service that restarts leaves free is its own by rule 1.
+    if (this.#services.some(({ instances, name }) => this.#tasksOf(name).length < instances)) return;
+    this.#samples++;
     for (const name of ['array', 'toil'] as const) {
       const stream = streams[name];
       // An array yields to a gang ahead of it in the queue, which the queue model judges.
@@ -246,14 +256,14 @@ class Session {
   #checkUse(): void {
     const { array, toil } = this.scenario;
     const longest = Math.max(array?.seconds ?? 0, toil?.seconds ?? 0);
-    this.#until(this.#sharedSince + 100 + 2 * longest - this.#lab.now);
+    this.#until(100 + 2 * longest - this.#samples);
     for (const [name, invariant] of [
       ['array', 'idle resources'],
       ['toil', 'fair share'],
     ] as const) {
       const use = this.#use[name];
-      // A service that restarts leaves room for a moment, which entitles to nothing.
-      if (use.due < (this.#lab.now - this.#sharedSince) * 0.8) continue;
+      // Room that a new service has since taken entitles to nothing.
+      if (use.due < this.#samples * 0.8) continue;
       this.#expect(invariant, 3 * this.#turnSeconds, () => use.got >= MIN_USE * use.due, `${name} is starved`);
     }
   }
