@@ -40,6 +40,9 @@ interface PassOutcome {
   readonly hasRoom: boolean;
 }
 
+/** What a role's last budget reported about its runs. A reconnection makes the master's record of them `unknown`. */
+type ReportedRuns = 'none' | 'waiting' | 'borrowing' | 'unknown';
+
 interface RoleState {
   /** By requester, the number of offers that it has rejected since it last found enough. */
   readonly rejected: Map<string, number>;
@@ -67,8 +70,8 @@ export class RoleDemandTracker {
   readonly #urgent = new Set<string>();
   readonly #urgentAt = new Map<string, number>();
   readonly #suppressed = new Set<string>();
-  /** The roles whose last budget said that runs wait, and whether it asked for lent resources. */
-  readonly #withRuns = new Map<string, boolean>();
+  /** A role without an entry has reported `none`. */
+  readonly #reportedRuns = new Map<string, Exclude<ReportedRuns, 'none'>>();
   #hasBudgets = false;
 
   get waiting(): Iterable<string> {
@@ -158,9 +161,8 @@ export class RoleDemandTracker {
    */
   restart(hasBudgets: boolean): void {
     this.#hasBudgets = hasBudgets;
-    this.requestRevive(this.#withRuns.keys());
-    // A new leader knows no budgets, and the next REVIVE repeats that of a role which borrows.
-    for (const role of this.#withRuns.keys()) this.#withRuns.set(role, true);
+    this.requestRevive(this.#reportedRuns.keys());
+    for (const role of this.#reportedRuns.keys()) this.#reportedRuns.set(role, 'unknown');
     this.#refilledAt.clear();
     this.#sampledAt.clear();
   }
@@ -195,7 +197,7 @@ export class RoleDemandTracker {
       if (state.isAwaitingSample === true && this.isSampling(role)) return false;
       state.isAwaitingSample = true;
       budgets.push({ role, offers });
-      this.#withRuns.delete(role);
+      this.#reportedRuns.delete(role);
       this.#sampledAt.set(role, monotonicMs);
       state.sampleDeadlineMs ??= monotonicMs + SAMPLE_TIMEOUT_MS + MS_FOR_EACH_LAUNCH * context.state.launching;
       context.stepAt(state.sampleDeadlineMs);
@@ -208,16 +210,17 @@ export class RoleDemandTracker {
 
   /**
    * Switches the role to offers from all agents. Returns the budget to send, if the master must end a sample or learn
-   * whether runs wait in the role and want to borrow resources.
+   * whether runs wait in the role. A request to borrow resources is repeated with every REVIVE.
    */
   #askForAll({ offerManager, options }: ServicesContext, role: string): readonly OfferBudget[] {
-    const [wasSampled, wasBorrowing] = [this.#sampledAt.delete(role), this.#withRuns.get(role)];
+    const wasSampled = this.#sampledAt.delete(role);
+    const reported: ReportedRuns = this.#reportedRuns.get(role) ?? 'none';
     const queue = this.#hasBudgets ? options.jobs?.queue : undefined;
     const [hasRuns, borrows] = [queue?.roles.includes(role) === true, queue?.hasBorrowers(role) === true];
     if (wasSampled) offerManager.claims.requestReview();
-    if (hasRuns) this.#withRuns.set(role, borrows);
-    else this.#withRuns.delete(role);
-    const isKnown = !wasSampled && !borrows && wasBorrowing === (hasRuns ? false : undefined);
+    if (hasRuns) this.#reportedRuns.set(role, borrows ? 'borrowing' : 'waiting');
+    else this.#reportedRuns.delete(role);
+    const isKnown = !wasSampled && !borrows && reported === (hasRuns ? 'waiting' : 'none');
     return isKnown ? [] : [{ role, offers: 0, borrows, hasRuns }];
   }
 
