@@ -10,6 +10,7 @@ import {
   AGENT_REFERENCE_KIND,
   FRAMEWORK_REFERENCE_KIND,
   type ReferenceKind,
+  type ResolveReferenceOptions,
   ROLE_REFERENCE_KIND,
   resolveReference,
   TASK_REFERENCE_KIND,
@@ -27,7 +28,7 @@ import {
   type WhyArgs,
   type WhySubjectKind,
 } from './why-request.js';
-import { explainTask } from './why-task.js';
+import { explainRefusedLaunch, explainTask } from './why-task.js';
 
 export interface WhyFlags extends SessionFlags, TaskFlags {
   readonly output?: Exclude<OutputFormat, 'wide'> | undefined;
@@ -38,6 +39,7 @@ export interface WhyFlags extends SessionFlags, TaskFlags {
 }
 
 type WhyClient = Pick<OperatorClient, 'find' | 'why'>;
+type WhySession = Pick<ClusterSession<WhyClient>, 'access' | 'client' | 'nowMs'>;
 
 interface WhyResult {
   readonly subject: WhySubject;
@@ -83,7 +85,7 @@ export interface WhyRequest {
 
 /** Returns the explanation. Rejects with NOT_FOUND or AMBIGUOUS if a reference does not match exactly one object. */
 export async function requestExplanation(
-  { access, client, nowMs }: Pick<ClusterSession<WhyClient>, 'access' | 'client' | 'nowMs'>,
+  { access, client, nowMs }: WhySession,
   { subject, query, flags, signal }: WhyRequest,
 ): Promise<WhyResult> {
   const idOf = async (kind: WhySubjectKind, reference: string | undefined) => {
@@ -91,13 +93,8 @@ export async function requestExplanation(
     return REFERENCES[kind].idOf(await resolveReference(client, REFERENCES[kind], reference, { signal }));
   };
   const frameworkId = await idOf('framework', flags.framework);
-  if (subject?.kind === 'task') {
-    const match = await findTask({ access, client }, subject.reference, { signal, frameworkId });
-    const { task } = match;
-    if (task === undefined) throw new MesoError('PROTOCOL', 'the FIND response contains no task');
-    const result = { kind: 'task', id: task.task_id.value, state: task.state } as const;
-    return { subject: result, answer: explainTask({ ...match, task }, nowMs() / 1000) };
-  }
+  if (subject?.kind === 'task')
+    return requestTaskExplanation({ access, client, nowMs }, subject.reference, { signal, frameworkId });
   const agentId = await idOf('agent', flags.on);
   const match = subject === undefined ? undefined : await findSubject(client, subject, signal);
   const ids = {
@@ -118,6 +115,27 @@ export async function requestExplanation(
     },
     answer,
   };
+}
+
+/** Explains the task or, if there is none, a launch of that ID or name that the master refused. */
+async function requestTaskExplanation(
+  { access, client, nowMs }: WhySession,
+  reference: string,
+  { frameworkId, signal }: ResolveReferenceOptions,
+): Promise<WhyResult> {
+  const subjectOf = ({ state, task_id }: extension.Task) => ({ kind: 'task', id: task_id.value, state }) as const;
+  try {
+    const match = await findTask({ access, client }, reference, { signal, frameworkId });
+    const { task } = match;
+    if (task === undefined) throw new MesoError('PROTOCOL', 'the FIND response contains no task');
+    return { subject: subjectOf(task), answer: explainTask({ ...match, task }, nowMs() / 1000) };
+  } catch (error) {
+    if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
+    const request = { kind: 'TASKS', reference, framework_id: wrap(frameworkId) } as const;
+    const { refused_launch } = await client.find(request, { signal });
+    if (refused_launch === undefined) throw error;
+    return { subject: subjectOf(refused_launch), answer: explainRefusedLaunch(refused_launch, nowMs() / 1000) };
+  }
 }
 
 /** Detects an early master that ignored the request for revocable resources and matched ordinary ones. */

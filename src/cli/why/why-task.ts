@@ -38,6 +38,18 @@ export function explainTask(match: TaskFindMatch, now: number): WhyExplanation {
   };
 }
 
+/** Explains a launch that the master refused, which has no task and no logs. */
+export function explainRefusedLaunch(task: Task, now: number): WhyExplanation {
+  const age = formatAgeSince(task.since, now);
+  return {
+    summary: `${task.task_id.value} never started: the master refused its launch ${age} ago${reasonText(task, '')}.`,
+    first_step: 'Correct what its framework requests, or have an administrator allow it.',
+    commands: [sh`mesoctl framework show ${task.framework_id.value} --calls`],
+    agents: 0,
+    available: 0,
+  };
+}
+
 function sentence(match: TaskFindMatch, now: number): string {
   const { task } = match;
   const { note } = taskRow(match, now);

@@ -852,11 +852,14 @@ export interface Response_Find {
   matches?: Response_Match[] | undefined;
   /** TASKS: agents that have not reregistered, whose tasks are still unknown */
   awaited_agents?: number | undefined;
+  /** TASKS without a match: the newest matching launch that the master refused. Masters before 0.4.0 omit it. */
+  refused_launch?: Task | undefined;
 }
 export const Response_Find: MessageType<Response_Find> = messageType('mesoctl.api.v1.Response.Find', () => [
   { no: 1, name: "total", label: 'required', kind: 'scalar', scalar: 'uint32' },
   { no: 2, name: "matches", label: 'repeated', kind: 'message', message: Response_Match },
   { no: 3, name: "awaited_agents", label: 'optional', kind: 'scalar', scalar: 'uint32' },
+  { no: 4, name: "refused_launch", label: 'optional', kind: 'message', message: Task },
 ]);
 
 /**

@@ -1,6 +1,8 @@
 // The leader's list of problems, on the state of a real master core.
 
 import { describe, expect, it } from 'vitest';
+import { requestExplanation } from '../../../src/cli/why/run-why.js';
+import { findEntities } from '../../../src/daemon/master/core/read/find.js';
 import { createWhyHandler } from '../../../src/daemon/master/http/extension/why.js';
 import { findIncidents } from '../../../src/daemon/master/notifications/incidents.js';
 import { type ProblemViewer, renderProblems, viewerOfRole } from '../../../src/daemon/master/problems/render.js';
@@ -8,6 +10,7 @@ import { TermProblems } from '../../../src/daemon/master/problems/term-problems.
 import type { RaftMemberView } from '../../../src/raft/node/protocol.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
 import { unavailableRegistryLabel } from '../../../src/wire/failure-cause.js';
+import type { Call_Find } from '../../../src/wire/gen/mesoctl-api.js';
 import type { Symptom } from '../../../src/wire/gen/mesoctl-problems.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ClaimCluster } from './support/claim-cluster.js';
@@ -250,6 +253,38 @@ describe("another framework's jobs", () => {
     expect(await why()).toContain('The master refused the launch t3 1s ago');
     expect(listAfter(300)).toEqual([]);
     expect(await why()).not.toContain('refused');
+  });
+
+  it('are explained by why task if the master has refused their launch', async () => {
+    const { harness, launch, scheduler } = setUp();
+    for (const name of ['web', 'web', 'db']) launch({ name, command: undefined });
+    const client = {
+      find: (request: Call_Find) => Promise.resolve(findEntities(harness.core.view, request)),
+      why: () => Promise.reject(new Error('unexpected WHY call')),
+    };
+    const whyTask = (reference: string) =>
+      requestExplanation(
+        { client, nowMs: () => harness.now().unixMs },
+        {
+          subject: { kind: 'task', reference },
+          query: {},
+          flags: { agents: false },
+          signal: new AbortController().signal,
+        },
+      );
+    for (const reference of ['t2', 'web'])
+      expect(await whyTask(reference)).toMatchObject({
+        subject: { kind: 'task', id: 't2', state: 'TASK_ERROR' },
+        answer: {
+          summary: expect.stringMatching(
+            /^t2 never started: the master refused its launch \ds ago: a task needs either/,
+          ),
+          commands: [`mesoctl framework show ${scheduler.id} --calls`],
+        },
+      });
+    await expect(whyTask('other')).rejects.toMatchObject({ code: 'NOT_FOUND' });
+    const elsewhere = { kind: 'TASKS', reference: 't2', framework_id: { value: 'another' } } as const;
+    expect(await client.find(elsewhere)).toEqual({ total: 0, matches: [] });
   });
 
   it('are listed for a refused operation, but not for a launch on an offer that has ended', () => {

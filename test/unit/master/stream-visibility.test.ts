@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { filterCluster } from '../../../src/daemon/master/core/read/filtered-cluster.js';
+import { findEntities } from '../../../src/daemon/master/core/read/find.js';
 import { describeFrameworkCallLog } from '../../../src/daemon/master/core/read/framework-calls.js';
 import { ViewAuthorizer } from '../../../src/daemon/master/core/validation/view-authorizer.js';
 import type { Caller } from '../../../src/security/caller.js';
@@ -56,6 +57,20 @@ describe('a framework account', () => {
     expect(Array.from(view.agents.values(), ({ allocations }) => allocations.size)).toEqual([1, 0]);
     const [one, two] = schedulers.map(({ id }) => describeFrameworkCallLog(view, id));
     expect([one === undefined, two === undefined]).toEqual([false, true]);
+  });
+
+  it('finds only its own refused launches', () => {
+    const { harness, schedulers } = twoFrameworks(ACCOUNTS);
+    harness.agent({ hostname: 'three', resources: [resource('cpus', 1), resource('mem', 128)] }).register();
+    for (const scheduler of schedulers.slice(0, 1)) {
+      scheduler.call({ type: 'REVIVE' });
+      harness.advance(1000);
+      const offer = scheduler.takeOffer();
+      scheduler.launch(offer, taskInfo(offer, 'invalid', { command: undefined }));
+    }
+    const stateFor = (who: Caller) =>
+      findEntities(seenBy(who, harness, ACCOUNTS), { kind: 'TASKS', reference: 'invalid' }).refused_launch?.state;
+    expect([ONE, TWO].map(stateFor)).toEqual(['TASK_ERROR', undefined]);
   });
 
   it('receives only its own task and framework events on the operator stream', () => {

@@ -7,7 +7,6 @@
 import { listOperationResources } from '../../../../offers/resources/operations.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { ResourceTally } from '../model/tally.js';
-import { TaskEvidence } from '../model/task-evidence.js';
 import type {
   AgentAllocationView,
   AgentView,
@@ -243,7 +242,15 @@ const wrapCluster = defineFilteredView<Omit<MasterView, 'maintenanceSchedule'>, 
         agents,
         memoizeFilter((agent) => filterAgent(agent, authorizer)),
       ),
-    taskEvidence: () => new TaskEvidence(),
+    // Failures are visible under the same rule as in the list of problems.
+    taskEvidence: ({ taskEvidence }, authorizer) => ({
+      unready: new Set<TaskView>(),
+      registries: new Map(),
+      losses: new Map(),
+      failures: new FilteredMap(taskEvidence.failures, (group) =>
+        authorizer.seesSymptom({ ...group, framework_id: group.frameworkId }) ? group : undefined,
+      ),
+    }),
     recoveredAgents: ({ recoveredAgents }, authorizer) =>
       new FilteredMap(recoveredAgents, (info) => authorizer.agentInfo(info)),
     lostAgents: ({ lostAgents }, authorizer) =>

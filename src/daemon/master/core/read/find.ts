@@ -49,9 +49,12 @@ export function findEntities(view: MasterView, find: api.Call_Find): api.Respons
     case 'FRAMEWORKS':
       searchFrameworks(view, search);
       break;
-    case 'TASKS':
+    case 'TASKS': {
       searchTasks(view, search, find.framework_id?.value);
-      return withAwaited(view, search.answer());
+      const answer = withAwaited(view, search.answer());
+      const refused_launch = answer.total > 0 || find.complete === true ? undefined : findRefusedLaunch(view, find);
+      return refused_launch === undefined ? answer : { ...answer, refused_launch };
+    }
     case 'OFFERS':
       searchOffers(view, search, find.framework_id?.value);
       break;
@@ -254,6 +257,18 @@ function considerTask(view: MasterView, search: Search, framework: FrameworkView
     framework: toApiFramework(view, framework),
     task_detail: isOnly ? task.message : undefined,
   }));
+}
+
+/** A refused launch creates no task. The master remembers only the latest one of each task name. */
+function findRefusedLaunch(view: MasterView, find: api.Call_Find): api.Task | undefined {
+  const search = new Search({ ...find, limit: 1 });
+  for (const { at, frameworkId, message, name, refused, taskId } of view.taskEvidence.failures.values()) {
+    if (refused !== 'launch' || (find.framework_id?.value ?? frameworkId) !== frameworkId) continue;
+    if (!search.matches(taskId, name, 0, at * 1000)) continue;
+    const ids = { framework_id: { value: frameworkId }, task_id: { value: taskId } };
+    search.add(() => ({ task: { ...ids, message, name, since: at, state: 'TASK_ERROR' } }));
+  }
+  return search.answer().matches?.[0]?.task;
 }
 
 function searchOffers(view: MasterView, search: Search, frameworkId: string | undefined): void {
