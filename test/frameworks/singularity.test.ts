@@ -10,7 +10,8 @@ import { get, postJson } from '../harness/api.mjs';
 import { DockerEngine } from '../harness/docker-engine.js';
 import { isLong } from '../harness/long.js';
 import { createSteps, type StepBody } from '../harness/steps.js';
-import type { FrameworkCluster } from './framework-cluster.js';
+import { AGENT_CPUS, type FrameworkCluster } from './framework-cluster.js';
+import { Replacements } from './replacements.js';
 import { resourcesOf, Singularity } from './singularity.js';
 import { readToken, startClusterForSingularity } from './singularity-recipe.js';
 
@@ -194,33 +195,94 @@ function declareSharing(step: DeclareStep): void {
     expect(await singularity.get('/tasks/scheduled/ids')).toEqual([]);
     expect(await singularity.get('/history/request/once/tasks/active')).toEqual([]);
   });
+}
 
-  step(
-    'replaces a crashed service at 70 % of the CPUs, beside a waiting gang and beside an endless array',
-    async () => {
-      const file = join(cluster.daemons.scratchDir, 'crash');
-      const command = `until grep -qs "$TASK_ID" ${file}; do sleep 0.5; done; exit 1`;
-      const request = { requestType: 'WORKER', instances: 2, agentPlacement: 'SEPARATE_BY_DEPLOY' };
-      // The other services use 0.9 of the 8 CPUs.
-      await singularity.deploy('large', request, { command, shell: true, resources: resourcesOf(2.35) });
-      const batch = {
-        gang: '--nodes 2 --cpus 3.8',
-        array: '--array 1-20000 --cpus 0.5 --kill-after 5m',
-      };
-      for (const [name, flags] of Object.entries(batch)) {
-        await cluster.mesoctl(`job run ${name} ${flags} --mem 32 --role research --detach -- sleep 60`);
-        await cluster.waitFor(`the ${name} claims resources`, async () => {
-          const { claims } = await cluster.operator.callExtension({ type: 'LIST_CLAIMS' });
-          return claims?.some(({ claim, state }) => claim.name?.startsWith(name) && state === 'HOLDING');
-        });
-        const [victim = ''] = await singularity.untilRunning('large', 2);
-        writeFileSync(file, victim);
-        expect(await singularity.untilEnded(victim)).toMatchObject({ taskState: 'TASK_FAILED' });
-        await singularity.untilRunning('large', 2, [victim]);
-        await cluster.mesoctl(`job stop ${name} --yes`);
-      }
-    },
-  );
+/** Batch work in another role that wants more than Singularity leaves. An index is smaller than the services' tasks. */
+const BATCH_WORK = {
+  gang: '--nodes 2 --cpus 3.8',
+  array: '--array 1-20000 --cpus 0.5 --kill-after 5m',
+};
+
+/** Singularity stays above its fair share without any one task of `pair`, so only the task's place can replace it. */
+function declareBatchWork(step: DeclareStep): void {
+  let replacements: Replacements;
+  let job: string | undefined;
+  let jobs = 0;
+  afterAll(() => replacements?.stop());
+
+  const crashFile = () => join(cluster.daemons.scratchDir, 'crash');
+  const deployWorker = (id: string, instances: number, cpus: number) =>
+    singularity.deploy(
+      id,
+      { requestType: 'WORKER', instances, agentPlacement: 'SEPARATE_BY_DEPLOY' },
+      {
+        command: `until grep -qs "$TASK_ID" ${crashFile()}; do sleep 0.5; done; exit 1`,
+        shell: true,
+        resources: resourcesOf(cpus),
+        deployHealthTimeoutSeconds: 300,
+      },
+    );
+
+  /** Stops the previous job only after the submission, so that batch work waits without a gap. */
+  async function switchTo(kind: keyof typeof BATCH_WORK): Promise<void> {
+    const [previous, name] = [job, `${kind}-${++jobs}`];
+    job = name;
+    await cluster.mesoctl(`job run ${name} ${BATCH_WORK[kind]} --mem 32 --role research --detach -- sleep 3`);
+    if (previous !== undefined) await cluster.mesoctl(`job stop ${previous} --yes`);
+    await cluster.waitFor(`${name} claims resources`, async () => {
+      const { claims } = await cluster.operator.callExtension({ type: 'LIST_CLAIMS' });
+      return claims?.some(({ claim, state }) => claim.name?.startsWith(name) && state === 'HOLDING');
+    });
+  }
+
+  /** Checks the replacement of one task of `pair`. Returns how many seconds it waited once Singularity was ready. */
+  async function replace(id: string, taskState: 'TASK_FAILED' | 'TASK_KILLED'): Promise<number> {
+    const before = await singularity.untilRunning('pair', 2);
+    if (taskState === 'TASK_FAILED') writeFileSync(crashFile(), id);
+    else await singularity.kill(id);
+    expect(await singularity.untilEnded(id)).toMatchObject({ taskState });
+    const next = (await singularity.untilRunning('pair', 2, [id])).find((one) => !before.includes(one)) ?? '';
+    return replacements.expectPrompt(id, next, await singularity.readyAt(next));
+  }
+
+  /** A deploy of Singularity always starts its new tasks first, so this has it kill and replace one at a time. */
+  async function updateInPlace(): Promise<void> {
+    for (const id of await singularity.untilRunning('pair', 2)) await replace(id, 'TASK_KILLED');
+  }
+
+  step('uses 70 % of the CPUs, and updates a service in place without batch work', async () => {
+    replacements = new Replacements(cluster);
+    await Promise.all([deployWorker('large', 2, 1.3), deployWorker('pair', 2, 0.7), deployWorker('single', 1, 0.7)]);
+    const { frameworks = [] } = await cluster.operator.getFrameworks();
+    const { allocated_resources = [] } = frameworks.find((one) => one.framework_info.name === 'Singularity') ?? {};
+    const cpus = allocated_resources.filter(({ name }) => name === 'cpus');
+    expect(cpus.reduce((sum, { scalar }) => sum + (scalar?.value ?? 0), 0)).toBeCloseTo(0.7 * 2 * AGENT_CPUS);
+    return `update in place, alone: ${await timeOf(updateInPlace)}`;
+  });
+
+  for (const kind of ['array', 'gang'] as const)
+    step(`replaces a crashed task and updates in place as promptly beside the ${kind}`, async () => {
+      await switchTo(kind);
+      const [victim = ''] = await singularity.untilRunning('pair', 2);
+      const waited = (await replace(victim, 'TASK_FAILED')).toFixed(1);
+      return `beside the ${kind}: replacement ${waited} s after ready, update in place ${await timeOf(updateInPlace)}`;
+    });
+
+  // A framework above its fair share gets an extra task only once batch work has waited for a minute.
+  for (const kind of ['gang', 'array'] as const)
+    step(`finishes a deploy that first starts an extra instance beside the ${kind}`, async () => {
+      if (!job?.startsWith(kind)) await switchTo(kind);
+      const before = await singularity.untilRunning('single', 1);
+      const time = await timeOf(() => deployWorker('single', 1, 0.7));
+      await singularity.untilRunning('single', 1, before);
+      return `deploy with an extra instance, beside the ${kind}: ${time}`;
+    });
+}
+
+async function timeOf(action: () => Promise<void>): Promise<string> {
+  const startMs = performance.now();
+  await action();
+  return `${((performance.now() - startMs) / 1000).toFixed(1)} s`;
 }
 
 describe.each(['secured', 'open'])('Singularity in the %s cluster', (kind) => {
@@ -243,5 +305,6 @@ describe.each(['secured', 'open'])('Singularity in the %s cluster', (kind) => {
   if (isSecured || isLong) {
     declareRestarts(step);
     declareSharing(step);
+    declareBatchWork(step);
   }
 });

@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { isTerminal } from '../../src/wire/task-state.js';
 import { get, type Json, postJson } from '../harness/api.mjs';
 import { StartedProcess } from '../harness/process.mjs';
 import { ZooKeeperServer } from '../harness/zookeeper.js';
@@ -113,11 +114,15 @@ export class Singularity {
   async deploy(requestId: string, request: object, deploy: object): Promise<void> {
     const id = `d${++this.#deploys}`;
     await this.post('/requests', { id: requestId, ...request });
-    await this.post('/deploys', { deploy: { requestId, id, resources: resourcesOf(0.3), ...deploy } });
+    const defaults = { resources: resourcesOf(0.3), canaryDeploySettings: { allowedTasksFailuresPerGroup: 3 } };
+    await this.post('/deploys', { deploy: { requestId, id, ...defaults, ...deploy } });
     const result = await this.waitFor(`the deploy of ${requestId} has a result`, async () => {
       return (await this.get(`/history/request/${requestId}/deploy/${id}`)).deployResult ?? undefined;
     });
     expect(result.deployState, `${requestId}: ${JSON.stringify(result)}\n${this.log()}`).toBe('SUCCEEDED');
+    // The retries are only for launches on offers that have just been rescinded, which create no task.
+    const tasks = (await this.cluster.tasks()).filter(({ task_id }) => task_id.value.startsWith(`${requestId}-${id}-`));
+    expect(tasks.filter(({ state }) => isTerminal(state))).toEqual([]);
   }
 
   /** Waits until the request has exactly `count` tasks, all running and none of `except`. Returns their sorted IDs. */
@@ -132,6 +137,22 @@ export class Singularity {
   /** Starts a run of an ON_DEMAND request. Its command gets `args`. */
   run(requestId: string, ...args: readonly string[]): Promise<void> {
     return this.post(`/requests/request/${requestId}/run`, { commandLineArgs: args });
+  }
+
+  /** Has Singularity send a KILL for the task, and replace it afterwards. */
+  async kill(taskId: string): Promise<void> {
+    const response = await fetch(`${API}/tasks/task/${taskId}`, {
+      method: 'DELETE',
+      signal: AbortSignal.timeout(30_000),
+    });
+    expect(response.status, await response.text()).toBe(200);
+  }
+
+  /** Returns the time from which Singularity was ready to launch the task, in Unix seconds. */
+  async readyAt(taskId: string): Promise<number> {
+    const { task } = await this.get(`/history/task/${taskId}`);
+    const { createdAt, nextRunAt } = task.taskRequest.pendingTask.pendingTaskId;
+    return Math.max(createdAt, nextRunAt) / 1000;
   }
 
   /** Waits until Singularity has recorded the terminal status update of a task, and returns it. */
