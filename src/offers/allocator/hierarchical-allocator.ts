@@ -432,7 +432,7 @@ export class HierarchicalAllocator implements Allocator {
     if (pass?.done === false) return { offers: pass.offers, rescinds: pass.rescinds, inverseOffers: [], more: true };
     if (this.claims.fill()) this.#isQuotaOfRunStale = true;
     if (!isFirst) return this.#runSlice(nowMs, limit);
-    const kept = this.sharing.serve(this.claims.takeRunAgents(this.#runAgentIds));
+    const kept = this.sharing.serve(this.claims.takeRunAgents(this.#runAgentIds), nowMs);
     this.#runAgentIds = kept.agentIds;
     const result = this.#runSlice(nowMs, limit);
     if (pass === undefined && kept.offers.length + kept.rescinds.length === 0) return result;

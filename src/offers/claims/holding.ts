@@ -19,8 +19,8 @@ import type { ClaimRescind, ClaimStatus } from './types.js';
 /** The exponential backoff between ready offers that the claimant does not use. */
 const READY_RETRY = { firstMs: 1000, maxMs: 30_000 };
 
-/** How long the claimant's own offers may delay a ready offer. It may be about to launch on them. */
-const OWN_OFFER_GRACE_MS = 2000;
+/** How long a framework's own offers may delay a better one. It may be about to launch on them. */
+export const OWN_OFFER_GRACE_MS = 2000;
 
 export interface ClaimDecisions {
   readonly offers: OfferDecision[];

@@ -10,7 +10,7 @@ import { limitToOfferFraction } from '../allocator/offer-fraction.js';
 import { CONSTANT_RANDOM } from '../allocator/shrink.js';
 import type { Hold } from '../claims/claim.js';
 import type { ClaimTable } from '../claims/claim-table.js';
-import { type ClaimDecisions, countHeld, withinQuota } from '../claims/holding.js';
+import { type ClaimDecisions, countHeld, OWN_OFFER_GRACE_MS, withinQuota } from '../claims/holding.js';
 import { Resources } from '../resources/resources.js';
 
 /** The most keeps that one pass offers. The rest follow in the next passes. */
@@ -21,8 +21,8 @@ export class Keep {
   wanted = Resources.empty;
   /** The part that is charged to the client and is not on offer. */
   held = Resources.empty;
-  /** The outstanding offer, and its part of `wanted`. */
-  offer: { readonly resources: Resources; readonly held: Resources; isRescinded?: boolean } | undefined;
+  /** The outstanding offer, its part of `wanted`, and from when it may be rescinded for a larger one. */
+  offer: { readonly resources: Resources; readonly held: Resources; rescindAtMs: number } | undefined;
   /** Whether it has ever had all of `wanted`, or all that quota allows. A decline does not reset this. */
   wasFilled = false;
 
@@ -120,12 +120,12 @@ export class Keeps {
   }
 
   /** Offers what `fill` has held, and returns the decisions since the last call. */
-  serve(): ClaimDecisions {
+  serve(nowMs: number): ClaimDecisions {
     let left = Math.min(MAX_OFFERS_PER_PASS, this.#toOffer.size);
     for (const keep of this.#toOffer) {
       if (left-- === 0) break;
       this.#toOffer.delete(keep);
-      if (!keep.held.isEmpty) this.#offer(keep);
+      if (!keep.held.isEmpty) this.#offer(keep, nowMs);
     }
     const decisions = this.#decisions;
     this.#decisions = { offers: [], rescinds: [] };
@@ -167,14 +167,15 @@ export class Keeps {
    * Makes one ordinary offer of the free resources and of all that is held for the client on the agent, because few
    * frameworks combine two offers. What the client declines is held again.
    */
-  #offer(keep: Keep): void {
+  #offer(keep: Keep, nowMs: number): void {
     const { ledger, maxOfferFraction, minimum } = this.context;
     const { agent, client } = keep;
     const own = this.byAgent.get(agent)?.filter((other) => other.client === client) ?? [];
     const [outstanding] = own.flatMap(({ offer }) => offer ?? []);
     if (outstanding !== undefined) {
-      if (outstanding.isRescinded !== true) this.rescindOn(agent);
-      outstanding.isRescinded = true;
+      if (nowMs < outstanding.rescindAtMs) return;
+      this.rescindOn(agent);
+      outstanding.rescindAtMs = Number.POSITIVE_INFINITY;
       return;
     }
     if (!ledger.isOpen(client.slot)) {
@@ -193,8 +194,9 @@ export class Keeps {
     ledger.charge(agent, client, extras);
     ledger.countNewOffer(client);
     countHeld(ledger, role, held, -1);
+    const rescindAtMs = nowMs + OWN_OFFER_GRACE_MS;
     for (const one of own)
-      if (!one.held.isEmpty) [one.held, one.offer] = [Resources.empty, { resources, held: one.held }];
+      if (!one.held.isEmpty) [one.held, one.offer] = [Resources.empty, { resources, held: one.held, rescindAtMs }];
     this.#decisions.offers.push({ frameworkId, agentId: agent.id, role: role.path, resources });
   }
 

@@ -34,6 +34,10 @@ class Vacancy extends Keep {
   ) {
     super(agent, client, 'replacement');
   }
+
+  get sumOfPlaces(): Resources {
+    return Resources.sum(Array.from(this.places, ({ resources }) => resources));
+  }
 }
 
 export class Places {
@@ -115,13 +119,14 @@ export class Places {
     if (names?.size === 0) this.#byName.delete(tenant);
     addScalars(tenant.vacated, this.ledger.names, resources, -1);
     vacancy.places.delete(place);
-    if (isUnused) vacancy.room = vacancy.room.subtract(resources);
+    // Room that a borrower has used already must not be taken from the other places again.
+    if (isUnused) vacancy.room = intersect(vacancy.room, vacancy.sumOfPlaces);
     if (vacancy.places.size > 0) this.#update(vacancy);
     else if (this.#vacancies.delete(vacancy)) this.keeps.remove(vacancy);
   }
 
   #update(vacancy: Vacancy): void {
-    vacancy.wanted = intersect(Resources.sum(Array.from(vacancy.places, ({ resources }) => resources)), vacancy.room);
+    vacancy.wanted = intersect(vacancy.sumOfPlaces, vacancy.room);
     this.keeps.touch(vacancy.agent);
   }
 }

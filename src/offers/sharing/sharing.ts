@@ -157,12 +157,15 @@ export class Sharing implements AllocatorSharing {
   }
 
   /** Returns the offers of what is kept, and the agents of the run that starts now. Call this after the claims' pass. */
-  serve(agentIds: ReadonlySet<string> | undefined): ClaimDecisions & { readonly agentIds: typeof agentIds } {
+  serve(
+    agentIds: ReadonlySet<string> | undefined,
+    nowMs: number,
+  ): ClaimDecisions & { readonly agentIds: typeof agentIds } {
     const { freedAgentIds } = this.keeps;
     const all =
       agentIds === undefined || freedAgentIds.size === 0 ? agentIds : new Set([...agentIds, ...freedAgentIds]);
     freedAgentIds.clear();
-    const { offers, rescinds } = this.keeps.serve();
+    const { offers, rescinds } = this.keeps.serve(nowMs);
     return { offers, rescinds, agentIds: all };
   }
 

@@ -79,6 +79,23 @@ describe('the place of a task', () => {
     expect(cluster.offeredTo(QUEUE)).toBe(2);
   });
 
+  it('outlasts an earlier place that the task had borrowed', () => {
+    const cluster = new Cluster(3);
+    cluster.allocator.suppressRoles('shop', []);
+    cluster.end(SHOP, 'killed');
+    cluster.finish(cluster.start(SHOP, 'a', 'cpus:1.5'), 'failed');
+    expect(cluster.offeredTo(QUEUE, 30 * SECOND)).toBe(0.5);
+  });
+
+  it('stays on offer for 2 s when it grows, because the framework may be launching on it', () => {
+    const cluster = new Cluster(4);
+    cluster.end(SHOP, 'failed');
+    cluster.run();
+    cluster.end(SHOP, 'failed');
+    const offered = [1, 2].map(() => sumOf(cluster.run(SECOND)).scalar('cpus'));
+    expect(offered).toEqual([0, 4]);
+  });
+
   it('goes to a guarantee first', () => {
     const cluster = new Cluster(4);
     cluster.end(SHOP, 'failed');
