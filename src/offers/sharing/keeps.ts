@@ -89,6 +89,12 @@ export class Keeps {
     if (this.#isEnforced && this.byAgent.has(agent)) this.#toFill.add(agent);
   }
 
+  /** Makes the next pass offer what the client's filters have blocked. */
+  onRevived(client: FrameworkRoleClient): void {
+    for (const keeps of this.byAgent.values())
+      for (const keep of keeps) if (keep.client === client && !keep.held.isEmpty) this.#toOffer.add(keep);
+  }
+
   /** Frees the agent's kept resources until the next slice, so that the ledger can change them. */
   suspend(agent: AgentState): void {
     for (const keep of this.byAgent.get(agent) ?? []) this.#release(keep, keep.held);

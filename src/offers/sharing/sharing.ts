@@ -109,6 +109,7 @@ export class Sharing implements AllocatorSharing {
 
   onRevived(client: FrameworkRoleClient): void {
     this.#turns.wake(client);
+    this.keeps.onRevived(client);
   }
 
   /** Ends what is kept for the framework in the roles that it no longer has. Call this before its clients are removed. */

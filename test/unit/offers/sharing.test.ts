@@ -96,6 +96,16 @@ describe('the place of a task', () => {
     expect(offered).toEqual([0, 4]);
   });
 
+  it('is offered again as soon as a REVIVE clears its filter', () => {
+    const cluster = new Cluster(4);
+    cluster.end(SHOP, 'failed');
+    cluster.run();
+    cluster.declineAll(undefined, 120 * SECOND);
+    expect(cluster.offeredTo(SHOP)).toBe(0);
+    cluster.allocator.reviveRoles('shop', []);
+    expect(cluster.offeredTo(SHOP, 0)).toBe(2);
+  });
+
   it('goes to a guarantee first', () => {
     const cluster = new Cluster(4);
     cluster.end(SHOP, 'failed');
