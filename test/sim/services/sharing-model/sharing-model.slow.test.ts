@@ -1,6 +1,6 @@
 /**
- * The sharing model over many seeds, and the planted bugs that it must find. The short form has fixed seeds. With
- * MESOCTL_SEEDS, or for the `--duration` of the long form, they start at MESOCTL_SEED.
+ * The sharing model over many seeds, and the planted bugs that it must find. The seeds start at MESOCTL_SEED. Their number
+ * is MESOCTL_SEEDS, or as many as fit the `--duration` of the long form.
  */
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
@@ -14,7 +14,7 @@ import { type Scenario, scenarioOf } from './scenario.js';
 import type { Outcome } from './session.js';
 
 const SEEDS = Number(process.env.MESOCTL_SEEDS ?? 0);
-const FIXED = { first: 40_000, count: 60 };
+const SHORT_FORM_SEEDS = 60;
 const SOAK_MS = isLong ? soakDurationMs('1h') : 0;
 const MAX_FAILURES = 10;
 const MAX_SEEDS_FOR_BUG = 1000;
@@ -25,14 +25,14 @@ beforeAll(async () => {
 }, 300_000);
 
 it('keeps the rules for many seeds', { timeout: SOAK_MS + SEEDS * 3000 + 300_000 }, async ({ annotate }) => {
-  const first = SEEDS > 0 || isLong ? testSeed() : FIXED.first;
+  const first = testSeed();
   const endMs = performance.now() + SOAK_MS;
   const failures: string[] = [];
   const totals: Record<string, number> = {};
   let count = 0;
   while (
     failures.length < MAX_FAILURES &&
-    (isLong && SEEDS === 0 ? performance.now() < endMs : count < (SEEDS || FIXED.count))
+    (isLong && SEEDS === 0 ? performance.now() < endMs : count < (SEEDS || SHORT_FORM_SEEDS))
   ) {
     const scenario = scenarioOf(first + count++);
     const { checks, failure, message } = play(scenario);
