@@ -349,13 +349,10 @@ export class ServicesState implements ServicesView {
   #statusOf(reservation: Reservation): ReservationStatus {
     const entry = this.inventory.of(reservation);
     const agent = this.agents.get(reservation.place.agentId);
-    const spec = this.apps.get(reservation.appId)?.spec;
     return {
       ...reservation,
       // A volume that the app has dropped since cannot be imported, and must not block the others.
-      unrestoredVolumes: reservation.unrestoredVolumes?.filter(
-        (name) => spec === undefined || persistentVolumesOf(spec).some(({ containerPath }) => containerPath === name),
-      ),
+      unrestoredVolumes: reservation.unrestoredVolumes?.filter((name) => this.#mayMount(reservation, name)),
       obstacle: agentBlockingReason(agent, this.unixMs),
       full: agent?.full,
       volumes: entry && listReservedVolumes(entry.contents),
@@ -363,6 +360,16 @@ export class ServicesState implements ServicesView {
       restoreHold: this.restoreHolds.get(reservation.instanceId),
       isMissing: this.isMissing(reservation) || undefined,
     };
+  }
+
+  /** Whether the app has the volume, or the instance does. In a paused update, it starts with the previous definition. */
+  #mayMount({ appId, instanceId }: Reservation, name: string): boolean {
+    const entry = this.appEntry(appId);
+    const instance = entry?.instances.get(instanceId);
+    const specs = [this.apps.get(appId)?.spec, instance && entry?.appOf(instance.configId)?.spec];
+    const mounts = (spec: (typeof specs)[number]) =>
+      spec !== undefined && persistentVolumesOf(spec).some(({ containerPath }) => containerPath === name);
+    return specs[0] === undefined || specs.some(mounts);
   }
 
   /** Whether the record comes from a snapshot, and nothing has shown since that its data is current. */
