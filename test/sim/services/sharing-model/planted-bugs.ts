@@ -56,8 +56,8 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     name: "the plan counts on the end of another framework's services",
     ...{
       file: 'services/core/offers/withheld-resources.ts',
-      from: 'this.context.now.unixMs + OUTLAST_MS',
-      to: 'known.since',
+      from: '(this.context.options.jobs?.queue.roles.length ?? 0) <= 1',
+      to: 'false',
     },
     invariant: 'gang',
     seed: 494,
@@ -90,7 +90,7 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     name: 'a stream of turns starves an array',
     ...{ file: 'offers/sharing/turns.ts', from: 'this.#yields(taker, hold)', to: 'false' },
     invariant: 'idle resources',
-    seed: 60_477,
+    seed: 4071,
   },
   {
     name: 'a run borrows the place of an app',
