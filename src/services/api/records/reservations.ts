@@ -55,6 +55,8 @@ export interface Reservation {
   readonly isAwaited?: true | undefined;
   /** When the data took its place among the app's instances, in Unix ms. Defaults to `createdAt`. */
   readonly joinedAt?: number | undefined;
+  /** True until a task is seen on new volumes, or an import fills one. They rank below all others in a scale-down. */
+  readonly isBlank?: true | undefined;
   /** Names of the volumes that an unfinished restore has yet to fill. No task starts on the reservation meanwhile. */
   readonly unrestoredVolumes?: readonly string[] | undefined;
   /** The last successful backup: its start in Unix ms, and the persistence ids and the version that it saved. */

@@ -43,6 +43,7 @@ import { hasRolloutEnded } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { launchKeyOf } from '../state/launch-failures.js';
 import type { ServicesContext } from '../step/context.js';
+import { recordUse } from '../volumes/reservations.js';
 import { verifyReservation } from '../volumes/restored-reservations.js';
 import { handleHealthCheckReport, recordUnhealthyKill, updateReadiness } from './health.js';
 import {
@@ -66,7 +67,10 @@ export function handleStatus(context: ServicesContext, status: mesos.TaskStatus)
 }
 
 function handleTask(context: ServicesContext, { container, instanceId }: ParsedTaskId, status: mesos.TaskStatus): void {
-  if (['starting', 'running'].includes(classifyTaskStatus(status))) verifyReservation(context, instanceId);
+  if (['starting', 'running'].includes(classifyTaskStatus(status))) {
+    verifyReservation(context, instanceId);
+    recordUse(context, instanceId);
+  }
   const appEntry = context.state.appEntry(appIdFromInstanceId(instanceId));
   const instance = appEntry?.instances.get(instanceId);
   if (appEntry === undefined || instance === undefined || !liveTaskIds(instance).includes(status.task_id.value)) {

@@ -113,8 +113,15 @@ export function recordReservation(
     ...(known?.place.volumes ?? []).map((one) => one.containerPath),
   ].filter((name) => !place.volumes?.some(({ containerPath }) => containerPath === name));
   const formerVolumes = former.length > 0 ? former : undefined;
-  putReservation(context, { ...placed, data, formerVolumes, unrestoredVolumes: undefined });
+  const isBlank = known === undefined && data !== undefined ? true : known?.isBlank;
+  putReservation(context, { ...placed, data, formerVolumes, isBlank, unrestoredVolumes: undefined });
   if (known === undefined) context.volumes.scheduleReconciliation(context);
+}
+
+/** Records that a task has started on the instance's volumes. */
+export function recordUse(context: ServicesContext, instanceId: string): void {
+  const reservation = context.state.reservations.get(instanceId);
+  if (reservation?.isBlank) putReservation(context, { ...reservation, isBlank: undefined });
 }
 
 /** Raises the generation of each shared volume that a newly placed task can write. */

@@ -132,9 +132,10 @@ function setAsideSurplus(context: ServicesContext, appEntry: AppEntry): void {
   for (const reservation of idle.slice(-surplus)) putReservation(context, { ...reservation, isSpare: true, usedUntil });
 }
 
-/** Returns the app's retained reservations, oldest first. */
+/** Returns the app's retained reservations, oldest first. Those that no task has used come last. */
 function retainedReservationsOf({ reservations }: ServicesState, { app }: AppEntry): readonly Reservation[] {
-  return reservations.of(app.spec.id).filter(isReservationRetained).sort(compareBySeniority);
+  const retained = reservations.of(app.spec.id).filter(isReservationRetained);
+  return retained.sort((a, b) => Number(a.isBlank ?? false) - Number(b.isBlank ?? false) || compareBySeniority(a, b));
 }
 
 /**

@@ -316,7 +316,7 @@ function recordImportedVolume(context: ServicesContext, reservation: Reservation
   const isImported = (name: string) => name === (volume ?? name);
   const importedVolumes = names?.filter((name) => isImported(name) || reservation.importedVolumes?.includes(name));
   const unrestoredVolumes = reservation.unrestoredVolumes?.filter((name) => !isImported(name));
-  putReservation(context, { ...reservation, importedVolumes, unrestoredVolumes });
+  putReservation(context, { ...reservation, importedVolumes, isBlank: undefined, unrestoredVolumes });
   context.state.haveBackupInputsChanged = true;
   requestNewOffers(context, reservation.appId);
   return names?.filter((name) => !importedVolumes?.includes(name)) ?? [];
