@@ -221,7 +221,10 @@ export class Operator {
 
   /** The consent covers what `volume list` shows under the name. With `owner`, it omits shared volumes. */
   async #delete(name: string, send: (confirm: string) => Promise<number>, owner?: string): Promise<void> {
-    const rows = matchVolumes(await this.listVolumes(), name).filter(({ appId }) => appId === (owner ?? appId));
+    // Deleting an app leaves the volumes that were kept from an earlier definition.
+    const rows = matchVolumes(await this.listVolumes(), name).filter(
+      ({ appId, isKept }) => owner === undefined || (appId === owner && !isKept),
+    );
     // An instance's volumes are deleted together, including those that it no longer mounts.
     const directories = rows.flatMap(({ host, id, instanceId = '', isPartial }) =>
       [...this.world.machineOf(host).directories].flatMap(([other, directory]) =>
