@@ -63,14 +63,15 @@ describe('the services subprocess', () => {
   test('gets twice the startup timeout after a start that timed out', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
-    const { processes } = start(`process.on('message', () => process.exit(0))`);
+    const { processes, restarts } = start(`process.on('message', () => process.exit(0))`);
     for (const deadlineMs of [30_000, 60_000]) {
       const slow = processes.at(-1) as ChildProcess;
       vi.advanceTimersByTime(deadlineMs - 1);
       expect(slow.killed).toBe(false);
       vi.advanceTimersByTime(1);
       await once(slow, 'exit');
-      vi.advanceTimersToNextTimer();
+      // The next timer may belong to another file in this worker.
+      vi.advanceTimersByTime(Number(restarts().at(-1)));
     }
     expect(processes).toHaveLength(3);
   });
