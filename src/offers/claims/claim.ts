@@ -151,8 +151,8 @@ export class Claim {
       return this.rank.isGuaranteed;
     if (yieldsToService(this, other) || yieldsToService(other, this)) return this.request.isLongRunning === true;
     if (this.position !== other.position) return this.position < other.position;
-    const isOverdue = other.arrivedAtMs - this.arrivedAtMs >= OVERTAKE_MS;
-    return this.sequence < other.sequence && (isOverdue || compareClaims(this, other) <= 0);
+    const isMuchOlder = other.arrivedAtMs - this.arrivedAtMs >= OVERTAKE_MS;
+    return this.sequence < other.sequence && (isMuchOlder || compareClaims(this, other) <= 0);
   }
 
   status(): ClaimStatus {

@@ -51,7 +51,7 @@ export class Tenant {
     return this.ledger.dominantShare((index) => this.used.get(index) + this.vacated.get(index));
   }
 
-  /** The sum of the share and its moving average. Tenants that have room for only one task alternate by it. */
+  /** The sum of the share and its moving average. The average lets two tenants alternate on room for one task. */
   get load(): number {
     return this.share + this.#recent.share;
   }
