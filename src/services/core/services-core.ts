@@ -170,7 +170,8 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         handleAgentReturns(context, event);
         volumes.agentsChanged(context, event);
         applyAgentUpdates(context, event);
-        context.invalidateCapacity();
+        offerManager.plans.invalidate();
+        offerManager.claims.requestReview();
         break;
       case 'claim-result':
         offerManager.claims.handleResult(context, event);

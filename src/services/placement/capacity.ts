@@ -1,8 +1,10 @@
 /** Counts how many tasks of a resource profile fit the offers of a pass, or the agents if they were empty. */
 
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { groupBy } from '../../base/group-by.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
 import type { TaskSize, WaitReason } from '../api/records/queues.js';
+import { type AgentGroup, groupAgents } from './agent-groups.js';
 import { isAgentLeaving, type OpenOffer, openOffer } from './open-offer.js';
 import type { PlacementInput } from './placement.js';
 import { agentSuitsProfile, fitsOffer, type ResourceProfile, usableAmountsOf } from './resource-profile.js';
@@ -10,7 +12,8 @@ import type { SchedulerAgent } from './scheduler-agent.js';
 
 export const SCALAR_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const;
 const MAX_CACHED_PROFILES = 20_000;
-const MAX_CACHED_AGENT_LISTS = 100;
+/** The maximum total length of the cached lists of agents. */
+const MAX_CACHED_AGENTS = 4_000_000;
 
 export function buildTaskSize(amountOf: (name: keyof TaskSize) => number): TaskSize {
   return { cpus: amountOf('cpus'), mem: amountOf('mem'), disk: amountOf('disk'), gpus: amountOf('gpus') };
@@ -66,21 +69,33 @@ function countTasks({ amounts }: ResourceProfile, freeMilli: TaskSize): number {
   return Math.floor(count);
 }
 
+type Agents = readonly SchedulerAgent[];
+
+/** Subsets of the agents that could hold a task if they were empty. Profiles that fit the same groups share them. */
+interface FittingAgents {
+  /** The agents that are neither draining nor avoided, and those of them that are connected. */
+  readonly usable: Agents;
+  readonly connected: Agents;
+  /** Host names of the agents that are draining or unreachable. */
+  readonly outOfService: readonly string[];
+  /** The agents that have a maintenance window, the latest window first. */
+  readonly withMaintenance: Agents;
+}
+
 /** What the cluster could run of one profile if it were empty. */
-interface ProfileCapacity {
+interface ProfileCapacity extends FittingAgents {
   /** The number of agents that meet the constraints, and their maximum of each resource. */
   readonly suitable: number;
   readonly largest: TaskSize;
   /** The number of those agents that are large enough, and the tasks that they hold together. */
   readonly agents: number;
   readonly tasks: number;
-  /** Host names of the agents counted in `agents` that are draining or unreachable. */
-  readonly outOfService: readonly string[];
-  /** The agents counted in `agents` that have a maintenance window, the latest window first. */
-  readonly withMaintenance: readonly SchedulerAgent[];
 }
 
-/** A snapshot of the agents' sizes. Agents that are away or draining count, because they usually return. */
+/**
+ * A snapshot of the agents, which lasts until one changes in a way that matters to placement. Agents that are away or
+ * draining count, because they usually return. Equal lists of agents are the same object.
+ */
 export class ClusterCapacity {
   readonly total: TaskSize;
   readonly agents: readonly SchedulerAgent[];
@@ -88,36 +103,79 @@ export class ClusterCapacity {
   readonly isKnown: boolean;
   readonly #region: string | undefined;
   readonly #byProfile = new Map<string, ProfileCapacity>();
-  readonly #usable = new Map<string, readonly SchedulerAgent[]>();
+  /** The groups for each set of constraint fields. */
+  readonly #groups = new Map<string, readonly AgentGroup[]>();
+  readonly #byGroups = new Map<string, FittingAgents>();
+  /** The distinct lists of agents, by their length and first agent. */
+  readonly #lists = new Map<string, Agents[]>();
+  #cachedAgents = 0;
 
   constructor(agents: Iterable<SchedulerAgent>, region: string | undefined) {
     const all = [...agents];
     this.agents = all.filter(({ total }) => total !== undefined);
     this.isKnown = this.agents.length > 0 && !all.some(({ isRecovered }) => isRecovered);
-    this.total = buildTaskSize((name) => this.agents.reduce((sum, { total }) => sum + (total?.[name] ?? 0), 0));
+    const groups = this.#groupsBy([]);
+    this.total = buildTaskSize((name) => sumOver(groups, ({ total }) => total?.[name] ?? 0));
     this.#region = region;
   }
 
   of(profile: ResourceProfile): ProfileCapacity {
-    const known = this.#byProfile.get(profile.key);
-    if (known !== undefined) return known;
-    const suitable = this.agents.filter((agent) => this.#suits(profile, agent));
-    const counts = suitable.map((agent) => countOnAgent(profile, agent)).filter((count) => count > 0);
-    const capacity = {
-      suitable: suitable.length,
-      largest: buildTaskSize((name) => suitable.reduce((max, { total }) => Math.max(max, total?.[name] ?? 0), 0)),
-      agents: counts.length,
-      tasks: counts.reduce((sum, count) => sum + count, 0),
-      outOfService: suitable
-        .filter((agent) => (agent.isDraining || agent.isUnreachable === true) && countOnAgent(profile, agent) > 0)
-        .map(({ host }) => host),
-      withMaintenance: suitable
-        .filter((agent) => agent.unavailableAt !== undefined && countOnAgent(profile, agent) > 0)
+    return getOrInsert(this.#byProfile, profile.key, () => this.#measure(profile, () => true));
+  }
+
+  /** Like `of`, for the agents whose size `accepts` returns true for. `name` identifies that function in the cache. */
+  ofSizes(profile: ResourceProfile, name: string, accepts: (agent: SchedulerAgent) => boolean): ProfileCapacity {
+    return getOrInsert(this.#byProfile, name + profile.key, () => this.#measure(profile, accepts));
+  }
+
+  #measure(profile: ResourceProfile, accepts: (agent: SchedulerAgent) => boolean): ProfileCapacity {
+    if (this.#byProfile.size >= MAX_CACHED_PROFILES || this.#cachedAgents >= MAX_CACHED_AGENTS) {
+      for (const cache of [this.#byProfile, this.#groups, this.#byGroups, this.#lists]) cache.clear();
+      this.#cachedAgents = 0;
+    }
+    const fields = [...new Set(profile.fixed.map(([field]) => field))].sort();
+    const suitable = this.#groupsBy(fields).filter(({ sample }) => this.#suits(profile, sample) && accepts(sample));
+    const fitting = suitable.filter(({ sample }) => countOnAgent(profile, sample) > 0);
+    const key = JSON.stringify([fields, fitting.map(({ positions }) => positions[0])]);
+    return {
+      suitable: sumOver(suitable, () => 1),
+      largest: buildTaskSize((name) =>
+        suitable.reduce((max, { sample }) => Math.max(max, sample.total?.[name] ?? 0), 0),
+      ),
+      agents: sumOver(fitting, () => 1),
+      tasks: sumOver(fitting, (agent) => countOnAgent(profile, agent)),
+      ...getOrInsert(this.#byGroups, key, () => this.#listMembers(fitting)),
+    };
+  }
+
+  #groupsBy(fields: readonly string[]): readonly AgentGroup[] {
+    return getOrInsert(this.#groups, JSON.stringify(fields), () => {
+      this.#cachedAgents += this.agents.length;
+      return groupAgents(this.agents, fields);
+    });
+  }
+
+  #listMembers(groups: readonly AgentGroup[]): FittingAgents {
+    const isMember = new Uint8Array(this.agents.length);
+    for (const { positions } of groups) for (const position of positions) isMember[position] = 1;
+    const members = this.agents.filter((_, position) => isMember[position] === 1);
+    const usable = this.#intern(members.filter((agent) => !isAgentLeaving(agent, -Infinity)));
+    this.#cachedAgents += members.length;
+    return {
+      usable,
+      connected: this.#intern(usable.filter(({ isAway }) => isAway !== true)),
+      outOfService: members.filter((agent) => agent.isDraining || agent.isUnreachable === true).map(({ host }) => host),
+      withMaintenance: members
+        .filter(({ unavailableAt }) => unavailableAt !== undefined)
         .sort((a, b) => (b.unavailableAt ?? 0) - (a.unavailableAt ?? 0)),
     };
-    if (this.#byProfile.size >= MAX_CACHED_PROFILES) this.#byProfile.clear();
-    this.#byProfile.set(profile.key, capacity);
-    return capacity;
+  }
+
+  #intern(agents: Agents): Agents {
+    const similar = getOrInsert(this.#lists, `${agents.length} ${agents[0]?.id}`, () => []);
+    const known = similar.find((list) => list.every((agent, i) => agent === agents[i]));
+    if (known === undefined) similar.push(agents);
+    return known ?? agents;
   }
 
   /** Returns a reason if the cluster is known to have fewer than `nodes` agents that could hold a task from the time `at`. */
@@ -137,25 +195,23 @@ export class ClusterCapacity {
 
   /** Returns the agents that would accept a task at the time `at` if they were empty. */
   usableAgents(profile: ResourceProfile, at: number): readonly SchedulerAgent[] {
-    return this.agents.filter(
-      (agent) => !isAgentLeaving(agent, at) && this.#suits(profile, agent) && countOnAgent(profile, agent) > 0,
-    );
+    const { usable, withMaintenance } = this.of(profile);
+    const next = withMaintenance.at(-1);
+    return next && isAgentLeaving(next, at) ? usable.filter((agent) => !isAgentLeaving(agent, at)) : usable;
   }
 
-  /**
-   * Yields the ids of the usable, connected agents. The list is cached, so only the first call for a profile scans all
-   * agents.
-   */
+  /** Yields the ids of the usable, connected agents. */
   *presentAgentIds(profile: ResourceProfile, at: number): Iterable<string> {
-    const usable = this.#usable.get(profile.key) ?? this.usableAgents(profile, -Infinity);
-    if (this.#usable.size >= MAX_CACHED_AGENT_LISTS) this.#usable.clear();
-    this.#usable.set(profile.key, usable);
-    for (const agent of usable) if (agent.isAway !== true && !isAgentLeaving(agent, at)) yield agent.id;
+    for (const agent of this.of(profile).connected) if (!isAgentLeaving(agent, at)) yield agent.id;
   }
 
   #suits(profile: ResourceProfile, agent: SchedulerAgent): boolean {
     return (profile.mayWasteGpus || agent.total?.gpus === 0) && agentSuitsProfile(profile, agent, agent, this.#region);
   }
+}
+
+function sumOver(groups: readonly AgentGroup[], amountOf: (agent: SchedulerAgent) => number): number {
+  return groups.reduce((sum, { positions, sample }) => sum + positions.length * amountOf(sample), 0);
 }
 
 function countOnAgent(profile: ResourceProfile, { total }: SchedulerAgent): number {

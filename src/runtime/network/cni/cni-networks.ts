@@ -2,7 +2,9 @@
  * Container Network Interface (CNI) networks, loaded from the same operator configuration that Mesos and other runtimes
  * use.
  */
+
 import { MesoError } from '../../../base/error.js';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
 import type { Network, NetworkLookup } from '../network.js';
@@ -46,13 +48,13 @@ export function cniNetworks({ pluginDirs, configDir, logger, prepareHost }: CniO
   }
 
   function semaphoreOf(name: string): Semaphore {
-    return getOrCreate(semaphores, name, () => new Semaphore(MAX_CONCURRENT_CONTAINERS));
+    return getOrInsert(semaphores, name, () => new Semaphore(MAX_CONCURRENT_CONTAINERS));
   }
 
   async function find(name: string, plan?: unknown): Promise<Network | undefined> {
     if (plan !== undefined) {
       const make = () => new CniNetwork(name, undefined, plugins, semaphoreOf(name));
-      return parseStoredCniPlan(plan) && getOrCreate(previous, name, make);
+      return parseStoredCniPlan(plan) && getOrInsert(previous, name, make);
     }
     const { networks, errors } = await read();
     const configuration = networks.get(name);
@@ -68,10 +70,4 @@ export function cniNetworks({ pluginDirs, configDir, logger, prepareHost }: CniO
     names: async () => [...(await read()).networks.keys()].sort(),
     errors: async () => (await read()).errors,
   };
-}
-
-function getOrCreate<T>(values: Map<string, T>, name: string, make: () => T): T {
-  const value = values.get(name) ?? make();
-  values.set(name, value);
-  return value;
 }

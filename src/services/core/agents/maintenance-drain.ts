@@ -12,6 +12,7 @@
 
 import type { Instance } from '../../api/records/instances.js';
 import type { EvacuationAction } from '../../api/reports.js';
+import { isSameForPlacement } from '../../placement/agent-groups.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
 import { RECONNECT_GRACE_MS } from '../decisions/absent-agents.js';
@@ -43,6 +44,7 @@ export function applyAgentUpdates(
 ): void {
   const { agents } = context.state;
   const known = event.isWhole ? new Map(agents) : agents;
+  const countBefore = agents.size;
   if (event.isWhole) agents.clear();
   for (const agent of event.changed) {
     const before = known.get(agent.id);
@@ -57,6 +59,7 @@ export function applyAgentUpdates(
     agents.delete(id);
     context.evacuatingAgents.delete(id);
   }
+  if (agents.size !== countBefore) context.invalidateCapacity();
   context.state.hasAgentList ||= event.isWhole;
   for (const appId of context.awaitingAgents) context.changed.add(appId);
   context.awaitingAgents.clear();
@@ -77,6 +80,7 @@ function setAgent(context: ServicesContext, before: KnownAgent | undefined, agen
   // With `{...agent, more}`, V8 gives nearly every agent its own hidden class, which slows every scan of the agents.
   const known = Object.assign({}, agent, { awaySince, excludedScopes, isSuspect, launchFault });
   agents.set(id, known);
+  if (before === undefined || !isSameForPlacement(before, known)) context.invalidateCapacity();
   if (awaySince !== before?.awaySince) context.state.awayRevision++;
   if (isSuspect !== wasSuspect || ip !== before?.ip) backendChanges.agentChanged(id);
   if (isAway !== true || isSuspect) return;

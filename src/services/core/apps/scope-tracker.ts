@@ -71,7 +71,11 @@ export class ScopeTracker {
     if (affected.length === 0) return affected;
     const stored = appEntry?.scopeAddresses ?? {};
     const known = { ...Object.fromEntries(before.map(({ address, service }) => [service, address])), ...stored };
+    const listPrivate = () => affected.map((id) => state.scopes.privateClaims.has(scopeKey(id))).join();
+    const privateBefore = listPrivate();
     const addresses = state.scopes.set(appId, claims, known, this.#subnet);
+    if (listPrivate() !== privateBefore && this.#context.capacity.agents.some((agent) => agent.lacksPrivatePorts))
+      this.#context.invalidateCapacity();
     if (appEntry !== undefined && !isDeepEqual(stored, addresses)) {
       appEntry.scopeAddresses = addresses;
       storeApp(this.#context, appEntry);

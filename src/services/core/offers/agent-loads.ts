@@ -9,14 +9,13 @@ import { KEEP_MS } from '../../../offers/sharing/types.js';
 import { hasGpus } from '../../placement/backfill/planner.js';
 import { RoleLimits } from '../../placement/backfill/role-limits.js';
 import { covers, GPU_RESERVE, Timeline, type Use } from '../../placement/backfill/timeline.js';
-import { buildTaskSize, type ClusterCapacity, SCALAR_NAMES } from '../../placement/capacity.js';
+import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { priorityOf } from '../../spec/priority.js';
 import type { ClaimCandidate, RunFilter } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
 
-const MAX_CACHED_POOLS = 20_000;
 /** Planning cost of a task under a quota limit, relative to other tasks. Every slot has to examine such a task. */
 const LIMIT_COST = 4;
 
@@ -36,9 +35,6 @@ export class AgentLoads {
   readonly #ofAppsByRole = new Map<string, ScalarMilliAmounts>();
   /** Whether the sums above are maintained. False until the first plan needs them. */
   #isTracking = false;
-  #capacity: ClusterCapacity | undefined;
-  /** Cached pools of usable agents, keyed both by resource profile and by the agents that they contain. */
-  readonly #pools = new Map<string, Pool>();
   /** The number of agents and tasks that were examined. */
   cost = 0;
 
@@ -186,13 +182,9 @@ export class AgentLoads {
    * GPUs, provided that `nodes` other agents have room beside their apps. Equal results are the same object.
    */
   poolOf({ capacity }: ServicesContext, profile: ResourceProfile, nodes = 1): Pool {
-    if (capacity !== this.#capacity || this.#pools.size > MAX_CACHED_POOLS) this.#pools.clear();
-    this.#capacity = capacity;
-    const all = this.#cached(profile.key, () =>
-      capacity.usableAgents(profile, -Infinity).filter(({ isAway }) => isAway !== true),
-    );
+    const all = capacity.of(profile).connected;
     if (!profile.sparesGpus || capacity.total.gpus === 0) return all;
-    const roomy = this.#cached(`roomy ${profile.key}`, () => all.filter((agent) => leavesReserve(profile, agent)));
+    const roomy = capacity.ofSizes(profile, 'roomy', (agent) => leavesReserve(profile, agent)).connected;
     let missing = nodes;
     const fitsBesideApps = (agent: SchedulerAgent) => covers(this.roomBesideApps(agent), profile.amounts);
     return roomy !== all && roomy.some((agent) => fitsBesideApps(agent) && --missing === 0) ? roomy : all;
@@ -201,17 +193,6 @@ export class AgentLoads {
   roomBesideApps(agent: SchedulerAgent): ScalarMilliAmounts {
     const [size, apps] = [sizeOf(agent), this.#ofApps.get(agent.id)];
     return buildTaskSize((name) => size[name] - (apps?.[name] ?? 0));
-  }
-
-  #cached(key: string, list: () => Pool): Pool {
-    const known = this.#pools.get(key);
-    if (known !== undefined) return known;
-    const agents = list();
-    const ids = agents.map(({ id }) => id).join();
-    const pool = this.#pools.get(ids) ?? agents;
-    this.#pools.set(ids, pool).set(key, pool);
-    this.cost += this.#capacity?.agents.length ?? 0;
-    return pool;
   }
 }
 
