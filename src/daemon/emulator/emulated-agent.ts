@@ -1,6 +1,6 @@
 /**
  * Emulates an agent's side of the master protocol without running anything. A task with the command `sleep SECONDS`
- * finishes after that time; other tasks run until killed.
+ * finishes after that time; other tasks run until killed. A task's health check passes at once.
  *
  * Invariants, as in a real agent: a task's status updates are sent one at a time and retried until acknowledged; a task
  * is removed when its terminal update is acknowledged; all remaining tasks are reported to a new leader.
@@ -17,6 +17,13 @@ import { isTerminal } from '../../wire/task-state.js';
 import { addAllocation, emptyAmounts, emptyLoad, formatUsageKey, sumScalar } from '../../wire/usage.js';
 import type { AgentFrameBody } from '../link/link-protocol.js';
 import { UsageReportSchedule } from '../link/usage-schedule.js';
+import { EmulatedResources } from './emulated-resources.js';
+
+/** The properties in which an agent differs from the defaults. */
+export interface EmulatedMachine extends Pick<mesos.AgentInfo, 'attributes' | 'domain' | 'resources'> {
+  /** The agent's IP address, which is also its hostname. Use a loopback address if a scheduler probes its tasks. */
+  readonly address?: string;
+}
 
 /** State and settings shared by all emulated agents. */
 export interface EmulatedAgentContext {
@@ -28,21 +35,26 @@ export interface EmulatedAgentContext {
    * unresolvable name.
    */
   readonly hostname?: string | undefined;
+  readonly machineOf?: ((agentNumber: number) => EmulatedMachine) | undefined;
+  /** Makes each task start after a random delay, and a share of them (0 to 1) fail instead. */
+  readonly starts?: { readonly maxDelayMs: number; readonly failureShare: number } | undefined;
+  /** Called when a task's state is reported. A task that vanishes with its agent or framework gets TASK_GONE. */
+  readonly onTaskState?: ((task: EmulatedTask) => void) | undefined;
   readonly random: Random;
   /** Framework infos by FrameworkID, shared by all agents. */
   readonly frameworks: Map<string, mesos.FrameworkInfo>;
   /** Tasks with an unacknowledged update and the time it was sent, oldest first. */
   readonly unacknowledged: Map<EmulatedTask, number>;
-  /** Timers that finish `sleep` tasks. */
+  /** Timers that end a task's start delay or its `sleep`. */
   readonly ends: Timers<EmulatedTask>;
   /** Returns the monotonic time in ms. */
   nowMs(): number;
   unixSeconds(): number;
-  /** Returns the task's name, labels and resources, reusing the object of an identical task if possible. */
+  /** Returns the task's name, labels, resources and check, reusing the object of an identical task if possible. */
   sharedFieldsOf(task: mesos.TaskInfo): SharedTaskFields;
 }
 
-export type SharedTaskFields = Pick<mesos.TaskInfo, 'labels' | 'name' | 'resources'>;
+export type SharedTaskFields = Pick<mesos.TaskInfo, 'health_check' | 'labels' | 'name' | 'resources'>;
 
 export interface EmulatedTask {
   readonly agent: EmulatedAgent;
@@ -51,6 +63,8 @@ export interface EmulatedTask {
   readonly fields: SharedTaskFields;
   /** Per-agent sequence number, used for the fake container id and pid. */
   readonly serial: number;
+  /** How long the task runs, or undefined if it runs until it is killed. */
+  readonly lengthMs: number | undefined;
   state: mesos.TaskState;
   /** Unacknowledged updates in order. The first is in flight. */
   updates: mesos.TaskStatus[] | undefined;
@@ -67,6 +81,7 @@ const SLEEP = /^sleep (\d+(?:\.\d+)?)$/;
 export class EmulatedAgent {
   /** MasterInfo.id of the master that this agent is registered with, if any. */
   masterId: string | undefined;
+  readonly machine: EmulatedMachine | undefined;
   readonly #context: EmulatedAgentContext;
   readonly #number: number;
   readonly #ip: string;
@@ -75,6 +90,8 @@ export class EmulatedAgent {
   /** Tasks by plain task id, which saves memory, or by `keyOf` if another framework already uses that id. */
   readonly #tasks = new Map<string, EmulatedTask>();
   readonly #usageReports = new UsageReportSchedule();
+  /** Created for the first operation, because most agents never get one. */
+  #resources: EmulatedResources | undefined;
   #meteredAtMs: number;
   #launched = 0;
   #isLost = false;
@@ -85,7 +102,8 @@ export class EmulatedAgent {
   constructor(context: EmulatedAgentContext, number: number, send: (frame: AgentFrameBody) => void) {
     this.#context = context;
     this.#number = number;
-    this.#ip = ipOf(number);
+    this.machine = context.machineOf?.(number);
+    this.#ip = this.machine?.address ?? ipOf(number);
     this.#containerIdPrefix = `${number.toString(16).padStart(8, '0')}-0000-4000-8000-`;
     this.#send = send;
     this.#meteredAtMs = context.nowMs();
@@ -99,15 +117,21 @@ export class EmulatedAgent {
     return this.masterId !== undefined;
   }
 
+  get #configuredResources(): mesos.Resource[] {
+    return this.machine?.resources ?? this.#context.resources;
+  }
+
   register(): void {
     if (this.#isLost) return;
     const number = this.#number;
     const register = {
       agent_info: {
         id: this.#id,
-        hostname: this.#context.hostname ?? `emulated-${number}.invalid`,
+        hostname: this.machine?.address ?? this.#context.hostname ?? `emulated-${number}.invalid`,
         port: 5051,
-        resources: this.#context.resources,
+        resources: this.#configuredResources,
+        attributes: this.machine?.attributes,
+        domain: this.machine?.domain,
       },
       version: MESOS_VERSION,
       mesoctl_version: PRODUCT_VERSION,
@@ -125,7 +149,15 @@ export class EmulatedAgent {
     const tasks = [...this.#tasks.values()];
     const frameworks = [...new Set(tasks.map(({ framework }) => framework))];
     const described = tasks.map((task) => this.#describe(task));
-    this.#send({ reregister: { frameworks, tasks: described, drain_config: this.#drain, ...register } });
+    this.#send({
+      reregister: {
+        frameworks,
+        tasks: described,
+        drain_config: this.#drain,
+        ...register,
+        ...this.#resources?.describe(),
+      },
+    });
   }
 
   /** Returns the tasks that are active or have unacknowledged updates. */
@@ -158,9 +190,37 @@ export class EmulatedAgent {
     else if (frame.shutdown_framework !== undefined)
       this.#shutdownFramework(frame.shutdown_framework.framework_id.value);
     else if (frame.drain_agent !== undefined) this.#beginDrain(frame.drain_agent);
-    else if (frame.apply_operation !== undefined) this.#refuse(frame.apply_operation);
     else if (frame.usage_interval_ms !== undefined)
       this.#usageReports.start(frame.usage_interval_ms, this.#context.nowMs(), this.#context.random);
+    else this.#receiveOperation(frame);
+  }
+
+  #receiveOperation({ acknowledge_operation, apply_operation, reconcile_operations }: link.MasterFrame): void {
+    if (acknowledge_operation !== undefined) this.#resources?.acknowledge(acknowledge_operation);
+    if (apply_operation === undefined && reconcile_operations === undefined) return;
+    this.#resources ??= new EmulatedResources(this.#configuredResources, this.#id, this.#context.random, this.#send);
+    if (apply_operation !== undefined) this.#resources.apply(apply_operation);
+    if (reconcile_operations !== undefined) this.#resources.reconcile(reconcile_operations);
+  }
+
+  /** Starts a task whose start delay has passed, or finishes a running one. */
+  advance(task: EmulatedTask): void {
+    const { ends, nowMs, random, starts } = this.#context;
+    if (task.state === 'TASK_RUNNING') this.report(task, 'TASK_FINISHED');
+    else if (starts !== undefined && random.next() < starts.failureShare) this.report(task, 'TASK_FAILED');
+    else {
+      task.end = task.lengthMs === undefined ? undefined : ends.arm(nowMs() + task.lengthMs, task);
+      this.report(task, 'TASK_RUNNING');
+      if (task.fields.health_check !== undefined) this.#reportHealthy(task);
+    }
+  }
+
+  /** Queues a health result behind the task's unacknowledged TASK_RUNNING. */
+  #reportHealthy(task: EmulatedTask): void {
+    const status = this.#statusOf(task, 'TASK_RUNNING', randomUuidBytes(this.#context.random));
+    status.reason = 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED';
+    status.healthy = true;
+    task.updates?.push(status);
   }
 
   reportUsageIfDue(nowMs: number): void {
@@ -196,6 +256,7 @@ export class EmulatedAgent {
     if (isTerminal(task.state)) return;
     if (isTerminal(state)) this.#context.ends.cancel(task.end);
     task.state = state;
+    this.#context.onTaskState?.(task);
     task.updates ??= [];
     const status = this.#statusOf(task, state, randomUuidBytes(this.#context.random));
     if (this.#drain !== undefined) status.reason = 'REASON_AGENT_DRAINING';
@@ -222,7 +283,7 @@ export class EmulatedAgent {
     this.masterId = master_info.id;
     this.#usageReports.stop();
     this.#drain = undefined;
-    this.#send({ update_agent: { total_resources: this.#context.resources } });
+    this.#send({ update_agent: { total_resources: this.#resources?.total ?? this.#configuredResources } });
     this.#resendUpdates(undefined);
   }
 
@@ -234,18 +295,20 @@ export class EmulatedAgent {
   }
 
   #run({ framework_info, tasks = [] }: link.RunTasks): void {
-    const { ends, frameworks, nowMs, reportsStarting, sharedFieldsOf } = this.#context;
+    const { ends, frameworks, nowMs, random, reportsStarting, sharedFieldsOf, starts } = this.#context;
     const frameworkId = idOf(framework_info).value;
     const framework = frameworks.get(frameworkId) ?? framework_info;
     frameworks.set(frameworkId, framework);
     for (const info of tasks) {
       if (this.#find(frameworkId, info.task_id.value) !== undefined) continue;
+      const seconds = SLEEP.exec(info.command?.value ?? '')?.[1];
       const task: EmulatedTask = {
         agent: this,
         framework,
         id: info.task_id.value,
         fields: sharedFieldsOf(info),
         serial: ++this.#launched,
+        lengthMs: seconds === undefined ? undefined : Number(seconds) * 1000,
         state: 'TASK_STAGING',
         updates: undefined,
         end: undefined,
@@ -255,10 +318,9 @@ export class EmulatedAgent {
         this.report(task, 'TASK_LOST');
         continue;
       }
-      const seconds = SLEEP.exec(info.command?.value ?? '')?.[1];
-      if (seconds !== undefined) task.end = ends.arm(nowMs() + Number(seconds) * 1000, task);
       if (reportsStarting) this.report(task, 'TASK_STARTING');
-      this.report(task, 'TASK_RUNNING');
+      if (starts === undefined) this.advance(task);
+      else task.end = ends.arm(nowMs() + random.next() * starts.maxDelayMs, task);
     }
   }
 
@@ -304,6 +366,7 @@ export class EmulatedAgent {
 
   /** Resends the pending updates of one framework, or of all frameworks if `frameworkId` is undefined. */
   #resendUpdates(frameworkId: string | undefined): void {
+    this.#resources?.resendResults();
     for (const task of this.#tasks.values())
       if (task.updates !== undefined && (frameworkId === undefined || frameworkId === task.framework.id?.value))
         this.repeat(task);
@@ -320,20 +383,13 @@ export class EmulatedAgent {
   }
 
   #drop(task: EmulatedTask): void {
+    if (!isTerminal(task.state)) {
+      task.state = 'TASK_GONE';
+      this.#context.onTaskState?.(task);
+    }
     this.#context.ends.cancel(task.end);
     this.#context.unacknowledged.delete(task);
     this.#tasks.delete(this.#tasks.get(task.id) === task ? task.id : keyOf(idOf(task.framework).value, task.id));
-  }
-
-  #refuse({ framework_id, info, uuid }: link.ApplyOperation): void {
-    const status: mesos.OperationStatus = {
-      operation_id: info.id,
-      state: 'OPERATION_ERROR',
-      message: 'Emulated agents do not support reservations or persistent volumes',
-      uuid: { value: randomUuidBytes(this.#context.random) },
-      agent_id: this.#id,
-    };
-    this.#send({ operation_update: { framework_id, uuid, status, total_resources: this.#context.resources } });
   }
 
   /**
@@ -360,6 +416,7 @@ export class EmulatedAgent {
   #describe(task: EmulatedTask): mesos.Task {
     const { framework, id, fields, state, updates } = task;
     const last = this.#statusOf(task, state);
+    if (state === 'TASK_RUNNING' && fields.health_check !== undefined) last.healthy = true;
     const hasStarted = this.#context.reportsStarting && state !== 'TASK_STARTING';
     return {
       name: fields.name,
@@ -369,7 +426,8 @@ export class EmulatedAgent {
       state,
       resources: fields.resources,
       labels: fields.labels,
-      statuses: hasStarted ? [{ ...last, state: 'TASK_STARTING' }, last] : [last],
+      health_check: fields.health_check,
+      statuses: hasStarted ? [{ ...last, state: 'TASK_STARTING', healthy: undefined }, last] : [last],
       status_update_state: updates?.[0]?.state,
       status_update_uuid: updates?.[0]?.uuid,
     };

@@ -31,7 +31,10 @@ import type { ProgressWatchdog } from './progress-watchdog.js';
 import type { AgentTaskStates } from './task-tracker.js';
 
 export interface EmulatedAgentsOptions
-  extends Pick<EmulatedAgentContext, 'hostname' | 'reportsStarting' | 'resources'> {
+  extends Pick<
+    EmulatedAgentContext,
+    'hostname' | 'machineOf' | 'onTaskState' | 'reportsStarting' | 'resources' | 'starts'
+  > {
   readonly masters: Pick<TargetMasters, 'addresses'> & {
     readonly credentials?: Pick<EmulatorCredentials, 'joinToken'> | undefined;
   };
@@ -113,13 +116,16 @@ export class EmulatedAgents {
   readonly #closing = new AbortController();
 
   constructor(options: EmulatedAgentsOptions) {
-    const { clock, hostname, masters, random, reportsStarting, resources } = options;
+    const { clock, hostname, machineOf, masters, onTaskState, random, reportsStarting, resources, starts } = options;
     const fieldCache = new TaskFieldCache();
     this.#options = options;
     this.#context = {
       resources,
       reportsStarting,
       hostname,
+      machineOf,
+      starts,
+      onTaskState,
       random,
       frameworks: new Map(),
       unacknowledged: new Map(),
@@ -141,6 +147,11 @@ export class EmulatedAgents {
 
   get registered(): AgentCountsByMaster {
     return this.#registered;
+  }
+
+  /** The agents that were created so far, in the order of their numbers. */
+  get all(): readonly EmulatedAgent[] {
+    return this.#agents;
   }
 
   /** Returns the ids of the agents that have registered. */
@@ -291,7 +302,7 @@ export class EmulatedAgents {
       if (this.#options.perConnection > 1) this.#beginReport(agent);
       agent.register();
     }
-    for (let task = ends.pop(nowMs); task; task = ends.pop(nowMs)) task.agent.report(task, 'TASK_FINISHED');
+    for (let task = ends.pop(nowMs); task; task = ends.pop(nowMs)) task.agent.advance(task);
     this.#followDeadlines();
   }
 
@@ -334,12 +345,14 @@ class TaskFieldCache {
   /** The shared fields of the most recent task, by role. */
   readonly #last = new Map<string | undefined, SharedTaskFields>();
 
-  of({ labels, name, resources }: mesos.TaskInfo): SharedTaskFields {
+  of({ health_check, labels, name, resources }: mesos.TaskInfo): SharedTaskFields {
     const role = resources?.[0]?.allocation_info?.role;
     const last = this.#last.get(role);
     const isAlike = last !== undefined && sameMessage(last.resources, resources) && sameMessage(last.labels, labels);
-    if (isAlike && last.name === name) return last;
-    const fields = isAlike ? { labels: last.labels, name, resources: last.resources } : { labels, name, resources };
+    if (isAlike && last.name === name && sameMessage(last.health_check, health_check)) return last;
+    const fields = isAlike
+      ? { health_check, labels: last.labels, name, resources: last.resources }
+      : { health_check, labels, name, resources };
     this.#last.set(role, fields);
     return fields;
   }

@@ -11,10 +11,10 @@ const framework_info = { id: framework_id, name: 'f', user: 'u' };
 const task_id = { value: 't1' };
 const labels = { labels: [{ key: 'k', value: 'v' }] };
 
-function start({ reportsStarting = true } = {}) {
+function start(settings: Partial<EmulatedAgentContext> = {}) {
   const world: EmulatedAgentContext = {
     resources: [],
-    reportsStarting,
+    reportsStarting: true,
     random: seededRandom(1),
     frameworks: new Map(),
     unacknowledged: new Map(),
@@ -22,6 +22,7 @@ function start({ reportsStarting = true } = {}) {
     nowMs: () => 100,
     unixSeconds: () => 5,
     sharedFieldsOf: (task) => task,
+    ...settings,
   };
   const sent: AgentFrameBody[] = [];
   const agent = new EmulatedAgent(world, 1, (frame) => sent.push(frame));
@@ -29,8 +30,8 @@ function start({ reportsStarting = true } = {}) {
   const admit = () =>
     sendFrame({ registered: { agent_id, master_info: { id: 'm', ip: 0, port: 1 }, reregistered: false } });
   const updates = () => sent.flatMap(({ status_update }) => status_update?.status ?? []);
-  const run = (value: string) => {
-    const tasks = [{ name: 't', task_id, agent_id, command: { value }, labels }];
+  const run = (value: string, fields = {}) => {
+    const tasks = [{ name: 't', task_id, agent_id, command: { value }, labels, ...fields }];
     sendFrame({ run_tasks: { framework_info, tasks, group: false, launch_executor: true } });
   };
   const acknowledge = (uuid = updates().at(-1)?.uuid ?? new Uint8Array()) =>
@@ -55,7 +56,81 @@ function start({ reportsStarting = true } = {}) {
   };
 }
 
+const disk = (value: number) => ({ name: 'disk', type: 'SCALAR' as const, scalar: { value } });
+const reserved = { ...disk(10), reservations: [{ type: 'DYNAMIC' as const, role: 'db' }] };
+const volume = {
+  ...reserved,
+  disk: { persistence: { id: 'v' }, volume: { container_path: 'data', mode: 'RW' as const } },
+};
+const RESERVE: link.ApplyOperation = {
+  uuid: Uint8Array.of(1),
+  info: { type: 'RESERVE', reserve: { resources: [reserved] } },
+};
+const CREATE: link.ApplyOperation = { uuid: Uint8Array.of(2), info: { type: 'CREATE', create: { volumes: [volume] } } };
+
 describe('an emulated agent', () => {
+  it('registers with the address, resources, attributes and domain of its machine', () => {
+    const info = {
+      resources: [disk(5)],
+      attributes: [{ name: 'rack', type: 'TEXT' as const, text: { value: 'r1' } }],
+      domain: { fault_domain: { region: { name: 'r' }, zone: { name: 'z' } } },
+    };
+    const { comeBack } = start({ machineOf: (number) => ({ ...info, address: `127.1.0.${number}` }) });
+    expect(comeBack()).toMatchObject({ ip: '127.1.0.1', agent_info: { ...info, hostname: '127.1.0.1' } });
+  });
+
+  it('reregisters with its volumes, and resends only the unacknowledged operation results', () => {
+    const { admit, comeBack, sendFrame, sent } = start({ resources: [disk(10)] });
+    sendFrame({ apply_operation: RESERVE });
+    sendFrame({ apply_operation: CREATE });
+    sendFrame({ acknowledge_operation: { operation_uuid: RESERVE.uuid, status_uuid: new Uint8Array() } });
+    expect(comeBack()).toMatchObject({
+      agent_info: { resources: [disk(10)] },
+      checkpointed_resources: [volume],
+      operations: [{ info: CREATE.info }],
+    });
+    sent.length = 0;
+    admit();
+    expect(sent).toMatchObject([
+      { update_agent: { total_resources: [volume] } },
+      { operation_update: { uuid: CREATE.uuid, status: { state: 'OPERATION_FINISHED' }, total_resources: [volume] } },
+    ]);
+  });
+
+  it('fails an operation that does not fit, and reports an unknown one as dropped', () => {
+    const { sendFrame, sent } = start({ resources: [disk(5)] });
+    sendFrame({ apply_operation: RESERVE });
+    sendFrame({ reconcile_operations: { operations: [RESERVE, CREATE] } });
+    expect(sent.flatMap(({ operation_update }) => operation_update ?? [])).toMatchObject([
+      { uuid: RESERVE.uuid, status: { state: 'OPERATION_ERROR' }, total_resources: [disk(5)] },
+      { uuid: CREATE.uuid, status: { state: 'OPERATION_DROPPED' } },
+    ]);
+  });
+
+  it.each([
+    [0.4, ['TASK_RUNNING', 'TASK_FINISHED']],
+    [0.6, ['TASK_FAILED']],
+  ])('delays a start, and with a failure share of %d reports %j', (failureShare, expected) => {
+    const seen: string[] = [];
+    const { agent, run, world } = start({
+      random: { next: () => 0.5 },
+      starts: { maxDelayMs: 200, failureShare },
+      onTaskState: ({ state }) => seen.push(state),
+    });
+    run('sleep 1');
+    expect([seen.splice(0), world.ends.nextDeadlineMs()]).toEqual([['TASK_STARTING'], 200]);
+    for (let task = world.ends.pop(2000); task; task = world.ends.pop(2000)) agent.advance(task);
+    expect(seen).toEqual(expected);
+  });
+
+  it('reports a checked task as healthy, also to a new leader', () => {
+    const { acknowledge, comeBack, run, updates } = start();
+    run('serve', { health_check: { type: 'COMMAND' } });
+    for (let i = 0; i < 3; i++) acknowledge();
+    expect(updates().map(({ healthy }) => healthy)).toEqual([undefined, undefined, true]);
+    expect(comeBack()?.tasks?.[0]?.statuses?.at(-1)?.healthy).toBe(true);
+  });
+
   it('keeps the tasks of two frameworks apart that have the same id', () => {
     const { agent, run, sendFrame } = start();
     const other = { ...framework_info, id: { value: 'f2' } };
