@@ -268,17 +268,6 @@ async function loseAgents(): Promise<void> {
   await audit(survivors);
 }
 
-function printWarnings(): void {
-  const lines = cluster.warnings();
-  const count = (text: string) => lines.filter((line) => line.includes(text)).length;
-  console.log(
-    `lost leases: ${count('lost the scheduler lease')}; exits of the scheduler, with kills: ${count('the services process exited')}`,
-  );
-  const examples = new Map(lines.map((line) => [/"msg":"[^"]*"/.exec(line)?.[0] ?? line, line]));
-  for (const [message, line] of [...examples].slice(0, 10))
-    console.log(`# ${count(message)} times: ${line.slice(0, 300)}`);
-}
-
 const phases: Readonly<Record<string, () => Promise<void>>> = {
   join,
   launch,
@@ -305,6 +294,6 @@ for (const [name, run] of Object.entries(phases)) {
     break;
   }
 }
-printWarnings();
+cluster.printWarnings();
 await cluster.stop();
 process.exit();

@@ -72,7 +72,16 @@ export interface EmulatedTask {
 }
 
 const CAPABILITIES = (
-  ['MULTI_ROLE', 'HIERARCHICAL_ROLE', 'RESERVATION_REFINEMENT', 'AGENT_DRAINING', 'TASK_RESOURCE_LIMITS'] as const
+  [
+    'MULTI_ROLE',
+    'HIERARCHICAL_ROLE',
+    'RESERVATION_REFINEMENT',
+    'RESOURCE_PROVIDER',
+    'RESIZE_VOLUME',
+    'AGENT_OPERATION_FEEDBACK',
+    'AGENT_DRAINING',
+    'TASK_RESOURCE_LIMITS',
+  ] as const
 ).map((type) => ({ type }));
 const MESOS_VERSION = '1.12.0';
 const PRODUCT_VERSION = readProductVersion();

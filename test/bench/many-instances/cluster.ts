@@ -1,68 +1,73 @@
-/** One master with default settings and its built-in scheduler, and the agents of `mesoctl emulate` in this process. */
+/** Masters with their built-in schedulers, and the agents of `mesoctl emulate` in this process. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
+import { assertPresent } from '../../../src/base/assert.js';
 import { seededRandom } from '../../../src/base/random.js';
 import { systemClock } from '../../../src/base/system/clock.js';
-import { masterHeapFlags } from '../../../src/base/system/heap-flags.js';
 import { createLogger } from '../../../src/base/system/logger.js';
-import { countRegistered, EmulatedAgents } from '../../../src/daemon/emulator/emulated-agents.js';
+import {
+  countRegistered,
+  EmulatedAgents,
+  type EmulatedAgentsOptions,
+} from '../../../src/daemon/emulator/emulated-agents.js';
 import { servicesPid } from '../../e2e/services-fixture.js';
-import { cleanEnvironment, freePorts } from '../../harness/cluster.mjs';
 import { isAlive, StartedProcess, sweep, until } from '../../harness/process.mjs';
 import { scalar } from '../emulator.js';
 import { type Usage, usageOf } from '../process-usage.js';
+import { type BenchMaster, BenchMasters, DEFAULT_ENVIRONMENT, type MastersOptions } from './masters.js';
 
 export const PROCESSES = ['scheduler', 'master', 'emulator'] as const;
 type ProcessName = (typeof PROCESSES)[number];
 
-/** The CPU time of each process includes that of its predecessors. */
+/** CPU time is the sum over all processes of a kind, including past ones. Memory is that of the largest current one. */
 export type Sample = Readonly<Record<ProcessName, Usage>> & { readonly seconds: number };
 
-interface Options {
-  readonly binPath: string;
+interface Options extends MastersOptions {
+  readonly emulation?: Partial<EmulatedAgentsOptions>;
+  /** Enables `stepTimes`. */
+  readonly timesSteps?: boolean;
   readonly agents: number;
   readonly profileDir: string | undefined;
-  /** Ends every wait and request. */
+  /** Ends every wait and request. It is read at each use. */
   readonly signal: AbortSignal;
 }
 
 const PROGRESS_SECONDS = 15;
-/** Compression would add to the measured cost. */
-const HEADERS = { 'Content-Type': 'application/json', 'Accept-Encoding': 'identity' };
-const { MESOS_SERVICES: _, MESOS_STABILITY_PERIOD: __, ...DEFAULT_ENVIRONMENT } = cleanEnvironment({});
+const STEP_TIMES_FILE = 'step-times';
 
 export class BenchCluster {
   readonly agents: EmulatedAgents;
-  readonly #dir = mkdtempSync(join(tmpdir(), 'mesoctl-bench-'));
-  readonly #logPath = join(this.#dir, 'master.log');
   /** The last reading of every process so far, by pid. */
   readonly #readings = new Map(PROCESSES.map((name) => [name, new Map<number, Usage>()]));
-  #master: StartedProcess;
-  #schedulerPid: number | undefined;
+  readonly #schedulerPids = new Map<number, number | undefined>();
 
   static async start(options: Options): Promise<BenchCluster> {
     // As in `mesoctl emulate`.
     setFlagsFromString('--no-allocation-site-pretenuring');
-    const [port = 0, servicesPort = 0] = await freePorts(2);
+    const dir = mkdtempSync(join(tmpdir(), 'mesoctl-bench-'));
+    const imports = options.timesSteps ? [moduleUrl('step-timer.mjs', { path: join(dir, STEP_TIMES_FILE) })] : [];
     if (options.profileDir !== undefined) {
       mkdirSync(options.profileDir, { recursive: true });
-      await import(profilerUrl(options.profileDir, 'emulator'));
+      const profiler = moduleUrl('profiler.mjs', { dir: resolve(options.profileDir) });
+      imports.push(profiler);
+      await import(profiler);
     }
-    return new BenchCluster(options, port, servicesPort);
+    const masters = new BenchMasters(options, dir, imports);
+    await masters.startAll(options.signal);
+    return new BenchCluster(options, masters);
   }
 
   private constructor(
     readonly options: Options,
-    readonly port: number,
-    readonly servicesPort: number,
+    readonly masters: BenchMasters,
   ) {
-    this.#master = this.#startMaster();
     this.agents = new EmulatedAgents({
-      masters: { addresses: [`127.0.0.1:${port}`] },
+      masters,
       count: options.agents,
       perConnection: 100,
       resources: [scalar('cpus', 8), scalar('mem', 32_768)],
@@ -71,6 +76,7 @@ export class BenchCluster {
       random: seededRandom(1),
       logger: createLogger({ name: 'emulator', level: 'error' }),
       onFailed: (error) => console.error('emulator:', error),
+      ...options.emulation,
     });
   }
 
@@ -78,15 +84,12 @@ export class BenchCluster {
     return countRegistered(this.agents.registered);
   }
 
-  /** Calls the scheduler's API. Retries while it is unavailable, so the request must be idempotent. */
-  async call<Reply>(method: 'GET' | 'PUT', path: string, body?: object): Promise<Reply> {
-    const { signal } = this.options;
-    const request = {
-      method,
-      body: body ? JSON.stringify(body) : null,
-    };
+  /** Calls the scheduler's API, and retries while it is unavailable. */
+  async call<Reply>(method: string, path: string, body?: object, signal = this.options.signal): Promise<Reply> {
+    const headers = method === 'POST' ? { 'Idempotency-Key': randomUUID() } : {};
     for (;;) {
-      const reply = await this.#fetch(this.servicesPort, path, request);
+      const port = assertPresent(this.masters.running[0] ?? this.masters.all[0], 'a master must exist').servicesPort;
+      const reply = await this.masters.request({ port, method, path, headers, signal }, body);
       if (reply !== undefined && reply.status < 300) return JSON.parse(reply.text) as Reply;
       if (reply !== undefined && ![429, 502, 503, 504].includes(reply.status))
         throw new Error(`${method} ${path}: ${reply.status} ${reply.text.slice(0, 500)}`);
@@ -95,10 +98,15 @@ export class BenchCluster {
     }
   }
 
-  /** Returns a metric of the master, or undefined if it does not respond. */
+  /** Returns a metric of the leader, or undefined if none responds. */
   async metric(name: string): Promise<number | undefined> {
-    const reply = await this.#fetch(this.port, '/metrics/snapshot');
-    return reply?.status === 200 ? (JSON.parse(reply.text) as Record<string, number>)[`master/${name}`] : undefined;
+    return (await this.#findLeader())?.metrics[`master/${name}`];
+  }
+
+  /** Returns the durations of the schedulers' steps so far, in ms (see step-timer.mjs). */
+  stepTimes(): number[] {
+    const path = join(this.masters.dir, STEP_TIMES_FILE);
+    return existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1).map(Number) : [];
   }
 
   /** Polls `count` until it reaches `goal`, and prints the progress of a long wait. */
@@ -125,25 +133,31 @@ export class BenchCluster {
   }
 
   killScheduler(): void {
-    const pid = this.#pidOf('scheduler');
+    const [pid] = this.#pidsOf('scheduler');
     if (pid === undefined) throw new Error('cannot kill the scheduler, because it is not running');
     process.kill(pid, 'SIGKILL');
   }
 
+  /** Kills the leader, and the active scheduler even if another master runs it. Only a single master is restarted. */
   async replaceMaster(): Promise<void> {
-    await this.#master.end('SIGKILL');
-    this.#master = this.#startMaster();
+    const { master } = assertPresent(await this.#findLeader(), 'a master must lead');
+    const { leader } = await this.call<{ leader: string }>('GET', '/v2/leader');
+    const other = this.masters.running.find((one) => one !== master && leader.endsWith(`:${one.servicesPort}`));
+    const pid = other && this.#schedulerPidOf(other);
+    if (pid !== undefined) process.kill(pid, 'SIGKILL');
+    await this.masters.kill(master);
+    if (this.masters.all.length === 1) this.masters.start(master);
   }
 
   /** Runs a command of the master's build. */
   async runCommand(args: readonly string[]): Promise<void> {
-    const env = { ...DEFAULT_ENVIRONMENT, HOME: this.#dir };
-    const logPath = join(this.#dir, 'command.log');
+    const env = { ...DEFAULT_ENVIRONMENT, HOME: this.masters.dir };
+    const logPath = join(this.masters.dir, 'command.log');
     const run = new StartedProcess({
       name: 'mesoctl',
       logPath,
       command: this.options.binPath,
-      args: [...args, `--master=127.0.0.1:${this.port}`],
+      args: [...args, `--master=${this.masters.addresses.join(',')}`],
       env,
     });
     const { code } = await run.exited;
@@ -154,72 +168,85 @@ export class BenchCluster {
   async saveProfiles(phase: string): Promise<void> {
     const { profileDir } = this.options;
     if (profileDir === undefined) return;
-    for (const name of PROCESSES) {
-      const pid = this.#pidOf(name);
-      if (pid === undefined) continue;
-      const path = join(profileDir, `${name}.cpuprofile`);
-      process.kill(pid, 'SIGUSR2');
-      await until(`the ${name} writes its profile`, () => existsSync(path));
-      renameSync(path, join(profileDir, `${phase}-${name}.cpuprofile`));
-    }
+    for (const name of PROCESSES)
+      for (const [at, pid] of this.#pidsOf(name).entries()) {
+        const path = join(profileDir, `${pid}.cpuprofile`);
+        process.kill(pid, 'SIGUSR2');
+        await until(`the ${name} writes its profile`, () => existsSync(path));
+        renameSync(path, join(profileDir, `${phase}-${name}${at === 0 ? '' : at + 1}.cpuprofile`));
+      }
+  }
+
+  printWarnings(): void {
+    const lines = this.#warnings();
+    const count = (text: string) => lines.filter((line) => line.includes(text)).length;
+    console.log(
+      `lost leases: ${count('lost the scheduler lease')}; exits of the scheduler, with kills: ${count('the services process exited')}`,
+    );
+    const examples = new Map(lines.map((line) => [/"msg":"[^"]*"/.exec(line)?.[0] ?? line, line]));
+    for (const [message, line] of [...examples].slice(0, 10))
+      console.log(`# ${count(message)} times: ${line.slice(0, 300)}`);
   }
 
   /** Returns the warnings and errors of master and scheduler, and Node's fatal errors. */
-  warnings(): string[] {
+  #warnings(): string[] {
     const pattern = '"level":"?(warn|error|fatal|[456]0)|^FATAL';
-    const { stdout } = spawnSync('grep', ['-aE', pattern, this.#logPath], { encoding: 'utf8', maxBuffer: 2 ** 28 });
+    const { stdout } = spawnSync('grep', ['-ahE', pattern, ...this.masters.all.map(({ logPath }) => logPath)], {
+      encoding: 'utf8',
+      maxBuffer: 2 ** 28,
+    });
     return stdout.split('\n').filter(Boolean);
   }
 
   async stop(): Promise<void> {
-    await this.#master.end('SIGKILL');
-    await sweep(this.#dir);
+    await Promise.all(this.masters.all.map((master) => this.masters.kill(master)));
+    await sweep(this.masters.dir);
   }
 
-  #startMaster(): StartedProcess {
-    const { binPath, profileDir } = this.options;
-    const profiler = profileDir === undefined ? [] : [`--import=${profilerUrl(profileDir, 'master')}`];
-    const flags = [`--port=${this.port}`, `--services-port=${this.servicesPort}`, `--work-dir=${this.#dir}/master`];
-    return new StartedProcess({
-      name: 'master',
-      logPath: this.#logPath,
-      command: process.execPath,
-      args: [...masterHeapFlags(), ...profiler, binPath, 'master', 'start', ...flags],
-      env: DEFAULT_ENVIRONMENT,
-    });
+  async #findLeader() {
+    for (const master of this.masters.all.filter((one) => one.process !== undefined)) {
+      const reply = await this.masters.request({
+        port: master.port,
+        path: '/metrics/snapshot',
+        signal: this.options.signal,
+      });
+      const metrics: Record<string, number> = reply?.status === 200 ? JSON.parse(reply.text) : {};
+      if (metrics['master/elected'] === 1) return { master, metrics };
+    }
+    return undefined;
   }
 
-  async #fetch(port: number, path: string, request?: RequestInit) {
-    if (!this.#master.running) throw new Error(`the master exited:\n${this.#master.log().slice(-2000)}`);
-    // fetch leaves a listener on its signal, so each request gets its own.
-    const signal = AbortSignal.any([this.options.signal]);
-    return fetch(`http://127.0.0.1:${port}${path}`, { ...request, headers: HEADERS, signal })
-      .then(async (response) => ({ status: response.status, text: await response.text() }))
-      .catch(() => undefined);
+  #schedulerPidOf(master: BenchMaster): number | undefined {
+    const pid = master.process?.pid;
+    if (pid === undefined) return undefined;
+    const known = this.#schedulerPids.get(pid);
+    if (known === undefined || !isAlive(known)) this.#schedulerPids.set(pid, servicesPid({ pid }));
+    return this.#schedulerPids.get(pid);
   }
 
-  #pidOf(name: ProcessName): number | undefined {
-    if (name === 'emulator') return process.pid;
-    const { pid, running } = this.#master;
-    if (pid === undefined || !running) return undefined;
-    if (name === 'master') return pid;
-    if (this.#schedulerPid === undefined || !isAlive(this.#schedulerPid)) this.#schedulerPid = servicesPid({ pid });
-    return this.#schedulerPid;
+  #pidsOf(name: ProcessName): number[] {
+    if (name === 'emulator') return [process.pid];
+    return this.masters.running.flatMap(
+      (one) => (name === 'master' ? one.process?.pid : this.#schedulerPidOf(one)) ?? [],
+    );
   }
 
   #read(name: ProcessName): Usage {
     const readings = this.#readings.get(name) ?? new Map<number, Usage>();
-    const pid = this.#pidOf(name);
-    try {
-      if (pid !== undefined) readings.set(pid, usageOf(pid));
-    } catch {
-      // The process has just exited, so its last reading stands.
+    const pids = this.#pidsOf(name);
+    for (const pid of pids) {
+      try {
+        readings.set(pid, usageOf(pid));
+      } catch {
+        // The process has just exited, so its last reading stands.
+      }
     }
-    const all = [...readings.values()];
-    return { rssMb: 0, peakMb: 0, ...all.at(-1), cpuSeconds: all.reduce((sum, one) => sum + one.cpuSeconds, 0) };
+    const largest = (key: keyof Usage) => Math.max(0, ...pids.map((pid) => readings.get(pid)?.[key] ?? 0));
+    const cpuSeconds = [...readings.values()].reduce((sum, one) => sum + one.cpuSeconds, 0);
+    return { rssMb: largest('rssMb'), peakMb: largest('peakMb'), cpuSeconds };
   }
 }
 
-function profilerUrl(dir: string, name: ProcessName): string {
-  return new URL(`profiler.mjs?${new URLSearchParams({ dir: resolve(dir), name })}`, import.meta.url).href;
+function moduleUrl(file: string, parameters: Record<string, string>): string {
+  return new URL(`${file}?${new URLSearchParams(parameters)}`, import.meta.url).href;
 }

@@ -1,14 +1,13 @@
-// Loaded with `--import FILE?dir=DIR&name=NAME`. Each SIGUSR2 writes the CPU profile since the previous one to
-// DIR/NAME.cpuprofile. A master passes this module on to its scheduler, which inherits neither flags nor environment.
-import childProcess from 'node:child_process';
+// Loaded with `--import FILE?dir=DIR`. Each SIGUSR2 writes the CPU profile since the previous one to
+// DIR/PID.cpuprofile. A master passes this module on to its scheduler.
 import { renameSync, writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector';
-import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
+import { passToScheduler } from './pass-to-scheduler.mjs';
 
 const url = new URL(import.meta.url);
-const path = join(url.searchParams.get('dir'), `${url.searchParams.get('name')}.cpuprofile`);
+const path = join(url.searchParams.get('dir'), `${process.pid}.cpuprofile`);
 
 if (isMainThread) {
   const session = new Session();
@@ -22,12 +21,5 @@ if (isMainThread) {
     renameSync(`${path}.part`, path);
   });
 
-  url.searchParams.set('name', 'scheduler');
-  const { spawn } = childProcess;
-  childProcess.spawn = (command, args, options) => {
-    const isScheduler = args.some((arg) => arg.includes('services-worker'));
-    const at = args.indexOf(process.execPath) + 1;
-    return spawn(command, isScheduler ? args.toSpliced(at, 0, `--import=${url}`) : args, options);
-  };
-  syncBuiltinESMExports();
+  passToScheduler(url);
 }

@@ -86,6 +86,7 @@ describe('an emulated agent', () => {
     sendFrame({ acknowledge_operation: { operation_uuid: RESERVE.uuid, status_uuid: new Uint8Array() } });
     expect(comeBack()).toMatchObject({
       agent_info: { resources: [disk(10)] },
+      capabilities: expect.arrayContaining([{ type: 'AGENT_OPERATION_FEEDBACK' }]),
       checkpointed_resources: [volume],
       operations: [{ info: CREATE.info }],
     });
