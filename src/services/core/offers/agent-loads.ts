@@ -2,10 +2,11 @@
  * Tracks how much of each agent and each quota limit the scheduler's own tasks use, and which agents each resource
  * profile can use.
  */
-import { groupBy } from '../../../base/group-by.js';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import { isStrictSubroleOf } from '../../../offers/resources/roles.js';
 import { KEEP_MS } from '../../../offers/sharing/types.js';
+import type { Instance } from '../../api/records/instances.js';
 import { hasGpus } from '../../placement/backfill/planner.js';
 import { RoleLimits } from '../../placement/backfill/role-limits.js';
 import { covers, GPU_RESERVE, Timeline, type Use } from '../../placement/backfill/timeline.js';
@@ -14,6 +15,7 @@ import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { priorityOf } from '../../spec/priority.js';
 import type { ClaimCandidate, RunFilter } from '../protocol/job-hooks.js';
+import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 
 /** Planning cost of a task under a quota limit, relative to other tasks. Every slot has to examine such a task. */
@@ -23,9 +25,19 @@ type Pool = readonly SchedulerAgent[];
 /** The resources of an instance on an agent. */
 type AppUse = readonly [agentId: string, profile: ResourceProfile];
 
+/** The places that an app's instances have left, and that still count. */
+interface LostPlaces {
+  readonly uses: AppUse[];
+  /** The number of them that no other instance has made up for. */
+  missing: number;
+}
+
 export class AgentLoads {
   readonly #changedApps = new Set<string>();
-  readonly #instances = new Map<string, readonly AppUse[]>();
+  /** The profile with which each configuration's instances were counted. Its definition may expire before they end. */
+  readonly #counted = new WeakMap<AppEntry, Map<string, { readonly profile: ResourceProfile; count: number }>>();
+  readonly #lost = new Map<string, LostPlaces>();
+  #preempted: string | undefined;
   /** By agent id and app id, the waiting instances that still count where their predecessors ran. */
   readonly vacancies = new Map<string, Map<string, readonly ResourceProfile[]>>();
   /** The apps with a timer for the expiry of a vacancy. */
@@ -33,90 +45,115 @@ export class AgentLoads {
   /** The resources that the apps' instances use, summed by agent id and by role. */
   readonly #ofApps = new Map<string, ScalarMilliAmounts>();
   readonly #ofAppsByRole = new Map<string, ScalarMilliAmounts>();
-  /** Whether the sums above are maintained. False until the first plan needs them. */
-  #isTracking = false;
+  /** Whether lost places are kept. False until the first plan. */
+  #keepsPlaces = false;
   /** The number of agents and tasks that were examined. */
   cost = 0;
 
   appChanged(appId: string): void {
-    if (this.#isTracking) this.#changedApps.add(appId);
+    if (this.#lost.has(appId)) this.#changedApps.add(appId);
   }
 
-  /** Stops counting a preempted instance at once, so that its place is not kept. */
+  /** Announces that the next instance to end was preempted, so that its place is not kept. */
   appPreempted(appId: string, agentId: string | undefined): void {
-    const uses = this.#instances.get(appId) ?? [];
-    const use = uses.find(([id]) => id === agentId);
-    if (use === undefined) return;
-    this.#add(...use, -1);
-    this.#instances.set(
-      appId,
-      uses.filter((other) => other !== use),
-    );
-    this.vacancies.get(use[0])?.delete(appId);
+    this.#preempted = `${appId} ${agentId}`;
   }
 
-  countApps(context: ServicesContext): void {
-    const { state } = context;
-    for (const id of this.#isTracking ? this.#changedApps : state.apps.keys()) {
-      const appEntry = state.appEntry(id);
-      const placed: AppUse[] = [...(appEntry?.instances.values() ?? [])].flatMap(({ configId, phase, place }) => {
-        const spec = (appEntry?.appOf(configId) ?? appEntry?.app)?.spec;
-        return place && spec && phase !== 'waiting' ? [[place.agentId, resourceProfileOf(spec)] as const] : [];
-      });
-      placed.push(...this.#keepPlaces(context, id, placed));
-      for (const [agentId, profile] of this.#instances.get(id) ?? []) this.#add(agentId, profile, -1);
-      for (const [agentId, profile] of placed) this.#add(agentId, profile, 1);
-      if (placed.length === 0) this.#instances.delete(id);
-      else this.#instances.set(id, placed);
-    }
-    this.#changedApps.clear();
-    this.#isTracking = true;
+  /** Updates the sums for one instance. `before` is undefined for an addition, `after` for a removal. */
+  instanceChanged(appEntry: AppEntry, before: Instance | undefined, after: Instance | undefined): void {
+    const [from, to] = [usedAgentOf(before), usedAgentOf(after)];
+    if (from === to && before?.configId === after?.configId) return;
+    const appId = appEntry.app.spec.id;
+    if (before && from !== undefined) this.#leave(appId, [from, this.#count(appEntry, before, -1)]);
+    if (after && to !== undefined) this.#enter(appId, [to, this.#count(appEntry, after, 1)]);
+    this.appChanged(appId);
+  }
+
+  #count(appEntry: AppEntry, { configId }: Instance, change: number): ResourceProfile {
+    const byConfig = getOrInsert(this.#counted, appEntry, () => new Map());
+    const counted = getOrInsert(byConfig, configId, () => ({
+      profile: resourceProfileOf((appEntry.appOf(configId) ?? appEntry.app).spec),
+      count: 0,
+    }));
+    counted.count += change;
+    if (counted.count === 0) byConfig.delete(configId);
+    return counted.profile;
+  }
+
+  #leave(appId: string, use: AppUse): void {
+    if (this.#keepsPlaces && this.#preempted !== `${appId} ${use[0]}`) {
+      const lost = getOrInsert(this.#lost, appId, () => ({ uses: [], missing: 0 }));
+      lost.uses.push(use);
+      lost.missing++;
+    } else this.#add(...use, -1);
+    this.#preempted = undefined;
+  }
+
+  #enter(appId: string, use: AppUse): void {
+    this.#add(...use, 1);
+    const lost = this.#lost.get(appId);
+    if (lost === undefined) return;
+    lost.missing--;
+    // Move a place that is filled again to the end, from which `settleApps` releases places.
+    const isFilled = this.vacancies.get(use[0])?.has(appId) === true;
+    if (isFilled)
+      lost.uses.push(
+        ...lost.uses.splice(
+          lost.uses.findIndex(([id]) => id === use[0]),
+          1,
+        ),
+      );
   }
 
   /**
-   * Returns the places that the app has lost and whose replacements wait. The master keeps them from other roles, but
-   * cannot tell an app from a run in the same role (src/offers/DESIGN.md#sharing-with-batch-work).
+   * Releases the places that apps have lost, except those whose replacements wait. The master keeps them from other
+   * roles, but cannot tell an app from a run in the same role (src/offers/DESIGN.md#sharing-with-batch-work).
    */
-  #keepPlaces(context: ServicesContext, appId: string, placed: readonly AppUse[]): readonly AppUse[] {
-    const before = this.#instances.get(appId) ?? [];
-    for (const [agentId] of this.vacancies.size === 0 ? [] : before)
-      if (this.vacancies.get(agentId)?.delete(appId) && this.vacancies.get(agentId)?.size === 0)
-        this.vacancies.delete(agentId);
-    const timesLeft = [...(context.state.appEntry(appId)?.instances.values() ?? [])]
-      .filter(({ finished, phase }) => phase === 'waiting' && finished === undefined)
-      .map(({ phaseSince }) => phaseSince + KEEP_MS.failed - context.now.unixMs)
-      .filter((leftMs) => leftMs > 0);
-    const count = Math.min(timesLeft.length, before.length - placed.length);
-    if (count <= 0) return [];
-    const staying = groupBy(placed, ([agentId]) => agentId);
-    const lost = before.filter(([agentId]) => staying.get(agentId)?.pop() === undefined).slice(0, count);
-    for (const [agentId, profile] of lost) {
-      const byApp = this.vacancies.get(agentId) ?? new Map<string, readonly ResourceProfile[]>();
-      this.vacancies.set(agentId, byApp.set(appId, [...(byApp.get(appId) ?? []), profile]));
+  settleApps(context: ServicesContext, hasPlans: boolean): void {
+    this.#keepsPlaces ||= hasPlans;
+    for (const appId of this.#changedApps) {
+      // Only the app's reconciliation queues the replacements.
+      if (context.changed.has(appId)) continue;
+      this.#changedApps.delete(appId);
+      const { missing = 0, uses = [] } = this.#lost.get(appId) ?? {};
+      for (const [agentId] of uses)
+        if (this.vacancies.get(agentId)?.delete(appId) && this.vacancies.get(agentId)?.size === 0)
+          this.vacancies.delete(agentId);
+      for (const use of uses.splice(this.#countAwaited(context, appId, missing))) this.#add(...use, -1);
+      for (const [agentId, profile] of uses) {
+        const byApp = getOrInsert(this.vacancies, agentId, () => new Map());
+        byApp.set(appId, [...(byApp.get(appId) ?? []), profile]);
+      }
+      if (uses.length === 0) this.#lost.delete(appId);
+      else this.#lost.set(appId, { uses, missing: uses.length });
     }
+  }
+
+  /** Counts up to `max` instances that have not waited too long for a place, and sets a timer for the first to do so. */
+  #countAwaited(context: ServicesContext, appId: string, max: number): number {
+    const index = context.state.appEntry(appId)?.instanceIndex;
+    let [count, delayMs] = [0, Infinity];
+    for (const configId of index?.configIds() ?? [])
+      for (const { phaseSince } of index?.of(configId).waiting.values() ?? []) {
+        if (count >= max) break;
+        const leftMs = phaseSince + KEEP_MS.failed - context.now.unixMs;
+        if (leftMs > 0) [count, delayMs] = [count + 1, Math.min(delayMs, leftMs)];
+      }
+    if (count <= 0) return 0;
     if (!this.#expiring.has(appId))
-      context.after(
-        timesLeft.reduce((a, b) => Math.min(a, b)),
-        () => {
-          this.#expiring.delete(appId);
-          context.offerManager.appChanged(context, appId);
-          context.offerManager.reconsiderOffers();
-        },
-      );
+      context.after(delayMs, () => {
+        this.#expiring.delete(appId);
+        if (!this.#lost.has(appId)) return;
+        context.offerManager.appChanged(context, appId);
+        context.offerManager.reconsiderOffers();
+      });
     this.#expiring.add(appId);
-    return lost;
+    return count;
   }
 
   #add(agentId: string, { amounts, role }: ResourceProfile, count: number): void {
-    const addTo = (sums: Map<string, ScalarMilliAmounts>, key: string) => {
-      const before = sums.get(key);
-      const sum = buildTaskSize((name) => (before?.[name] ?? 0) + count * amounts[name]);
-      if (sum.cpus === 0) sums.delete(key);
-      else sums.set(key, sum);
-    };
-    addTo(this.#ofApps, agentId);
-    addTo(this.#ofAppsByRole, role);
-    this.cost++;
+    addTo(this.#ofApps, agentId, amounts, count);
+    addTo(this.#ofAppsByRole, role, amounts, count);
   }
 
   /**
@@ -191,9 +228,21 @@ export class AgentLoads {
   }
 
   roomBesideApps(agent: SchedulerAgent): ScalarMilliAmounts {
+    this.cost++;
     const [size, apps] = [sizeOf(agent), this.#ofApps.get(agent.id)];
     return buildTaskSize((name) => size[name] - (apps?.[name] ?? 0));
   }
+}
+
+function usedAgentOf(instance: Instance | undefined): string | undefined {
+  return instance?.phase === 'waiting' ? undefined : instance?.place?.agentId;
+}
+
+function addTo(sums: Map<string, ScalarMilliAmounts>, key: string, amounts: ScalarMilliAmounts, count: number): void {
+  const before = sums.get(key);
+  const sum = buildTaskSize((name) => (before?.[name] ?? 0) + count * amounts[name]);
+  if (sum.cpus === 0) sums.delete(key);
+  else sums.set(key, sum);
 }
 
 export function leavesReserve({ amounts }: ResourceProfile, agent: SchedulerAgent): boolean {

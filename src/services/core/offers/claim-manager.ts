@@ -7,6 +7,7 @@
 import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type { WaitReason } from '../../api/records/queues.js';
+import { SWEEP_AGENTS } from '../../placement/backfill/planner.js';
 import type { Pins } from '../../placement/backfill/slot-guard.js';
 import { covers } from '../../placement/backfill/timeline.js';
 import type { PlacementDemand, RoleClaim } from '../../placement/placement.js';
@@ -29,6 +30,8 @@ const CONFIRM_MS = 1_000;
  * Minimum interval between two reviews of the queues. Larger clusters use 1 ms per agent instead, up to `CONFIRM_MS`.
  */
 const REVIEW_MS = 250;
+/** The cost, in the unit of `AgentLoads.cost`, after which a review pauses for `REVIEW_MS` before the next role. */
+const REVIEW_COST = 10_000;
 /** How long work whose claim cannot be served is skipped. The longer time applies if a retry would undo progress. */
 const SKIP_MS = { min: 30_000, max: 600_000 };
 /** A claim gives up agents whose free resources it has not used for this long. */
@@ -40,6 +43,8 @@ interface Claim {
   readonly id: number;
   position: number;
   isConfined: boolean;
+  /** The choice of agents in the last call, unless that call was early and may have reused an older choice. */
+  claimant?: Claimant | undefined;
   candidate: ClaimCandidate;
   /** The count of the last call; 0 before the first. */
   count: number;
@@ -100,6 +105,8 @@ export class ClaimManager implements ClaimHandler {
   #recovering: Map<string, ClaimCandidate> | undefined;
   #reviewAt = Number.POSITIVE_INFINITY;
   #notBefore = 0;
+  /** The roles that a paused review has finished. */
+  readonly #reviewed = new Set<string>();
   /** True once the current leader has accepted a claim. */
   isSupported = false;
   readonly #plans: PlanManager;
@@ -186,6 +193,7 @@ export class ClaimManager implements ClaimHandler {
   listApps(context: ServicesContext): AppsByRole {
     const { capacity, now, state } = context;
     const all = listAppClaimCandidates(state, this.#waitingAppIds(), now.monotonicMs);
+    this.#plans.loads.cost += all.length;
     return firstByRole(all, ({ key, profile }) => !this.#skipped.has(key) && capacity.of(profile).agents > 0);
   }
 
@@ -257,12 +265,23 @@ export class ClaimManager implements ClaimHandler {
       if (!isWaiting(context, candidate) || now.monotonicMs - at > 2 * Math.max(SKIP_MS.max, waitedMs))
         this.#skipped.delete(key);
     const apps = firstByRole(this.#listApps(context), (one) => this.#isDue(context, one));
+    const maxCost = this.#plans.loads.cost + REVIEW_COST;
+    // A resumed review omits some roles, so it cannot serve the requests that were made meanwhile.
+    if (this.#reviewed.size > 0) this.requestReview();
     for (const role of new Set([...this.#claims.keys(), ...apps.keys(), ...(options.jobs?.queue.roles ?? [])])) {
+      if (this.#reviewed.has(role)) continue;
+      if (this.#plans.loads.cost > maxCost) {
+        this.#notBefore = now.monotonicMs + REVIEW_MS;
+        this.requestReview();
+        return;
+      }
+      this.#reviewed.add(role);
       this.#notBefore = now.monotonicMs + Math.max(REVIEW_MS, Math.min(CONFIRM_MS, context.state.agents.size));
       if (this.#inFlight.has(role) || this.#unsupported !== undefined) continue;
       const claimants = this.#selectClaimants(context, role, apps.get(role) ?? []);
       this.#claimFor(context, role, this.#steer(context, role, claimants));
     }
+    this.#reviewed.clear();
   }
 
   /** Adds claims for the agents of overdue slots. The master may otherwise offer the remaining quota elsewhere. */
@@ -315,13 +334,21 @@ export class ClaimManager implements ClaimHandler {
       );
       if ((isCovered && !isPreempting) || !this.#isDue(context, candidate)) continue;
       if (!isPreempting && plan?.isBehindInQuota(candidate) === true) continue;
-      const claimant = toClaimant(context, this.#plans, candidate, pool, known);
+      const claimant = this.#claimantOf(context, candidate, pool, known);
       if (claimant.agents.length >= nodes) selected.push(claimant);
       else if (known !== undefined && known.unusableAgents.size > 0) this.#skip(context, known, undefined);
       const isGeneral = claimant.isConfined || claimant.agents.length === pool.length;
       if (isGeneral && !isPreempting && candidate.mustNotPreempt !== true) ahead.push({ candidate, pool });
     }
     return selected;
+  }
+
+  /** In a large pool, a claim keeps its choice of agents until it is due to be repeated. */
+  #claimantOf(context: ServicesContext, candidate: ClaimCandidate, pool: Claimant['agents'], claim?: Claim): Claimant {
+    const { claimant, repeatAt = 0, steersTo } = claim ?? {};
+    const isCurrent = pool.length > SWEEP_AGENTS && context.now.monotonicMs < repeatAt && steersTo === undefined;
+    if (isCurrent && claimant?.candidate.id === candidate.id) return { ...claimant, candidate };
+    return toClaimant(context, this.#plans, candidate, pool, claim);
   }
 
   /** Time in launch backoff does not count as waiting, or each restart of a crashing app would displace a claim. */
@@ -412,6 +439,7 @@ export class ClaimManager implements ClaimHandler {
     ];
     const request = buildClaimRequest(context, candidate, { ...claim, ...claimant, priorities });
     claim.isConfined = claimant.isConfined;
+    claim.claimant = monotonicMs < claim.repeatAt ? undefined : claimant;
     const isConfirmed = request.count <= claim.count && monotonicMs - claim.progressAt >= CONFIRM_MS;
     claim.repeatAt = monotonicMs + (isConfirmed ? REPEAT_MS : CONFIRM_MS);
     claim.hasShrunk = request.count === 1 && claim.count > 1;

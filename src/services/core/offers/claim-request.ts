@@ -1,12 +1,14 @@
 /** Translates waiting work into a claim, and the leader's response into a reason for waiting. Pure. */
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { fromMilli } from '../../../offers/resources/resource-value.js';
 import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
 import type { ClaimProgress, WaitReason } from '../../api/records/queues.js';
+import { positionsIn, selectFrom } from '../../placement/backfill/planner.js';
 import type { Pins } from '../../placement/backfill/slot-guard.js';
-import { SCALAR_NAMES } from '../../placement/capacity.js';
+import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { AGENT_ID_FIELD, agentConstraintValue, constraintValuesOf } from '../../placement/field-value.js';
 import { isAgentOnlyConstraint } from '../../placement/fixed-constraints.js';
@@ -49,7 +51,9 @@ export function narrowAgents(
   const usable =
     homes.length === 0
       ? pool
-      : pool.filter(({ id }) => homes.every((copy) => copy?.state === 'created' && copy.place.agentId === id));
+      : selectFrom(pool, [homes[0]?.place.agentId ?? '']).filter(({ id }) =>
+          homes.every((copy) => copy?.state === 'created' && copy.place.agentId === id),
+        );
   const allowed = allowedAgents(demand, usable);
   return candidate.nodes !== undefined && isCoupled(candidate)
     ? chooseGangAgents(demand, allowed, (agent) => agent)
@@ -83,6 +87,11 @@ export function buildClaimRequest(
     nodes !== undefined || demand.pinned !== undefined || counted.length > 0 || profile.namedPorts.length > 0;
   const slots = onePerAgent ? agents.length : Math.max(1, capacity.of(profile).tasks - live);
   const count = nodes ?? (isCoupled(candidate) ? 1 : Math.min(candidate.countWaiting(), slots, maxCount));
+  // The master skips the other agents itself. Listing them could crowd out the exclusions that matter.
+  const { cpus, gpus, mem } = buildTaskSize((name) => fromMilli(profile.amounts[name] - 1));
+  const largeEnough = capacity.agents.filter(
+    ({ total }) => total && total.gpus > gpus && total.cpus > cpus && total.mem > mem,
+  );
   return {
     name: id.slice(0, CLAIM_LIMITS.nameChars),
     priority,
@@ -97,20 +106,36 @@ export function buildClaimRequest(
     one_per_agent: onePerAgent,
     // The highest priorities matter most, because they protect tasks from this claim.
     task_priorities: priorities.toSorted((a, b) => b.priority - a.priority).slice(0, CLAIM_LIMITS.taskPriorities),
-    ...restrictTo(new Set(agents), capacity.agents, [...fixed, ...home]),
+    ...restrictTo(positionsIn(agents), largeEnough, [...fixed, ...home]),
   };
 }
 
 function allowedAgents(demand: PlacementDemand, agents: readonly SchedulerAgent[]): readonly SchedulerAgent[] {
   const { avoidedAgents, departing, pinned, placed, spec, waiting } = demand;
-  if (pinned !== undefined) return agents.filter(({ id }) => pinned.has(id));
-  if (avoidedAgents === undefined && spec.constraints.every(isAgentOnlyConstraint)) return agents;
+  if (pinned !== undefined) return selectFrom(agents, pinned.keys());
+  const others = spec.constraints.filter((one) => !isAgentOnlyConstraint(one));
+  if (!avoidedAgents?.size && others.every(([, operator, value]) => operator === 'GROUP_BY' && !value))
+    return others.reduce((left, [field]) => withField(left, field), agents);
   const total = Math.max(spec.instances, placed.length + waiting.length);
   const counted = new CountedConstraints(spec.constraints, { placed, departing, total, candidates: () => [] });
   const fields = constraintFieldsOf(spec.constraints);
   return agents.filter(
     (agent) => avoidedAgents?.has(agent.id) !== true && counted.allow(constraintValuesOf(agent, fields)),
   );
+}
+
+const byField = new WeakMap<readonly SchedulerAgent[], Map<string, readonly SchedulerAgent[]>>();
+
+/** Returns the agents that have a value for the field, which is all that spreading requires of an agent. */
+function withField(pool: readonly SchedulerAgent[], field: string): readonly SchedulerAgent[] {
+  const known = getOrInsert(byField, pool, () => new Map());
+  return getOrInsert(known, field, () => filterPool(pool, (agent) => agentConstraintValue(agent, field) !== undefined));
+}
+
+/** Like `filter`, but returns the pool itself if all agents pass, so that what is cached for it stays valid. */
+export function filterPool(pool: readonly SchedulerAgent[], passes: (agent: SchedulerAgent) => boolean) {
+  const left = pool.filter(passes);
+  return left.length === pool.length ? pool : left;
 }
 
 function pieceOf({ amounts, anyPorts, namedPorts, volumes }: ResourceProfile): mesos.Resource[] {
@@ -131,7 +156,7 @@ function pieceOf({ amounts, anyPorts, namedPorts, volumes }: ResourceProfile): m
  * and numbers are compared differently. The agents that fail any other condition are listed.
  */
 function restrictTo(
-  allowed: ReadonlySet<SchedulerAgent>,
+  allowed: ReadonlyMap<string, unknown>,
   all: readonly SchedulerAgent[],
   fixed: readonly Constraint[],
 ): Pick<ClaimRequest, 'constraints' | 'excluded_agents'> {
@@ -146,7 +171,7 @@ function restrictTo(
   const passes = (agent: SchedulerAgent, [field, , value]: Constraint) =>
     agentConstraintValue(agent, field) === value ||
     agent.attributes.some(({ name, type }) => name === field && type !== 'TEXT');
-  const excluded = all.filter((agent) => !allowed.has(agent) && equalities.every((one) => passes(agent, one)));
+  const excluded = all.filter((agent) => !allowed.has(agent.id) && equalities.every((one) => passes(agent, one)));
   return {
     constraints: equalities.length === 0 ? undefined : { groups: [{ attribute_constraints }] },
     excluded_agents: excluded.slice(0, CLAIM_LIMITS.excludedAgents).map(({ id }) => ({ value: id })),

@@ -8,11 +8,13 @@ import { isAgentLeaving } from '../../placement/open-offer.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
-import { narrowAgents } from './claim-request.js';
+import { filterPool, narrowAgents } from './claim-request.js';
 import type { PlanManager } from './plan-manager.js';
 
 /** How long a refusal may outlast its cause: two repeated calls, since each response describes the previous call. */
 const STALE_REFUSAL_MS = 12_000;
+/** How many agents are filtered in the time that reading the tasks of one takes. */
+const FILTERED_PER_READ = 8;
 
 /** Work that should have a claim, and the agents that it may claim. */
 export interface Claimant {
@@ -39,14 +41,17 @@ export function toClaimant(
   const { role, uninterruptedMs } = candidate.profile;
   const { preferred = [], taken, waitMs = 0 } = byRole.get(role)?.adviseClaim(candidate) ?? {};
   const isPinned = ({ id }: SchedulerAgent) => (claim?.pins?.get(id) ?? 0) > 0;
-  const usable = pool.filter(
+  const usable = filterPool(
+    pool,
     (agent) =>
       !isAgentLeaving(agent, context.now.unixMs + (isPinned(agent) ? 0 : waitMs), uninterruptedMs) &&
       claim?.unusableAgents.has(agent.id) !== true,
   );
-  const left = usable.filter(
+  const left = filterPool(
+    usable,
     (agent) => isPinned(agent) || (taken?.has(agent.id) !== true && !loads.isKeptForGpus(context, candidate, agent)),
   );
+  loads.cost += pool.length / FILTERED_PER_READ;
   return {
     candidate,
     preferred,

@@ -7,6 +7,8 @@ import { type Offered, RolePlan } from './role-plan.js';
 
 /** The token bucket of all plans. The unit is the planner's examination of one agent. */
 const BUDGET = { perMs: 120, burstMs: 2_000 };
+/** The cost after which the plans of further roles wait for the next step. */
+const STEP_COST = 50_000;
 /** The cost of reading one task, agent or group, in the unit of `BUDGET`. */
 const READ_COST = 8;
 
@@ -49,25 +51,29 @@ export class PlanManager {
       byRole.delete(role);
     }
     for (const role of roles) if (!byRole.has(role)) byRole.set(role, new RolePlan(context, role, loads));
+    loads.settleApps(context, byRole.size > 0);
+    let cost = 0;
     let waitingApps: ReturnType<ClaimSource['listApps']> | undefined;
     for (const [role, plan] of [...byRole]) {
       const offered = offeredTo(role);
       const isChanged = plan.isStale || plan.expiresAt <= nowMs;
       const isWanted = isChanged || (offered.size > 0 && plan.dependsOnOffers);
       plan.noteOffers(offered);
-      if (isWanted && this.#refilledAt - BUDGET.burstMs > nowMs) plan.isStale = true;
+      if (isWanted && (cost > STEP_COST || this.#refilledAt - BUDGET.burstMs > nowMs)) plan.isStale = true;
       else if (isWanted) {
+        loads.cost = 0;
         waitingApps ??= claims.listApps(context);
-        this.#update(context, { role, plan, offered, claims, apps: waitingApps.get(role) ?? [] });
+        cost += this.#update(context, { role, plan, offered, claims, apps: waitingApps.get(role) ?? [] });
         if (isChanged) claims.requestReview();
       }
     }
   }
 
+  /** Updates one plan, and returns its cost. */
   #update(
     context: ServicesContext,
     input: { role: string; plan: RolePlan; offered: Offered; claims: ClaimSource; apps: readonly ClaimCandidate[] },
-  ): void {
+  ): number {
     const { claims, offered, plan, role } = input;
     const { loads } = this;
     const groups = context.options.jobs?.queue.countGroups(role).all ?? 0;
@@ -76,13 +82,13 @@ export class PlanManager {
     const apps = groups > 0 ? input.apps : input.apps.filter((app) => factsOf(app).claimed !== undefined);
     const isChanged = plan.isStale || plan.expiresAt <= context.now.monotonicMs;
     const due = plan.countDue();
-    loads.cost = groups + input.apps.length;
-    if (groups + apps.length > 0) loads.countApps(context);
+    loads.cost += groups;
     const cost = plan.update({ apps, offered, factsOf }) + READ_COST * loads.cost;
     this.#refilledAt = Math.max(this.#refilledAt, context.now.monotonicMs) + Math.ceil(cost / BUDGET.perMs);
     if (isChanged || [...plan.countDue().keys()].some((id) => !due.has(id))) this.#changed.add(role);
     this.byRole.delete(role);
     this.byRole.set(role, plan);
+    return cost;
   }
 
   /** Requests the offers that changed plans need, and the step for the next plan. Call this when no pass is in progress. */

@@ -4,7 +4,17 @@
  */
 import { groupBy } from '../../../base/group-by.js';
 import type { PlannedStart } from '../../api/records/queues.js';
-import { estimateOf, hasGpus, overlaps, planWork, type Slot, type Work } from '../../placement/backfill/planner.js';
+import {
+  estimateOf,
+  examinedFor,
+  hasGpus,
+  overlaps,
+  planWork,
+  type Slot,
+  SWEEP_AGENTS,
+  selectFrom,
+  type Work,
+} from '../../placement/backfill/planner.js';
 import { competeFor, RoleLimits } from '../../placement/backfill/role-limits.js';
 import { type Pins, SlotGuard, slotDurationOf } from '../../placement/backfill/slot-guard.js';
 import { covers, isKnownTime, type Timeline, type Use } from '../../placement/backfill/timeline.js';
@@ -34,6 +44,8 @@ const REJECTED_MS = 30_000;
 /** The time that a claim allows for its victims to terminate. It is the default of `--preemption-grace`. */
 const PREEMPTION_MS = 120_000;
 const MIN_TIMER_MS = 1_000;
+/** The minimum time between the plans of an unfinished sweep over a large pool. */
+const SWEEP_MS = 50;
 const MAX_NAMED_HOSTS = 10;
 
 export type Offered = ReadonlyMap<string, ScalarMilliAmounts>;
@@ -61,8 +73,8 @@ export class RolePlan {
   expiresAt = 0;
   /** True if the queue, the tasks or the claims have changed since the last plan. */
   isStale = true;
-  /** The quota limits and their usage by tasks at the time of the last plan. Planned slots are not included. */
-  limits = new RoleLimits([], 0);
+  #limits: RoleLimits | undefined = new RoleLimits([], 0);
+  #rounds = 0;
   #slots: readonly Slot[] = [];
   /** The runs and apps of the slots, by id. */
   #candidates = new Map<string, ClaimCandidate>();
@@ -90,25 +102,33 @@ export class RolePlan {
     this.#withheld = new WithheldResources(context, loads, () => this.limits);
   }
 
+  /** The quota limits and their usage by tasks, read at most once for each plan. Planned slots are not included. */
+  get limits(): RoleLimits {
+    this.#limits ??= this.loads.limitsOf(this.context, this.role);
+    return this.#limits;
+  }
+
   /** Plans again, and returns the planner's cost. */
   update(sources: PlanSources): number {
     const { monotonicMs, unixMs: now } = this.context.now;
     for (const [key, { until }] of this.#rejected) if (until <= monotonicMs) this.#rejected.delete(key);
-    this.limits = this.loads.limitsOf(this.context, this.role);
+    this.#limits = undefined;
     this.#inferWithheld();
     const work = this.#listWork(sources);
+    const limits = work.length === 0 ? new RoleLimits([], now) : this.limits;
     const timelineOf = (agent: SchedulerAgent) => this.#timelineOf(agent);
     const { cost, slots } = planWork({
       now,
       work,
       previous: this.#slots,
       offered: sources.offered,
-      limits: this.limits,
+      limits,
+      round: this.#rounds++,
       mayPromise: !this.#isUnpredictable,
       timelineOf,
     });
     this.#slots = slots;
-    this.#scarce = this.limits.listScarce(work);
+    this.#scarce = limits.listScarce(work);
     this.#dueSince = new Map(this.#dueSlots.map(({ work: { id } }) => [id, this.#dueSince.get(id) ?? monotonicMs]));
     this.expiresAt = this.#nextExpiry();
     this.isStale = false;
@@ -118,6 +138,7 @@ export class RolePlan {
   /** Returns when the next slot is due, or the next wait or rejection ends, in monotonic ms. */
   #nextExpiry(): number {
     const { monotonicMs, unixMs: now } = this.context.now;
+    if (this.#slots.some(({ isDue, sweep }) => !isDue && (sweep?.left ?? 0) > 0)) return monotonicMs + SWEEP_MS;
     const times = this.#slots.flatMap(({ agents, isDue, waitWindow, start }) =>
       isDue || agents.length === 0 ? [] : (waitWindow?.until ?? start),
     );
@@ -205,12 +226,13 @@ export class RolePlan {
     const rejected = this.#rejected.get(key)?.agentIds;
     // Plan an app only on the agents that the master holds for it, because it may need ports or disks, which the plan
     // does not model.
-    const chosen = isApp === true && claimed !== undefined ? pool.filter((agent) => claimed.has(agent.id)) : pool;
+    const chosen = isApp === true && claimed !== undefined ? selectFrom(pool, claimed.keys()) : pool;
     const agents = narrowAgents(
       this.context,
       candidate,
       rejected ? chosen.filter((agent) => !rejected.has(agent.id)) : chosen,
     );
+    if (agents !== pool && agents.length > SWEEP_AGENTS) this.loads.cost += agents.length;
     const { amounts, sparesGpus, uninterruptedMs } = profile;
     return {
       id,
@@ -257,12 +279,13 @@ export class RolePlan {
     const { context, loads } = this;
     this.#withheld.refresh();
     const examined = new Set<SchedulerAgent>();
-    for (const { work } of this.#dueSlots) {
+    for (const slot of this.#dueSlots) {
+      const { work } = slot;
       const since = this.#dueSince.get(work.id) ?? Infinity;
       if (context.now.monotonicMs < since + OFFER_WAIT_MS) continue;
       this.#dueSince.delete(work.id);
       if (this.#maySteer(work)) this.#steersFrom = context.now.monotonicMs + STEER_MS.pause;
-      for (const agent of work.agents) {
+      for (const agent of examinedFor(slot)) {
         if (examined.has(agent) || !covers(loads.timelineOf(context, agent).freeNow, work.amounts)) continue;
         examined.add(agent);
         this.#withheld.noteMissingOffer(agent.id, since);

@@ -2,7 +2,7 @@
  * Infers from one role's offers what other frameworks and roles use. Resources are *withheld* if no task of this
  * scheduler uses them, and a due slot has waited in vain for their offer.
  */
-import type { Work } from '../../placement/backfill/planner.js';
+import { SWEEP_AGENTS, type Work } from '../../placement/backfill/planner.js';
 import type { RoleLimits } from '../../placement/backfill/role-limits.js';
 import { covers, UNLIMITED_MS, type Use } from '../../placement/backfill/timeline.js';
 import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
@@ -48,8 +48,11 @@ export class WithheldResources {
 
   /** Whether one of the work's agents has withheld resources, and would have room for it now without them. */
   blocks({ agents, amounts }: Work): boolean {
-    return agents.some(
-      (agent) => this.#byAgent.has(agent.id) && covers(this.loads.timelineOf(this.context, agent).freeNow, amounts),
+    return (
+      !this.isEmpty &&
+      agents.some(
+        (agent) => this.#byAgent.has(agent.id) && covers(this.loads.timelineOf(this.context, agent).freeNow, amounts),
+      )
     );
   }
 
@@ -66,9 +69,15 @@ export class WithheldResources {
     this.#record(agentId, last !== undefined && last.at >= since ? last.amounts : undefined);
   }
 
-  /** Caps each agent's withheld resources at what the scheduler's own tasks leave free. */
+  /** Caps the withheld resources at what the scheduler's own tasks leave free, for the next agents in rotation. */
   refresh(): void {
-    for (const [agentId, { amounts }] of this.#byAgent) this.#record(agentId, undefined, amounts);
+    let left = Math.min(SWEEP_AGENTS, this.#byAgent.size);
+    for (const [agentId, known] of this.#byAgent) {
+      if (left-- === 0) break;
+      this.#byAgent.delete(agentId);
+      this.#byAgent.set(agentId, known);
+      this.#record(agentId, undefined, known.amounts);
+    }
   }
 
   /** Clears the recorded offers if most belong to removed agents. Call this only while no slot waits for offers. */

@@ -48,6 +48,9 @@ interface HomeWait {
   readonly expired: readonly string[];
 }
 
+/** Receives each change of an instance. `before` is undefined for an addition, `after` for a removal. */
+export type InstanceListener = (appEntry: AppEntry, before: Instance | undefined, after: Instance | undefined) => void;
+
 export class AppEntry {
   readonly instances = new Map<string, Instance>();
   readonly instanceIndex = new InstanceIndex();
@@ -110,7 +113,10 @@ export class AppEntry {
   reconcileTimer: TimerHandle | undefined;
   revision = 1;
 
-  constructor(app: App) {
+  constructor(
+    app: App,
+    private readonly onChange?: InstanceListener,
+  ) {
     this.app = app;
     this.timerSettings = app.spec;
   }
@@ -167,6 +173,7 @@ export class AppEntry {
   replace(instance: Instance): void {
     this.instanceIndex.replace(this.instances.get(instance.id), instance);
     this.slots?.replace(this.instances.get(instance.id), instance);
+    this.onChange?.(this, this.instances.get(instance.id), instance);
     this.instances.set(instance.id, instance);
     this.revision++;
   }
@@ -174,6 +181,7 @@ export class AppEntry {
   remove(instance: Instance): void {
     this.instanceIndex.replace(this.instances.get(instance.id), undefined);
     this.slots?.replace(this.instances.get(instance.id), undefined);
+    this.onChange?.(this, this.instances.get(instance.id), undefined);
     this.instances.delete(instance.id);
     this.runningSinceMs.delete(instance.id);
     this.storedAsUnreachable.delete(instance.id);

@@ -32,7 +32,7 @@ import { ScopeIndex } from '../model/scope-index.js';
 import { SecretCatalog } from '../model/secret-catalog.js';
 import type { BackendWatch, FailingAgent, OrphanedReservation, ServicesView } from '../model/view.js';
 import { AgentSlots } from './agent-slots.js';
-import { AppEntry } from './app-entry.js';
+import { AppEntry, type InstanceListener } from './app-entry.js';
 import { BackendChanges } from './backend-changes.js';
 import { FixedHostPorts } from './fixed-host-ports.js';
 import { LaunchFailures, launchKeyOf } from './launch-failures.js';
@@ -138,6 +138,8 @@ export class ServicesState implements ServicesView {
   /** The ids of the apps whose backup jobs change once their last instance is gone. */
   stoppingWithBackup: readonly string[] = [];
 
+  constructor(private readonly onInstanceChange?: InstanceListener) {}
+
   appEntry(appId: string): AppEntry | undefined {
     return this.#entries.get(appId);
   }
@@ -156,7 +158,7 @@ export class ServicesState implements ServicesView {
     this.routeOwners.set(id, app.isDeleting ? undefined : app.spec);
     this.backendChanges.appChanged(id);
     const known = this.#entries.get(id);
-    const appEntry = known ?? new AppEntry(app);
+    const appEntry = known ?? new AppEntry(app, this.onInstanceChange);
     if (known === undefined) this.#entries.set(id, appEntry);
     else known.revision++;
     appEntry.app = app;

@@ -34,7 +34,7 @@ import type {
 import type { JobRecord, JobsView } from '../protocol/job-protocol.js';
 import type { ProjectRecord } from '../protocol/project-protocol.js';
 import type { ServicesEvent, StoreOrigin } from '../protocol/protocol.js';
-import type { AppEntry } from '../state/app-entry.js';
+import type { AppEntry, InstanceListener } from '../state/app-entry.js';
 import { isBackupJob } from '../state/backup-jobs.js';
 import { ALL_WORK, type FailedLaunch } from '../state/launch-failures.js';
 import { ServicesState } from '../state/services-state.js';
@@ -100,7 +100,11 @@ export interface ServicesCoreOptions {
 export interface OfferHandler {
   appPreempted(appId: string, agentId: string | undefined): void;
   readonly claims: ClaimHandler;
-  readonly plans: { invalidate(): void; outlookOf(run: ClaimCandidate): RunOutlook };
+  readonly plans: {
+    readonly loads: { readonly instanceChanged: InstanceListener };
+    invalidate(): void;
+    outlookOf(run: ClaimCandidate): RunOutlook;
+  };
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): void;
   rescinded(offerId: string): void;
   restart(hasBudgets?: boolean): void;
@@ -141,7 +145,7 @@ export interface ResizeHandler {
 
 export class ServicesContext {
   readonly options: ServicesCoreOptions;
-  readonly state = new ServicesState();
+  readonly state = new ServicesState((...change) => this.offerManager.plans.loads.instanceChanged(...change));
   readonly outbox = new Outbox();
   readonly timers = new Timers<() => void>();
   /**

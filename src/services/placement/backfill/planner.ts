@@ -1,4 +1,5 @@
 /** Gives waiting work its agents and start times, by the rules of DESIGN.md. Pure; times are Unix ms. */
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { groupBy } from '../../../base/group-by.js';
 import { HOLD_TIMEOUT } from '../../../offers/claims/claim.js';
 import { SCALAR_NAMES } from '../capacity.js';
@@ -17,6 +18,8 @@ const DRIFT_MS = 2_000;
  * only those whose promise would otherwise break.
  */
 const MAX_ATTEMPTS = 3;
+/** How many new agents a plan examines for one task. Successive plans sweep over a larger pool. */
+export const SWEEP_AGENTS = 500;
 
 /** One task, or one gang. */
 export interface Work extends Load {
@@ -46,6 +49,16 @@ interface WaitWindow {
   readonly cutoff?: number | undefined;
 }
 
+/** The progress of a search in a pool of more than `SWEEP_AGENTS`. */
+interface Sweep {
+  /** The agents that the last search examined. */
+  readonly examined: readonly SchedulerAgent[];
+  /** For a gang, the agents seen so far that have room soonest. They may be too few for a slot yet. */
+  readonly soonest: readonly SchedulerAgent[];
+  /** The number of agents that no plan has examined for this work yet. */
+  readonly left: number;
+}
+
 export interface Slot {
   readonly work: Work;
   /** The index of the work in queue order. */
@@ -63,10 +76,13 @@ export interface Slot {
   /** The id of a later run in the queue whose promised start keeps this work from starting earlier. */
   readonly yieldsTo?: string | undefined;
   readonly waitWindow?: WaitWindow | undefined;
+  readonly sweep?: Sweep | undefined;
 }
 
 interface PlanInput {
   readonly now: number;
+  /** The number of earlier plans, which selects the part of a large pool that is examined. */
+  readonly round?: number;
   /** The waiting work, in queue order. */
   readonly work: readonly Work[];
   /** The last plan, without the slots that have launched. */
@@ -83,7 +99,7 @@ interface PlanInput {
   timelineOf(agent: SchedulerAgent): Timeline;
 }
 
-type Place = Pick<Slot, 'agents' | 'notBefore' | 'start' | 'waitWindow'>;
+type Place = Pick<Slot, 'agents' | 'notBefore' | 'start' | 'sweep' | 'waitWindow'>;
 
 /** Whether two work items can delay each other through a quota limit, even on different agents. */
 type SharesLimit = (a: Work, b: Work) => boolean;
@@ -98,7 +114,7 @@ interface Lane {
 const NOWHERE: Place = { agents: [], start: Infinity };
 
 /**
- * Returns a slot for each work item, and the planning cost: the number of eligible agents, summed over all items and
+ * Returns a slot for each work item, and the planning cost: the number of examined agents, summed over all items and
  * attempts.
  */
 export function planWork(input: PlanInput): { readonly slots: readonly Slot[]; readonly cost: number } {
@@ -112,7 +128,7 @@ export function planWork(input: PlanInput): { readonly slots: readonly Slot[]; r
     ideal ??= slots;
     const broken = slots.filter(({ rank, start }) => !kept.has(before[rank]) && isLate(start, before[rank], input.now));
     if (broken.length === 0) {
-      const cost = attempt * input.work.reduce((sum, { agents }) => sum + agents.length, 0);
+      const cost = attempt * slots.reduce((sum, slot) => sum + examinedFor(slot).length, 0);
       return {
         slots: withPromises(
           withYields(slots, ideal, (rank) => kept.has(before[rank]), sharesLimit),
@@ -126,6 +142,11 @@ export function planWork(input: PlanInput): { readonly slots: readonly Slot[]; r
     for (const { rank } of attempt < MAX_ATTEMPTS ? broken : slots)
       if (before[rank]?.promise !== undefined) kept.add(before[rank]);
   }
+}
+
+/** Returns the agents among which the slot was chosen. */
+export function examinedFor({ sweep, work }: Slot): Work['agents'] {
+  return sweep?.examined ?? (work.agents.length > SWEEP_AGENTS ? [] : work.agents);
 }
 
 /** Returns by when the slot's task will be running, if that is known. */
@@ -161,7 +182,7 @@ function matchPrevious({ previous, work: all }: PlanInput, sharesLimit: SharesLi
   const contested = new Rivals(sharesLimit);
   return all.map((work) => {
     const slot = byId.get(work.id)?.shift();
-    const agents = slot?.agents.flatMap(({ id }) => indexOf(work.agents).get(id) ?? []) ?? [];
+    const agents = findIn(work.agents, idsOf(slot?.agents));
     const isSame =
       slot?.work.priority === work.priority &&
       slot.work.durationMs === work.durationMs &&
@@ -241,18 +262,29 @@ class Rivals {
   }
 }
 
-const indexes = new WeakMap<Work['agents'], ReadonlyMap<string, SchedulerAgent>>();
+const indexes = new WeakMap<Work['agents'], ReadonlyMap<string, number>>();
 
-function indexOf(pool: Work['agents']): ReadonlyMap<string, SchedulerAgent> {
-  const known = indexes.get(pool);
-  if (known !== undefined) return known;
-  const index = new Map(pool.map((agent) => [agent.id, agent]));
-  indexes.set(pool, index);
-  return index;
+/** Returns the position of each agent in the pool, by id. */
+export function positionsIn(pool: Work['agents']): ReadonlyMap<string, number> {
+  return getOrInsert(indexes, pool, () => pool.reduce((all, { id }, i) => all.set(id, i), new Map<string, number>()));
+}
+
+function idsOf(agents: Work['agents'] = []): readonly string[] {
+  return agents.map(({ id }) => id);
+}
+
+function findIn(pool: Work['agents'], ids: Iterable<string>): SchedulerAgent[] {
+  return [...ids].flatMap((id) => pool[positionsIn(pool).get(id) ?? pool.length] ?? []);
+}
+
+/** Returns the pool's agents that have these ids, in the pool's order, without scanning the pool. */
+export function selectFrom(pool: Work['agents'], ids: Iterable<string>): Work['agents'] {
+  const positions = positionsIn(pool);
+  return findIn(pool, ids).sort((a, b) => (positions.get(a.id) ?? 0) - (positions.get(b.id) ?? 0));
 }
 
 export function overlaps(pool: Work['agents'], agents: Work['agents']): boolean {
-  const index = indexOf(pool);
+  const index = positionsIn(pool);
   return agents.some(({ id }) => index.has(id));
 }
 
@@ -274,12 +306,13 @@ class Attempt {
       const old = before[rank];
       const isKept = old !== undefined && kept.has(old);
       if (isKept) this.#reserve(old.work, old, -1);
-      let place = work.isBeyondDepth === true ? NOWHERE : this.#place(work, old?.waitWindow);
+      let place = work.isBeyondDepth === true ? NOWHERE : this.#sweep(work, old);
+      const { sweep } = place;
       if (isKept && place.start > Math.max(now, old.start) && this.#fitsFrom(old, old.start + LAUNCH_MS)) place = old;
       const isDue = place.start <= now && (place !== old || this.#fitsFrom(old, now));
       this.#reserve(work, place, 1);
       const { agents, notBefore, start, waitWindow } = place;
-      return { work, rank, agents, start, notBefore, waitWindow, isDue };
+      return { work, rank, agents, start, notBefore, waitWindow, isDue, sweep };
     });
   }
 
@@ -305,9 +338,42 @@ class Attempt {
     if (agents.length > 0) this.#limits.reserve(work, start, start + work.durationMs, count);
   }
 
-  #place(work: Work, waitWindow: WaitWindow | undefined): Place {
+  /**
+   * Places the work. Of a large pool, it examines the agents that are planned, claimed or offered, and the next part of
+   * the others. The previous slot is therefore always a candidate, and a start only improves as the sweep continues.
+   */
+  #sweep(work: Work, old: Slot | undefined): Place {
+    const { now, offered, previous, round = 0 } = this.input;
+    const { agents: pool, claimed, durationMs, nodes } = work;
+    if (pool.length <= SWEEP_AGENTS) return this.#place(work, this.#lanesOf(pool), old?.waitWindow);
+    const size = Math.max(SWEEP_AGENTS, 2 * nodes);
+    const agents = new Set([
+      ...findIn(pool, [...idsOf(old?.agents), ...(claimed?.keys() ?? [])]),
+      ...findIn(pool, offered.keys()).slice(0, size),
+    ]);
+    // A due slot does not follow the sweep, because it waits for the offers of its agents.
+    const due = old?.isDue && old.sweep ? this.#search(work, this.#lanesOf([...agents]), now) : NOWHERE;
+    if (due !== NOWHERE) {
+      const examined = [...new Set([...due.agents, ...(old?.sweep?.examined ?? [])])].slice(0, 2 * size);
+      return { ...due, sweep: { examined, soonest: [], left: pool.length } };
+    }
+    const known = [...(old?.sweep?.soonest ?? []), ...previous.flatMap((slot) => slot.agents)];
+    const first = (round * size) % pool.length;
+    const next = [...pool.slice(first, first + size), ...pool.slice(0, Math.max(0, first + size - pool.length))];
+    const examined = [...new Set([...agents, ...findIn(pool, idsOf(known)), ...next])];
+    const lanes = this.#lanesOf(examined);
+    const soonest = (nodes === 1 ? [] : lanes)
+      .map(({ agent, timeline }) => ({ agent, start: timeline.earliest(work, durationMs, now, Infinity) }))
+      .filter(({ agent, start }) => start < Infinity && this.#mayStart(work, agent, start))
+      .sort((a, b) => a.start - b.start)
+      .slice(0, nodes)
+      .map(({ agent }) => agent);
+    const left = Math.max(0, (old?.sweep?.left ?? pool.length) - size);
+    return { ...this.#place(work, lanes, old?.waitWindow), sweep: { examined, soonest, left } };
+  }
+
+  #place(work: Work, lanes: readonly Lane[], waitWindow: WaitWindow | undefined): Place {
     const { now } = this.input;
-    const lanes = this.#lanesOf(work.agents);
     const known = this.#search(work, lanes, now + UNLIMITED_MS / 2);
     if (known !== NOWHERE) return known;
     const isOver = waitWindow !== undefined && now >= waitWindow.until;
