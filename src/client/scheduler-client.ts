@@ -22,6 +22,7 @@ import {
 } from '../wire/acknowledgement-batches.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import * as scheduler from '../wire/gen/scheduler.js';
+import { OFFER_REQUESTS_HEADER } from '../wire/offer-requests.js';
 import { TASK_DIGESTS_HEADER } from '../wire/task-digests.js';
 import { CallPipeline, type PipelinedResponse } from './call-pipeline.js';
 import { FailoverDetector } from './failover-detector.js';
@@ -38,6 +39,8 @@ export interface SchedulerClientOptions extends Omit<LeaderRouteOptions, 'master
   /** If `id` is set, this client takes over that existing framework. */
   readonly framework: mesos.FrameworkInfo;
   readonly suppressedRoles?: readonly string[] | undefined;
+  /** Suppresses all roles in every subscription, so that no offer arrives before `revive`. */
+  readonly subscribesSuppressed?: boolean | undefined;
   readonly offerConstraints?: scheduler.OfferConstraints | undefined;
   /** Wire format. Defaults to protobuf. */
   readonly format?: MessageFormat | undefined;
@@ -67,6 +70,7 @@ interface Stream {
   readonly headers: Readonly<Record<string, string>>;
   readonly address: Address;
   readonly hasTaskDigests: boolean;
+  readonly hasOfferRequests: boolean;
   readonly hasAcknowledgementBatches: boolean;
   readonly pipeline: CallPipeline;
   readonly failoverDetector: FailoverDetector | undefined;
@@ -144,6 +148,11 @@ export class SchedulerClient {
 
   get hasTaskDigests(): boolean {
     return this.#stream?.hasTaskDigests === true;
+  }
+
+  /** Whether the master serves offer requests (docs/protocol.md#offer-requests). */
+  get hasOfferRequests(): boolean {
+    return this.#stream?.hasOfferRequests === true;
   }
 
   /** The last known leader. */
@@ -299,7 +308,7 @@ export class SchedulerClient {
     await this.call({ type: 'MESSAGE', message: { agent_id: agentId, executor_id: executorId, data } });
   }
 
-  /** Sends resource hints, which the hierarchical allocator ignores. */
+  /** Sends offer requests or offer budgets. The master ignores other resource hints. */
   async request(requests: readonly mesos.Request[]): Promise<void> {
     await this.call({ type: 'REQUEST', request: { requests: [...requests] } });
   }
@@ -400,6 +409,7 @@ export class SchedulerClient {
       headers: { ...mediaHeaders(this.#format), 'Mesos-Stream-Id': id },
       address,
       hasAcknowledgementBatches: headers[ACKNOWLEDGEMENT_BATCHES_HEADER] === '1',
+      hasOfferRequests: headers[OFFER_REQUESTS_HEADER] === '1',
       hasTaskDigests: headers[TASK_DIGESTS_HEADER] === '1',
       pipeline,
       failoverDetector,
@@ -418,7 +428,7 @@ export class SchedulerClient {
       framework_id: this.#framework.id,
       subscribe: {
         framework_info: this.#framework,
-        suppressed_roles: [...this.#suppressed],
+        suppressed_roles: [...(this.#options.subscribesSuppressed === true ? this.roles : this.#suppressed)],
         offer_constraints: this.#constraints,
       },
     };

@@ -1,6 +1,6 @@
 /**
  * Builds task digests, which are compact reconciliation responses. They travel in MESSAGE events, because the v1 schema
- * is fixed and they must stay in order with status updates. An empty agent id marks a digest. Executors cannot forge
+ * is fixed and they must stay in order with status updates. Empty ids mark a digest. Executors cannot forge
  * one, because the master fills in the agent id of their messages.
  */
 import type { Rejection } from '../base/rejection.js';
@@ -35,7 +35,11 @@ export function taskDigestToEvent(digest: TaskDigest): scheduler.Event {
   return { type: 'MESSAGE', message: { agent_id: { value: '' }, executor_id: { value: '' }, data } };
 }
 
-/** Decodes the task digest in a MESSAGE event. Returns undefined for an ordinary executor message. */
-export function parseTaskDigest({ agent_id, data }: scheduler.Event_Message): TaskDigest | Rejection | undefined {
-  return agent_id.value === '' ? decodeProtobuf(TaskDigest, data) : undefined;
+/** Decodes the task digest in a MESSAGE event. Returns undefined for any other message. */
+export function parseTaskDigest({
+  agent_id,
+  data,
+  executor_id,
+}: scheduler.Event_Message): TaskDigest | Rejection | undefined {
+  return agent_id.value === '' && executor_id.value === '' ? decodeProtobuf(TaskDigest, data) : undefined;
 }

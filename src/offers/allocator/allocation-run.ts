@@ -10,7 +10,7 @@
 import type { Random } from '../../base/random.js';
 import { Resources } from '../resources/resources.js';
 import type { OfferDecision } from './allocator.js';
-import type { AgentState, FrameworkRoleClient, RoleNode } from './allocator-state.js';
+import type { AgentState, FrameworkRoleClient, RequestMatcher, RoleNode } from './allocator-state.js';
 import {
   findAgentClientMismatch,
   findOfferBlocker,
@@ -19,12 +19,12 @@ import {
   resourcesVisibleToClient,
 } from './eligibility.js';
 import type { Ledger } from './ledger.js';
-import type { MinAllocatable } from './min-allocatable.js';
+import { isAllocatable, type MinAllocatable } from './min-allocatable.js';
 import { type FractionContext, limitToOfferFraction } from './offer-fraction.js';
 import { CategorizedQuantitiesBuffer } from './quantities.js';
 import type { AllocationRunQuotaState } from './quota-run.js';
 import type { RoleOrder } from './role-order.js';
-import { shrinkQuotaResources, shrinkScalars } from './shrink.js';
+import { CONSTANT_RANDOM, shrinkQuotaResources, shrinkScalars } from './shrink.js';
 import type { SorterRandom } from './weighted-draw.js';
 
 export interface RunContext {
@@ -49,6 +49,9 @@ const TRAITS_COST = 30;
 /** Approximate cost of an offer, in agent-client pairs. Most of it is the caller building the message. */
 const OFFER_COST = 200;
 
+/** Number of offer requests that an offer is compared with at the cost of one agent-client pair. */
+const REQUESTS_PER_COST_UNIT = 16;
+
 /** The resolution at which the loads of agents are compared. */
 const LOAD_STEPS = 2 ** 20;
 
@@ -58,6 +61,8 @@ export class AllocationRun {
   #position = 0;
   #isSorted = false;
   #cost = 0;
+  /** Whether the agent that is being visited may match an offer request. */
+  #servesRequests = false;
   #offers: OfferDecision[] = [];
   /** Offer decisions not yet returned to the caller: agent slot -> client slot -> tagged resources. */
   readonly #held = new Map<number, Map<number, Resources>>();
@@ -96,6 +101,28 @@ export class AllocationRun {
     this.#orderForBudgets();
     while (!this.#isDone && this.#cost < budget) this.#visitNext();
     return { offers: this.#offers, done: this.#isDone };
+  }
+
+  /** Takes an agent that the search of an offer request has found through both stages. This adds to `offers` and `cost`. */
+  visit(agent: AgentState): void {
+    this.#servesRequests = true;
+    this.context.sorterRandom?.beginVisit();
+    this.#serveGuarantees(agent);
+    this.#serveFairShare(agent);
+    this.#flush(agent);
+  }
+
+  get offers(): readonly OfferDecision[] {
+    return this.#offers;
+  }
+
+  get cost(): number {
+    return this.#cost;
+  }
+
+  /** Returns what quota allows in a requested offer, by name index. Undefined if no role has quota. */
+  allowanceOf({ borrows, role }: FrameworkRoleClient): Float64Array | undefined {
+    return this.quota?.allowance(role, borrows);
   }
 
   /** Replaces the quota state for the remaining slices. */
@@ -154,6 +181,8 @@ export class AllocationRun {
     const agent = this.context.ledger.agents[this.#agentSlots[this.#position++] ?? -1];
     this.#cost++;
     if (agent === undefined) return;
+    this.context.ledger.agentVisits++;
+    this.#servesRequests = agent.changedAt > this.context.ledger.changes.swept;
     if (agent.active && agent.whitelisted) {
       this.context.sorterRandom?.beginVisit();
       if (!agent.isDescribed) this.#cost += TRAITS_COST;
@@ -175,9 +204,15 @@ export class AllocationRun {
     }
   }
 
-  #emit(agent: AgentState, client: FrameworkRoleClient, resources: Resources): void {
+  #emit(agent: AgentState, client: FrameworkRoleClient, resources: Resources, requestId?: number): void {
     this.#cost += OFFER_COST;
-    const decision = { frameworkId: client.frameworkId, agentId: agent.id, role: client.role.path, resources };
+    const decision = {
+      frameworkId: client.frameworkId,
+      agentId: agent.id,
+      role: client.role.path,
+      resources,
+      requestId,
+    };
     const lent = client.borrows ? this.#lent.get(client) : undefined;
     if (lent !== undefined) this.#lent.delete(client);
     this.#offers.push(lent === undefined ? decision : { ...decision, lent });
@@ -207,10 +242,16 @@ export class AllocationRun {
       const client = this.context.ledger.clients[slot];
       const visible = client === undefined ? undefined : this.#visibleOrSkip(agent, client);
       if (client === undefined || visible === undefined) continue;
-      this.#offerGuarantee(agent, client, visible, { wanted, quota });
+      if (client.requests === undefined) this.#offerGuarantee(agent, client, visible, { wanted, quota });
+      else if (this.#hasAnyOf(visible, wanted)) this.#offerRequested(agent, client, client.requests, visible);
       wanted = quota.findWanted(role);
       if (wanted === undefined || agent.available.isEmpty) return;
     }
+  }
+
+  #hasAnyOf(visible: Resources, wanted: Float64Array): boolean {
+    const { quotaScalars } = this.#offerAmounts.take(visible);
+    return wanted.some((milli, index) => milli > 0 && quotaScalars.get(index) > 0);
   }
 
   #offerGuarantee(
@@ -248,7 +289,7 @@ export class AllocationRun {
   #serveFairShare(agent: AgentState): void {
     if (agent.available.isEmpty) return;
     const { ledger, roleOrder, minimum } = this.context;
-    if (agent.skipsAll(ledger.openClients) && !this.#held.has(agent.slot)) return;
+    if (!this.#servesRequests && agent.skipsAll(ledger.openClients) && !this.#held.has(agent.slot)) return;
     const isPlain = this.quota !== undefined && agent.traits(minimum).isPlain;
     if (isPlain && this.quota?.isSpent === true) return;
     roleOrder.begin();
@@ -269,7 +310,8 @@ export class AllocationRun {
       const client = clients[slot];
       const visible = client === undefined ? undefined : this.#visibleOrSkip(agent, client);
       if (client === undefined || visible === undefined) continue;
-      this.#offerShare(agent, client, visible);
+      if (client.requests === undefined) this.#offerShare(agent, client, visible);
+      else this.#offerRequested(agent, client, client.requests, visible);
       if (agent.available.isEmpty) return;
     }
   }
@@ -293,6 +335,28 @@ export class AllocationRun {
 
   // Helpers shared by both stages.
 
+  /** Offers at once what both stages would, if that matches a request. A request's minimum applies to the whole offer. */
+  #offerRequested(agent: AgentState, client: FrameworkRoleClient, requests: RequestMatcher, visible: Resources): void {
+    const { ledger, minimum } = this.context;
+    const { quota } = this;
+    const within = (resources: Resources, borrows: boolean) =>
+      quota ? shrinkQuotaResources(resources, quota.allowance(client.role, borrows), ledger.names) : resources;
+    // The search has tested the same offer, so no choice among disks may be random.
+    const fraction = { ...this.#fractionContext, random: CONSTANT_RANDOM };
+    const offer = within(limitToOfferFraction(fraction, { agent, client }, visible, Resources.empty), client.borrows);
+    if (!isAllocatable(offer, client.minAllocatable ?? minimum)) return;
+    this.#cost += requests.size / REQUESTS_PER_COST_UNIT;
+    const request = requests.match(agent, offer);
+    if (request === undefined) return;
+    request.count--;
+    const ordinary = client.borrows ? within(offer, false) : offer;
+    if (ordinary !== offer) this.#lent.set(client, offer.subtract(ordinary).allocatedTo(client.role.path));
+    ledger.charge(agent, client, offer);
+    ledger.countNewOffer(client);
+    this.#emit(agent, client, offer.allocatedTo(client.role.path), request.id);
+    quota?.onOffered(this.#offerAmounts.take(offer).quotaScalars, 1);
+  }
+
   /** Whether the client is below its offer limit, or has a stage 1 offer on this agent that may still grow. */
   #mayOffer(agent: AgentState, clientSlot: number): boolean {
     return this.context.ledger.isOpen(clientSlot) || this.#held.get(agent.slot)?.has(clientSlot) === true;
@@ -311,6 +375,10 @@ export class AllocationRun {
   #visibleOrSkip(agent: AgentState, client: FrameworkRoleClient): Resources | undefined {
     this.#cost++;
     const traits = agent.traits(this.context.minimum);
+    if (client.requests !== undefined) {
+      const isEligible = this.#servesRequests && findAgentClientMismatch(agent, client) === undefined;
+      return isEligible ? resourcesVisibleToClient(agent, client, traits, undefined) : undefined;
+    }
     let visible: Resources | undefined;
     if (findAgentClientMismatch(agent, client) === undefined) {
       const offeredShared = traits.hasShared ? this.#offeredShared.get(agent.slot) : undefined;

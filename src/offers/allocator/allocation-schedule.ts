@@ -76,6 +76,12 @@ export class AllocationSchedule {
     this.#makeUrgentDue(nowMs);
   }
 
+  /** Requests a run without agents and without delay, in which the allocator searches for requested offers. */
+  requestSearch(nowMs: number): void {
+    this.#due ??= new Set();
+    this.#dueMs ??= nowMs;
+  }
+
   /**
    * Requests a run over all agents at the first interval boundary after `nowMs` and not before `notBeforeMs`, such as a
    * filter's expiry.

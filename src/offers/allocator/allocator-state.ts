@@ -130,6 +130,13 @@ export class RoleNode {
   }
 }
 
+/** The offer requests of a client. */
+export interface RequestMatcher {
+  readonly size: number;
+  /** Returns the request that an offer of these untagged resources would count against, if any. */
+  match(agent: AgentState, offer: Resources): { readonly id: number; count: number } | undefined;
+}
+
 const NO_OUTCOMES = new Uint8Array(0);
 
 export class FrameworkRoleClient {
@@ -155,6 +162,8 @@ export class FrameworkRoleClient {
   reclaims = false;
   /** The framework's minimum offer size for this role. Undefined selects the cluster default. */
   minAllocatable: MinAllocatable | undefined;
+  /** While this is set, runs offer the client only what matches a request, and ignore its filters and skip bits. */
+  requests: RequestMatcher | undefined;
   #constraints: AgentPredicate | undefined;
   /** Cached constraint results by agent slot: 0 unknown, 1 match, 2 no match. */
   #constraintOutcome = NO_OUTCOMES;
@@ -255,6 +264,8 @@ export class AgentState {
   demands = 0;
   /** True if allocations exceed `total`. `available` must then be recomputed on every release. */
   overcommitted = false;
+  /** The number of its last change in `AgentChanges`. */
+  changedAt = 0;
 
   // Skip bits by client slot. A set bit means that no part of `#skipBitsFor` can be offered to the client until the
   // client or the agent changes.

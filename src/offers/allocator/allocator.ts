@@ -12,6 +12,7 @@ import type * as wire from '../../wire/gen/allocator.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
 import type { OfferBudget } from '../../wire/offer-budget.js';
+import type { OfferRequestReport, OfferRequestUpdate } from '../../wire/offer-requests.js';
 import type { AllocatorClaims, ClaimRescind } from '../claims/types.js';
 import type { ExplainMasterState, ExplainQuery, ExplainResult, IncrementalExplain } from '../explain/types.js';
 import type { Resources } from '../resources/resources.js';
@@ -68,6 +69,14 @@ export interface OfferDecision {
   readonly claim?: 'ready' | 'backfill';
   /** The part of `resources` that is lent from unused quota guarantees. Only borrower tasks may use it. */
   readonly lent?: Resources | undefined;
+  /** The offer request that the offer counts against. */
+  readonly requestId?: number | undefined;
+}
+
+/** The report on an update of offer requests. */
+export interface ReportDecision {
+  readonly frameworkId: string;
+  readonly report: OfferRequestReport;
 }
 
 /** An inverse offer to make, asking a framework to vacate an agent before maintenance. */
@@ -88,6 +97,8 @@ export interface AllocationResult {
   readonly rescinds?: readonly ClaimRescind[];
   /** True if the budget ran out before the run finished. Call `allocate` again with the same arguments. */
   readonly more: boolean;
+  /** True if the run has finished before the searches of offer requests. The next run, over any agents, continues them. */
+  readonly hasSearches?: boolean;
 }
 
 export interface AllocatorLending {
@@ -106,7 +117,22 @@ export interface AllocatorLending {
   selectDue<B>(borrowers: Iterable<B>, resourcesOf: (borrower: B) => Resources, terminating: Resources): B[];
 }
 
+/** Offer requests (docs/protocol.md#offer-requests). Any run serves updates, and one over all agents also standing requests. */
+export interface AllocatorRequests {
+  /** Returns why the updates, which are for different roles, cannot be applied. */
+  check(frameworkId: string, updates: readonly OfferRequestUpdate[]): Rejection | undefined;
+  /** Applies an update that has passed `check`. The role gets only requested offers until `untilMs`. */
+  update(frameworkId: string, update: OfferRequestUpdate, untilMs: number): void;
+  /** Whether the role gets only requested offers. */
+  has(frameworkId: string, role: string): boolean;
+  /** Returns the reports that are due. Send them after the offers that `allocate` has returned so far. */
+  takeReports(): readonly ReportDecision[];
+  /** Running totals: the agents that runs and searches have examined, and the far cheaper steps in the index by load. */
+  readonly work: { readonly agentsExamined: number; readonly indexSteps: number };
+}
+
 export interface Allocator {
+  readonly requests: AllocatorRequests;
   readonly claims: AllocatorClaims;
   readonly lending: AllocatorLending;
   readonly sharing: AllocatorSharing;
@@ -165,13 +191,14 @@ export interface Allocator {
   /**
    * Releases resources. `allocated` is true if they were in use, and false if only offered. `refuse` installs a filter
    * that blocks offers of any subset of `resources` to this framework and role on this agent until `refuse.untilMs`.
-   * `refuse.decline` is stored only for `explain`.
+   * `refuse.decline` is stored only for `explain`. With `requestId`, the filter applies only to that offer request.
    */
   recoverResources(recovered: {
     readonly frameworkId: string;
     readonly agentId: string;
     readonly resources: Resources;
     readonly allocated: boolean;
+    readonly requestId?: number | undefined;
     readonly refuse?: { readonly untilMs: number; readonly decline?: DeclineRecord | undefined } | undefined;
   }): void;
 

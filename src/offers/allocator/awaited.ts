@@ -47,6 +47,7 @@ function wouldTake(context: OfferDemandContext, client: FrameworkRoleClient, { a
   const part = limitToOfferFraction(split, { agent, client }, visible, Resources.empty);
   const offer = withinLimits(context, client, part, resources);
   if (!isAllocatable(offer, client.minAllocatable ?? minimum)) return false;
+  if (client.requests !== undefined) return client.requests.match(agent, offer) !== undefined;
   // A run checks filters against both the visible and the offered resources. Checking the smaller set suffices, because
   // a filter also blocks subsets.
   return filters.findBlocking(client.slot, agent.slot, offer, nowMs) === undefined;

@@ -8,7 +8,7 @@
 
 import { assert, assertPresent } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
-import { type Random, seededRandom } from '../../base/random.js';
+import { seededRandom } from '../../base/random.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as wire from '../../wire/gen/allocator.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -28,7 +28,7 @@ import { toMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
 import { Sharing } from '../sharing/sharing.js';
 import { Tenants } from '../sharing/tenant.js';
-import { AllocationRun, candidateSlots } from './allocation-run.js';
+import { AllocationRun, candidateSlots, type RunContext } from './allocation-run.js';
 import type {
   AllocationResult,
   Allocator,
@@ -46,7 +46,8 @@ import { InverseOffers } from './inverse-offers.js';
 import { Ledger } from './ledger.js';
 import { type MinAllocatable, toMinAllocatable } from './min-allocatable.js';
 import { AllocationRunQuotaState } from './quota-run.js';
-import { DrfRoleOrder, RandomRoleOrder, type RoleOrder } from './role-order.js';
+import { RequestTable } from './requests/request-table.js';
+import { DrfRoleOrder, RandomRoleOrder } from './role-order.js';
 import { describeRoles, totalScalarsByName, unusedScalarsByName } from './role-usage.js';
 import { takeSnapshot } from './snapshot.js';
 import { SorterRandom } from './weighted-draw.js';
@@ -58,6 +59,9 @@ export function createAllocator(options: AllocatorOptions): Allocator {
 /** Approximate cost of removing an expired filter from its heap, list and bucket, in agent-client pairs. */
 const FILTER_EXPIRY_COST = 8;
 
+/** Of this many slices that the searches of offer requests fill, one also continues the run. */
+const MAX_SEARCH_SLICES = 16;
+
 const NOTHING: AllocationResult = { offers: [], inverseOffers: [], more: false };
 
 /** The `Allocator` implementation, exported so that subclasses can observe its calls. */
@@ -65,11 +69,10 @@ export class HierarchicalAllocator implements Allocator {
   readonly claims: ClaimTable;
   readonly lending: Allocator['lending'];
   readonly sharing: Sharing;
-  readonly #random: Random;
-  readonly #sorterRandom: SorterRandom | undefined;
+  readonly requests: RequestTable;
   readonly #ledger: Ledger;
   readonly #minimum: MinAllocatable;
-  readonly #roleOrder: RoleOrder;
+  readonly #runContext: RunContext;
   readonly #inverseOffers = new InverseOffers();
   #whitelist: ReadonlySet<string> | null = null;
   #paused = false;
@@ -81,11 +84,11 @@ export class HierarchicalAllocator implements Allocator {
   /** Whether the run's quota state must be recomputed before the next slice. */
   #isQuotaOfRunStale = false;
   #runs = 0;
+  #searchSlices = 0;
 
   constructor(private readonly options: AllocatorOptions) {
-    this.#random = seededRandom(options.seed);
     const sorterRandom = new SorterRandom(options.seed);
-    if (options.roleSorter === 'random' || options.frameworkSorter === 'random') this.#sorterRandom = sorterRandom;
+    const isRandom = options.roleSorter === 'random' || options.frameworkSorter === 'random';
     this.#minimum = toMinAllocatable(options.minAllocatable);
     this.#ledger = new Ledger({ ...options, random: sorterRandom, minimum: this.#minimum });
     const [ledger, minimum, tenants] = [this.#ledger, this.#minimum, new Tenants(this.#ledger)];
@@ -93,10 +96,20 @@ export class HierarchicalAllocator implements Allocator {
     const { maxOfferFraction } = options;
     this.sharing = new Sharing({ ledger, claims: this.claims, minimum, maxOfferFraction }, tenants);
     this.lending = this.#ledger.lending;
-    this.#roleOrder =
+    const roleOrder =
       options.roleSorter === 'drf'
         ? new DrfRoleOrder(this.#ledger.tree)
         : new RandomRoleOrder(this.#ledger.tree, sorterRandom);
+    const random = seededRandom(options.seed);
+    this.#runContext = {
+      ledger,
+      roleOrder,
+      minimum,
+      random,
+      sorterRandom: isRandom ? sorterRandom : undefined,
+      maxOfferFraction,
+    };
+    this.requests = new RequestTable(this.#runContext, (frameworkId) => this.#dropHeld({ frameworkId }));
   }
 
   // Frameworks.
@@ -125,6 +138,7 @@ export class HierarchicalAllocator implements Allocator {
     this.#dropHeld({ frameworkId });
     for (const role of framework.roles) this.claims.releaseRole(frameworkId, role);
     this.sharing.onRolesChanged(frameworkId, undefined);
+    this.requests.removeFramework(frameworkId);
     const clients = [...this.#ledger.clientsOf(framework)];
     this.#ledger.frameworks.delete(frameworkId);
     this.#inverseOffers.forgetFramework(frameworkId);
@@ -139,6 +153,7 @@ export class HierarchicalAllocator implements Allocator {
     const framework = this.#getFramework(frameworkId);
     this.#dropHeld({ frameworkId });
     framework.active = false;
+    this.requests.removeFramework(frameworkId);
     this.claims.revalidate(frameworkId);
     this.#inverseOffers.dropFilters(frameworkId);
     for (const client of this.#ledger.clientsOf(framework)) {
@@ -178,17 +193,23 @@ export class HierarchicalAllocator implements Allocator {
     // Remove old roles after adding new ones, so that a shared parent is not pruned and keeps its allocation count.
     for (const client of former) {
       if (state.roles.has(client.role.path)) continue;
+      this.requests.close(client);
       this.#ledger.updateActivity(client);
       this.#ledger.filters.removeClient(client.slot);
       this.#ledger.removeClientIfUnused(client);
     }
+    this.requests.onEligibilityChanged(state.id);
     this.claims.revalidate(state.id);
   }
 
   suppressRoles(frameworkId: string, roles: readonly string[]): void {
     const framework = this.#getFramework(frameworkId);
     this.#dropHeld({ frameworkId });
-    for (const role of roles.length === 0 ? framework.roles : roles) framework.suppressedRoles.add(role);
+    for (const role of roles.length === 0 ? framework.roles : roles) {
+      framework.suppressedRoles.add(role);
+      const client = this.#ledger.findClient(frameworkId, role);
+      if (client !== undefined) this.requests.clear(client);
+    }
     for (const client of this.#ledger.clientsOf(framework)) this.#ledger.updateActivity(client);
     this.claims.revalidate(frameworkId);
   }
@@ -250,6 +271,7 @@ export class HierarchicalAllocator implements Allocator {
     this.sharing.onAgentRemoved(agent);
     this.claims.onAgentLost(agent);
     this.#ledger.removeAgent(agent);
+    this.requests.removeFiltersOn(agent);
     this.#isQuotaOfRunStale = true;
     this.#inverseOffers.update(agentId, undefined);
   }
@@ -259,8 +281,10 @@ export class HierarchicalAllocator implements Allocator {
     const ledger = this.#ledger;
     this.#dropHeld(change.total === undefined ? { agentSlot: agent.slot } : {});
     this.#isQuotaOfRunStale = true;
-    if (change.info !== undefined && !sameAttributes(agent.info.attributes ?? [], change.info.attributes ?? []))
+    if (change.info !== undefined && !sameAttributes(agent.info.attributes ?? [], change.info.attributes ?? [])) {
       ledger.filters.removeAgent(agent.slot, ledger.clients.length);
+      this.requests.removeFiltersOn(agent);
+    }
     this.sharing.suspend(agent);
     if (change.total !== undefined) ledger.changeTotal(agent, change.total);
     this.#applyAgentInfo(agent, change.info ?? agent.info, change.capabilities);
@@ -306,6 +330,7 @@ export class HierarchicalAllocator implements Allocator {
 
   updateTeams(names: ReadonlySet<string>): void {
     this.#ledger.setTeams(names);
+    this.requests.onEligibilityChanged();
     this.claims.revalidate();
   }
 
@@ -372,9 +397,11 @@ export class HierarchicalAllocator implements Allocator {
         'a framework that returns resources must be tracked under their role',
       );
       // Add the filter first, because the release may delete the client of a removed framework, which needs no filter.
-      const refuse = recovered.refuse;
-      if (refuse !== undefined && this.#ledger.frameworks.get(frameworkId)?.roles.has(role) === true)
-        this.#ledger.filters.add(client.slot, agent.slot, part.unallocated(), refuse.untilMs, refuse.decline);
+      const { refuse, requestId } = recovered;
+      const owner = requestId === undefined ? client : this.requests.findRequest(client, requestId);
+      const { filters } = requestId === undefined ? this.#ledger : this.requests;
+      if (refuse && owner && this.#ledger.frameworks.get(frameworkId)?.roles.has(role) === true)
+        filters.add(owner.slot, agent.slot, part.unallocated(), refuse.untilMs, refuse.decline);
       this.#ledger.release(agent, client, part, recovered.allocated);
     }
   }
@@ -442,12 +469,27 @@ export class HierarchicalAllocator implements Allocator {
 
   #runSlice(nowMs: number, limit: number): AllocationResult {
     this.#ledger.expireBudgets(nowMs);
+    this.requests.expire(nowMs);
     this.#run ??= this.#startRun();
-    if (this.#run === undefined) return this.#finishRun([], nowMs);
+    const found = this.#search(limit);
+    if (this.#run === undefined) return this.#finishRun(found.offers, nowMs);
+    // The run waits for searches that are making offers, because its order ignores which agents they prefer.
+    const isSearching = found.offers.length > 0 && this.requests.hasSearches;
+    if (isSearching && ++this.#searchSlices % MAX_SEARCH_SLICES !== 0)
+      return { offers: found.offers, inverseOffers: [], more: true };
     if (this.#isQuotaOfRunStale) this.#run.takeQuota(this.#quotaRun());
     this.#isQuotaOfRunStale = false;
-    const { offers, done } = this.#run.step(limit);
-    return done ? this.#finishRun(offers, nowMs) : { offers, inverseOffers: [], more: true };
+    const slice = this.#run.step(Math.max(limit / 4, limit - found.cost));
+    const offers = found.offers.concat(slice.offers);
+    return slice.done ? this.#finishRun(offers, nowMs) : { offers, inverseOffers: [], more: true };
+  }
+
+  #search(limit: number): { readonly offers: AllocationResult['offers']; readonly cost: number } {
+    if (!this.requests.hasSearches) return { offers: [], cost: 0 };
+    const run = new AllocationRun(this.#runContext, new Int32Array(0), this.#quotaRun());
+    const cost = this.requests.search(run, limit);
+    if (run.offers.length > 0) this.#isQuotaOfRunStale = true;
+    return { offers: run.offers, cost };
   }
 
   #finishRun(offers: AllocationResult['offers'], nowMs: number): AllocationResult {
@@ -455,7 +497,7 @@ export class HierarchicalAllocator implements Allocator {
     this.#run = undefined;
     this.#runAgentIds = undefined;
     this.#isRunOpen = false;
-    return { offers, inverseOffers, more: false };
+    return { offers, inverseOffers, more: false, ...(this.requests.hasSearches && { hasSearches: true }) };
   }
 
   explain(query: ExplainQuery, now: Instant, masterState: ExplainMasterState = NO_MASTER_STATE): ExplainResult {
@@ -509,20 +551,16 @@ export class HierarchicalAllocator implements Allocator {
     return this.#runs;
   }
 
-  /** Returns undefined if no agent has free resources. Such a run still counts, and still makes inverse offers. */
+  /** Returns undefined if there is no agent to visit. Such a run still counts, and still makes inverse offers. */
   #startRun(): AllocationRun | undefined {
     this.#runs++;
+    if (this.#runAgentIds === undefined) this.requests.sweep();
     this.#isQuotaOfRunStale = false;
     if (this.#ledger.freeAgents.size === 0) return undefined;
-    const context = {
-      ledger: this.#ledger,
-      roleOrder: this.#roleOrder,
-      minimum: this.#minimum,
-      random: this.#random,
-      sorterRandom: this.#sorterRandom,
-      maxOfferFraction: this.options.maxOfferFraction,
-    };
-    return new AllocationRun(context, candidateSlots(this.#ledger, this.#runAgentIds), this.#quotaRun());
+    // The sweep covers all agents for the clients with requests.
+    const isSwept = this.#runAgentIds === undefined && !this.requests.isEmpty;
+    if (isSwept && this.#ledger.openClients.every((word) => word === 0)) return undefined;
+    return new AllocationRun(this.#runContext, candidateSlots(this.#ledger, this.#runAgentIds), this.#quotaRun());
   }
 
   /**
@@ -541,7 +579,8 @@ export class HierarchicalAllocator implements Allocator {
   #dropExpiredFilters(nowMs: number, limit: number): boolean {
     const { agents, filters } = this.#ledger;
     const maxFilters = Math.ceil(limit / FILTER_EXPIRY_COST);
-    return filters.expire(nowMs, (client, agent) => agents[agent]?.clearSkipped(client), maxFilters);
+    const isDone = filters.expire(nowMs, (client, agent) => agents[agent]?.clearSkipped(client), maxFilters);
+    return isDone && this.requests.expireFilters(nowMs, maxFilters);
   }
 
   #admitRole(framework: FrameworkState, role: string) {
@@ -576,6 +615,7 @@ export class HierarchicalAllocator implements Allocator {
 
   #applyAgentInfo(agent: AgentState, info: mesos.AgentInfo, capabilities?: AllocatorAgent['capabilities']): void {
     agent.info = info;
+    this.requests.onAgentDescribed(agent);
     this.#ledger.setAgentFlags(agent, { whitelisted: this.#isWhitelisted(info) });
     if (capabilities !== undefined) agent.capabilityBits = agentCapabilityBits(capabilities);
     agent.demands = agentDemands(agent, this.options);

@@ -11,7 +11,14 @@ import { AssertionError, assert, assertPresent } from '../../base/assert.js';
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { Resources } from '../resources/resources.js';
-import { AgentState, FrameworkRoleClient, type FrameworkState, type RoleNode } from './allocator-state.js';
+import { AgentChanges } from './agent-changes.js';
+import {
+  AgentState,
+  FrameworkRoleClient,
+  type FrameworkState,
+  type RequestMatcher,
+  type RoleNode,
+} from './allocator-state.js';
 import { Lending } from './lending.js';
 import type { MinAllocatable } from './min-allocatable.js';
 import {
@@ -58,7 +65,10 @@ export class Ledger {
   readonly clients: (FrameworkRoleClient | undefined)[] = [];
   /** Slots of the active, whitelisted agents that have free resources. */
   readonly freeAgents = new SlotSet();
-  /** Bit set of the clients for which `isOpen` holds. */
+  readonly changes = new AgentChanges();
+  /** The number of agents that runs have visited, apart from those that searches have found. */
+  agentVisits = 0;
+  /** Bit set of the clients for which `isOpen` holds and that have no offer requests. */
   openClients = new Uint32Array(2);
   /** Active clients whose framework has no outstanding offer under any role. */
   readonly waitingClients = new Set<FrameworkRoleClient>();
@@ -67,6 +77,7 @@ export class Ledger {
 
   /** The offer budget of each client that has one: the number of offers left, and the expiry time. */
   readonly #budgets = new Map<FrameworkRoleClient, Budget>();
+  readonly #open = new SlotSet();
   readonly #shares: ShareTable;
   readonly #measure: CategorizedQuantitiesBuffer;
   readonly #change: CategorizedQuantitiesBuffer;
@@ -195,6 +206,12 @@ export class Ledger {
     return isCrossed;
   }
 
+  setRequests(client: FrameworkRoleClient, requests: RequestMatcher | undefined): void {
+    client.requests = requests;
+    this.clearSkipBits(client);
+    this.#updateOpenState(client, this.frameworks.get(client.frameworkId)?.offers ?? 0);
+  }
+
   /** Returns whether the client has or had a budget. */
   setBudget(client: FrameworkRoleClient, budget: Budget | undefined): boolean {
     const isLimited = budget !== undefined || this.#budgets.has(client);
@@ -222,7 +239,7 @@ export class Ledger {
 
   /** Whether the client is active and within its budget, and its framework is below the offer limit. */
   isOpen(clientSlot: number): boolean {
-    return ((this.openClients[clientSlot >>> 5] ?? 0) & (1 << (clientSlot & 31))) !== 0;
+    return this.#open.has(clientSlot);
   }
 
   /** Deletes the client if it holds no resources and its framework is not subscribed to the role. */
@@ -281,6 +298,7 @@ export class Ledger {
     this.filters.removeAgent(agent.slot, this.clients.length);
     this.forgetConstraintOutcomes(agent);
     this.freeAgents.set(agent.slot, false);
+    this.changes.record(agent);
     this.agents[agent.slot] = undefined;
     this.agentOfId.delete(agent.id);
     this.#freeAgentSlots.push(agent.slot);
@@ -541,12 +559,14 @@ export class Ledger {
 
   #noteFree(agent: AgentState): void {
     this.freeAgents.set(agent.slot, agent.active && agent.whitelisted && !agent.available.isEmpty);
+    this.changes.record(agent);
   }
 
   /** Updates `openClients` and `waitingClients`, given the framework's number of outstanding `offers`. */
   #updateOpenState(client: FrameworkRoleClient, offers: number): void {
     const wantsOffers = client.active && (this.#budgets.get(client)?.offers ?? 1) > 0;
-    this.#setOpenBit(client.slot, wantsOffers && offers < this.maxOffers);
+    this.#open.set(client.slot, wantsOffers && offers < this.maxOffers);
+    this.#setOpenBit(client.slot, this.isOpen(client.slot) && client.requests === undefined);
     if (wantsOffers && offers === 0) this.waitingClients.add(client);
     else this.waitingClients.delete(client);
   }

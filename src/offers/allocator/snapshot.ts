@@ -39,7 +39,8 @@ function copyAgents(ledger: Ledger): AllocatorSnapshot['agents'] {
 
 function findWaiting({ filters, waitingClients }: Ledger): ReadonlySet<string> {
   const waiting = new Set<string>();
-  for (const { frameworkId, slot } of waitingClients) if (filters.countOf(slot) === 0) waiting.add(frameworkId);
+  for (const { frameworkId, requests, slot } of waitingClients)
+    if (requests === undefined && filters.countOf(slot) === 0) waiting.add(frameworkId);
   return waiting;
 }
 

@@ -152,6 +152,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
       case 'image-pulled':
         this.#releases.handlePull(event);
         break;
+      case 'offer-report':
       case 'tick':
         break;
       case 'status':

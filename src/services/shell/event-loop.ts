@@ -40,7 +40,13 @@ const BURST_MS = 20;
  * The calls that determine which offers the masters send. If a REVIVE overtook an ACCEPT that waits for its write, the
  * filter of that ACCEPT would withhold the rest of the agent for 5 s.
  */
-export const ORDERED_CALLS: ReadonlySet<ShellEffect['kind']> = new Set(['accept', 'revive', 'suppress', 'roles']);
+export const ORDERED_CALLS: ReadonlySet<ShellEffect['kind']> = new Set([
+  'accept',
+  'request-offers',
+  'revive',
+  'suppress',
+  'roles',
+]);
 
 export class EventLoop {
   readonly #options: EventLoopOptions;

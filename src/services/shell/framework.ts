@@ -21,6 +21,7 @@ import { FRAMEWORK_ID_DIGITS, FRAMEWORK_ID_PREFIX } from '../../wire/app-reserva
 import { RECLAIMS_LABEL } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { toOfferBudgetRequest } from '../../wire/offer-budget.js';
+import { encodeOfferRequestUpdate, parseOfferReport } from '../../wire/offer-requests.js';
 import { parseTaskDigest } from '../../wire/task-digests.js';
 import { SERVICES_FRAMEWORK_NAME } from '../../wire/validation/store-call.js';
 import type { ServicesEvent } from '../core/protocol/protocol.js';
@@ -59,6 +60,7 @@ export type FrameworkEffect = Extract<
       | 'kill'
       | 'reconcile'
       | 'reconcile-operations'
+      | 'request-offers'
       | 'revive'
       | 'roles'
       | 'suppress';
@@ -89,7 +91,10 @@ export class FrameworkConnection {
   /** The roles that apps, jobs and reservations need. */
   #roles: readonly string[] = ['*'];
   #listed: ReadonlySet<string> | undefined;
-  readonly #suppressed = new Set<string>();
+  /** The roles that are not suppressed. A new role or subscription starts suppressed, or every agent would be offered. */
+  readonly #revived = new Set<string>();
+  /** Whether this subscription has requested offers. */
+  #usesRequests = false;
   #client: SchedulerClient | undefined;
   /** The value of `#roles` when it was last sent to the masters. */
   #sentRoles: readonly string[] = [];
@@ -144,16 +149,18 @@ export class FrameworkConnection {
 
   perform(effect: FrameworkEffect): void {
     if (effect.kind === 'roles') {
+      for (const role of this.#roles) if (!effect.roles.includes(role)) this.#revived.delete(role);
       this.#roles = effect.roles;
       if (this.#client?.isSubscribed === true) this.#sendRoles(this.#client);
       return;
     }
-    if (effect.kind === 'suppress') for (const role of effect.roles) this.#suppressed.add(role);
-    if (effect.kind === 'revive') for (const role of effect.roles) this.#suppressed.delete(role);
+    if (effect.kind === 'suppress') for (const role of effect.roles) this.#revived.delete(role);
+    if (effect.kind === 'revive') for (const role of effect.roles) this.#revived.add(role);
     const client = this.#client;
     if (effect.kind === 'accept') void this.#accept(effect, client);
     else if (effect.kind === 'free-resources') void this.#freeResources(effect);
     else if (effect.kind === 'suppress' || effect.kind === 'revive') void this.#changeOffers(effect);
+    else if (effect.kind === 'request-offers') void this.#requestOffers(effect);
     else if (client !== undefined) this.#call(client, effect);
   }
 
@@ -168,13 +175,28 @@ export class FrameworkConnection {
     if (this.#client !== undefined && roles.length > 0) this.#call(this.#client, { ...effect, roles });
   }
 
+  /** Sends an update in order with SUPPRESS and REVIVE. It is not retried, because it could then undo a later one. */
+  async #requestOffers({
+    budget,
+    update,
+  }: Extract<FrameworkEffect, { readonly kind: 'request-offers' }>): Promise<void> {
+    const { role } = update;
+    while (this.#updatingRoles !== undefined) await this.#updatingRoles;
+    if (this.#listed?.has(role) === false || !this.#roles.includes(role)) return;
+    this.#usesRequests = this.#client?.hasOfferRequests === true;
+    await this.#client?.request(encodeOfferRequestUpdate(update, budget)).catch((error: unknown) => {
+      const level = error instanceof MesoError && error.code === 'BAD_INPUT' ? 'warn' : 'debug';
+      this.#options.logger[level]({ role, reason: getErrorMessage(error) }, 'failed to request offers');
+    });
+  }
+
   /**
    * Sends a scheduler call. Only DECLINE and REVIVE are retried here: the masters resend updates, and the core retries
    * kills and reconciliations.
    */
   #call(
     client: SchedulerClient,
-    effect: Exclude<FrameworkEffect, { readonly kind: 'accept' | 'free-resources' | 'roles' }>,
+    effect: Exclude<FrameworkEffect, { readonly kind: 'accept' | 'free-resources' | 'request-offers' | 'roles' }>,
   ): void {
     const send = () => call(client, effect);
     if (effect.kind === 'reconcile') this.#send(effect.kind, this.#paceReconciliation(send));
@@ -224,7 +246,7 @@ export class FrameworkConnection {
     this.#client = new SchedulerClient({
       ...client,
       framework: { ...this.#info(), id: { value: id } },
-      suppressedRoles: this.#suppressedRoles(),
+      subscribesSuppressed: true,
       waitForMaster: true,
       taskDigests: true,
       acknowledgementBatches: true,
@@ -277,7 +299,11 @@ export class FrameworkConnection {
     const coreEvent = eventOf(event);
     if (coreEvent === undefined) return;
     this.#itemsReadAhead += countItems(coreEvent);
-    if (coreEvent.kind === 'connected' || coreEvent.kind === 'disconnected') this.#connection += 1;
+    if (coreEvent.kind === 'connected' || coreEvent.kind === 'disconnected') {
+      this.#connection += 1;
+      this.#revived.clear();
+      this.#usesRequests = false;
+    }
     post(
       coreEvent.kind === 'connected'
         ? {
@@ -285,6 +311,7 @@ export class FrameworkConnection {
             principal: this.#principal,
             restoreCount: this.#restoreCount,
             hasDigests: client.hasTaskDigests,
+            hasRequests: client.hasOfferRequests,
           }
         : coreEvent,
     );
@@ -309,7 +336,8 @@ export class FrameworkConnection {
   ): Promise<void> {
     try {
       if (client === undefined) throw new MesoError('CONNECTION_LOST', 'not subscribed yet');
-      await client.accept(idsOf(offerIds), operations);
+      // The counts of requests limit offers, so the remainder needs no filter.
+      await client.accept(idsOf(offerIds), operations, this.#usesRequests ? { refuse_seconds: 0 } : undefined);
     } catch (error) {
       if (this.#options.signal.aborted) return;
       const outcome = error instanceof MesoError && error.code === 'OUTCOME_UNKNOWN' ? 'unknown' : 'refused';
@@ -358,7 +386,7 @@ export class FrameworkConnection {
   }
 
   #suppressedRoles(): string[] {
-    return this.#onlyListed(this.#roles).filter((role) => this.#suppressed.has(role));
+    return this.#onlyListed(this.#roles).filter((role) => !this.#revived.has(role));
   }
 
   #onlyListed(roles: readonly string[]): string[] {
@@ -413,6 +441,8 @@ function eventOf(event: SchedulerEvent): ServicesEvent | undefined {
     case 'UPDATE_OPERATION_STATUS':
       return { kind: 'operation', status: event.status };
     case 'MESSAGE': {
+      const report = parseOfferReport(event.message);
+      if (report !== undefined) return { kind: 'offer-report', report };
       const digest = parseTaskDigest(event.message);
       if (isRejection(digest)) throw new MesoError('PROTOCOL', `cannot decode a task digest: ${digest.message}`);
       return digest && { kind: 'digest', digest };
@@ -430,7 +460,7 @@ function countItems(event: ServicesEvent): number {
 
 function call(
   client: SchedulerClient,
-  effect: Exclude<FrameworkEffect, { readonly kind: 'accept' | 'free-resources' | 'roles' }>,
+  effect: Exclude<FrameworkEffect, { readonly kind: 'accept' | 'free-resources' | 'request-offers' | 'roles' }>,
 ): Promise<void> {
   switch (effect.kind) {
     case 'kill': {

@@ -5,6 +5,7 @@ import type { ServicesEffect } from '../../../src/services/core/protocol/protoco
 import { RECLAIMS_LABEL } from '../../../src/wire/claims.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { toOfferBudgetRequest } from '../../../src/wire/offer-budget.js';
+import { encodeOfferRequestUpdate, parseOfferReport } from '../../../src/wire/offer-requests.js';
 import { parseTaskDigest } from '../../../src/wire/task-digests.js';
 import type { FakeScheduler } from '../../unit/master/support/fake-scheduler.js';
 import type { Harness } from '../../unit/master/support/harness.js';
@@ -26,7 +27,7 @@ export class UnusedCluster extends FakeCluster {
 
 export class MasterLink {
   readonly scheduler: FakeScheduler;
-  readonly #suppressed = new Set<string>();
+  readonly #revived = new Set<string>();
 
   constructor(
     private readonly harness: Harness,
@@ -42,6 +43,8 @@ export class MasterLink {
     if (scheduler.events.length === 0) return false;
     for (const { message, offers, rescind, update } of scheduler.events.splice(0)) {
       if (offers?.offers !== undefined) world.post({ kind: 'offers', offers: offers.offers });
+      const report = message && parseOfferReport(message);
+      if (report !== undefined) world.post({ kind: 'offer-report', report });
       const digest = message && parseTaskDigest(message);
       if (digest !== undefined && !isRejection(digest)) world.post({ kind: 'digest', digest });
       if (rescind !== undefined) world.post({ kind: 'rescinded', offerId: rescind.offer_id.value });
@@ -61,6 +64,7 @@ export class MasterLink {
       const offer_ids = effect.offerIds.map((value) => ({ value }));
       scheduler.call({ type: 'DECLINE', decline: { offer_ids, filters: { refuse_seconds: effect.refuseSeconds } } });
     } else if (effect.kind === 'revive' || effect.kind === 'suppress') this.#changeOffers(effect);
+    else if (effect.kind === 'request-offers') this.#requestOffers(effect);
     else if (effect.kind === 'kill') scheduler.kill(effect.taskId, effect.agentId);
     else if (effect.kind === 'acknowledge') scheduler.acknowledge(effect.status);
     else if (effect.kind === 'reconcile') scheduler.reconcile(...effect.tasks);
@@ -68,22 +72,32 @@ export class MasterLink {
   }
 
   setRoles(roles: readonly string[]): void {
+    for (const role of this.scheduler.info.roles ?? []) if (!roles.includes(role)) this.#revived.delete(role);
     const framework_info = { ...this.scheduler.info, roles: [...roles] };
     this.scheduler.info = framework_info;
-    const suppressed_roles = roles.filter((role) => this.#suppressed.has(role));
+    const suppressed_roles = roles.filter((role) => !this.#revived.has(role));
     this.scheduler.call({ type: 'UPDATE_FRAMEWORK', update_framework: { framework_info, suppressed_roles } });
   }
 
   subscribe(): void {
-    this.#suppressed.clear();
-    this.scheduler.subscribe();
+    this.#revived.clear();
+    this.scheduler.subscribe({ suppressed_roles: this.scheduler.info.roles ?? [this.scheduler.info.role ?? '*'] });
+  }
+
+  #requestOffers({ budget, update }: Extract<ServicesEffect, { readonly kind: 'request-offers' }>): void {
+    if (this.scheduler.info.roles?.includes(update.role) === false) return;
+    const outcome = this.scheduler.call({
+      type: 'REQUEST',
+      request: { requests: encodeOfferRequestUpdate(update, budget) },
+    });
+    if (outcome?.status === 400) throw new Error(`REQUEST failed: ${JSON.stringify(outcome)}`);
   }
 
   #changeOffers(effect: Extract<ServicesEffect, { readonly kind: 'revive' | 'suppress' }>): void {
     const { scheduler } = this;
     if (effect.kind === 'revive' && effect.budgets.length > 0)
       scheduler.call({ type: 'REQUEST', request: { requests: effect.budgets.map(toOfferBudgetRequest) } });
-    for (const role of effect.roles) this.#suppressed[effect.kind === 'revive' ? 'delete' : 'add'](role);
+    for (const role of effect.roles) this.#revived[effect.kind === 'suppress' ? 'delete' : 'add'](role);
     const roles = effect.roles.filter((role) => scheduler.info.roles?.includes(role));
     if (roles.length === 0 && effect.roles.length > 0) return;
     scheduler.call(

@@ -156,12 +156,12 @@ export class RoleDemandTracker {
   }
 
   /**
-   * Resets the rate limiter after a reconnection. The master has cleared its filters and budgets, but suppressed roles
-   * stay suppressed.
+   * Resets the rate limiter after a reconnection. The master has cleared its filters and budgets, and all roles are
+   * suppressed.
    */
   restart(hasBudgets: boolean): void {
     this.#hasBudgets = hasBudgets;
-    this.requestRevive(this.#reportedRuns.keys());
+    this.requestRevive(this.roles);
     for (const role of this.#reportedRuns.keys()) this.#reportedRuns.set(role, 'unknown');
     this.#refilledAt.clear();
     this.#sampledAt.clear();

@@ -13,6 +13,7 @@ import type { Load } from '../../../wire/gen/mesoctl-usage.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { QuotaConfig } from '../../../wire/gen/quota.js';
 import type { OfferBudget } from '../../../wire/offer-budget.js';
+import type { OfferRequestReport, OfferRequestUpdate } from '../../../wire/offer-requests.js';
 import type { ArchivedVersion } from '../../../wire/volume-transfer.js';
 import type {
   App,
@@ -109,6 +110,8 @@ export type ServicesEvent =
       readonly frameworkId: string;
       /** Whether the master answers implicit reconciliation with `digest` events. */
       readonly hasDigests?: boolean | undefined;
+      /** Whether the master serves offer requests. */
+      readonly hasRequests?: boolean | undefined;
       /** The number of snapshot restores in the cluster's history. Undefined means 0. */
       readonly restoreCount?: number | undefined;
       /** The framework's principal, which its reservations must carry. */
@@ -118,6 +121,8 @@ export type ServicesEvent =
     }
   | { readonly kind: 'disconnected' }
   | { readonly kind: 'offers'; readonly offers: readonly mesos.Offer[] }
+  /** The answer to a `request-offers` effect. It follows the offers that the update has caused. */
+  | { readonly kind: 'offer-report'; readonly report: OfferRequestReport }
   | { readonly kind: 'rescinded'; readonly offerId: string }
   | { readonly kind: 'inverse-offers'; readonly offers: readonly mesos.InverseOffer[] }
   | { readonly kind: 'status'; readonly status: mesos.TaskStatus }
@@ -393,6 +398,13 @@ export type ServicesEffect =
       readonly roles: readonly string[];
       /** The offer budgets to set before the REVIVE is sent. */
       readonly budgets: readonly OfferBudget[];
+    }
+  | {
+      readonly type: 'now';
+      readonly kind: 'request-offers';
+      readonly update: OfferRequestUpdate;
+      /** A budget of 0 offers, which carries `borrows` and `hasRuns` in the same call. */
+      readonly budget?: OfferBudget | undefined;
     }
   /** Updates the roles that the framework subscribes to. */
   | { readonly type: 'now'; readonly kind: 'roles'; readonly roles: readonly string[] }

@@ -47,6 +47,7 @@ export class BookkeepingAllocator implements Allocator {
   /** An empty table. Tests of claims use the real allocator. */
   readonly claims = newAllocator().claims;
   readonly lending = newAllocator().lending;
+  readonly requests = newAllocator().requests;
   readonly sharing = newAllocator().sharing;
   readonly #agents = new Map<string, Agent>();
   readonly #frameworks = new Map<string, Framework>();

@@ -4,6 +4,7 @@ import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import { CLAIM_OFFER_ATTRIBUTE, LENT_ATTRIBUTE_PREFIX } from '../../../../wire/claims.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { OFFER_REQUEST_ATTRIBUTE } from '../../../../wire/offer-requests.js';
 import { PagedItem } from './paged.js';
 import type { AgentView, OfferView } from './view.js';
 
@@ -39,6 +40,8 @@ export class OfferRecord extends PagedItem implements OfferView {
   readonly resources: Resources;
   /** The part of `resources` that only borrower tasks may use. The offer message lists it as attributes. */
   readonly lent: Resources | undefined;
+  /** The offer request that the offer counts against. */
+  readonly requestId: number | undefined;
   readonly madeAtUnixMs: number;
   readonly expiresAtUnixMs: number | undefined;
   /** The framework's capabilities when the offer was made. UPDATE_FRAMEWORK can change them while it is outstanding. */
@@ -63,6 +66,7 @@ export class OfferRecord extends PagedItem implements OfferView {
     this.#executorIds = fields.executorIds;
     this.#claim = decision.claim;
     this.lent = decision.lent;
+    this.requestId = decision.requestId;
   }
 
   /**
@@ -82,7 +86,7 @@ export class OfferRecord extends PagedItem implements OfferView {
       hostname: agent.info.hostname,
       resources: this.#hasRefinement ? visible.toWire() : visible.toPreRefinement(),
       executor_ids: this.#executorIds,
-      attributes: attributesOf(agent, this.#claim, agent.preemptsTasks ? this.lent : undefined),
+      attributes: attributesOf(agent, this.#claim, agent.preemptsTasks ? this.lent : undefined, this.requestId),
       unavailability: agent.unavailability,
       url: agentUrl(agent),
       allocation_info: multiRole ? { role: this.role } : undefined,
@@ -96,12 +100,15 @@ function attributesOf(
   { info }: OfferedAgent,
   claim: OfferDecision['claim'],
   lent: Resources | undefined,
+  requestId: number | undefined,
 ): mesos.Attribute[] | undefined {
-  if (claim === undefined && lent === undefined) return info.attributes;
+  if (claim === undefined && lent === undefined && requestId === undefined) return info.attributes;
   const attributes = [...(info.attributes ?? [])];
   if (claim !== undefined) attributes.push({ name: CLAIM_OFFER_ATTRIBUTE, type: 'TEXT', text: { value: claim } });
   for (const { disk, name, scalar } of lent?.toWire() ?? [])
     if (disk === undefined) attributes.push({ name: LENT_ATTRIBUTE_PREFIX + name, type: 'SCALAR', scalar });
+  if (requestId !== undefined)
+    attributes.push({ name: OFFER_REQUEST_ATTRIBUTE, type: 'TEXT', text: { value: String(requestId) } });
   return attributes;
 }
 

@@ -7,6 +7,7 @@ import { assertPresent } from '../../../../base/assert.js';
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
 import type { ClaimRescind } from '../../../../offers/claims/types.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { offerReportToEvent } from '../../../../wire/offer-requests.js';
 import { sendToFramework } from '../events/framework.js';
 import { publishChange } from '../events/publish.js';
 import { ALLOCATION_PAIRS_PER_STEP, BUSY_STEP_ALLOCATION_LIMIT, MAX_OFFERS_PER_EVENT } from '../limits.js';
@@ -33,18 +34,33 @@ export function allocateSlice(context: Context, eventCount: number): boolean {
     eventCount < BUSY_STEP_ALLOCATION_LIMIT.events
       ? ALLOCATION_PAIRS_PER_STEP
       : BUSY_STEP_ALLOCATION_LIMIT.allocationBudget;
-  const { offers, inverseOffers, more, rescinds = [] } = allocator.allocate(run.agentIds, now.monotonicMs, budget);
+  const {
+    offers,
+    inverseOffers,
+    hasSearches,
+    more,
+    rescinds = [],
+  } = allocator.allocate(run.agentIds, now.monotonicMs, budget);
   // The pieces of a gang must arrive in one event.
   sendOffers(context, offers, offers.some(({ claim }) => claim === 'ready') ? offers.length : MAX_OFFERS_PER_EVENT);
   for (const rescind of rescinds) rescindForClaim(context, rescind);
   sendInverseOffers(context, inverseOffers);
+  sendOfferReports(context);
   publishChange(context, { type: 'sums-changed' });
   if (!more) {
     context.allocation.endRun();
+    if (hasSearches === true) context.allocation.requestSearch(now.monotonicMs);
     if (run.agentIds !== undefined) requestQuotaAllocation(context);
     scheduleSharingRun(context);
   }
   return !context.allocation.isIdle;
+}
+
+export function sendOfferReports(context: Context): void {
+  for (const { frameworkId, report } of context.allocator.requests.takeReports()) {
+    const framework = assertPresent(context.state.frameworks.get(frameworkId), 'the framework of a report must exist');
+    sendToFramework(context, framework, offerReportToEvent(report));
+  }
 }
 
 /** Schedules a run without agents, in which the allocator expires and offers what it keeps for frameworks. */

@@ -68,14 +68,14 @@ export function removeOffer(context: Context, offer: OfferRecord, result: OfferO
  */
 export function recoverOfferedResources(
   context: Context,
-  offered: Pick<OfferRecord, 'id' | 'frameworkId' | 'agentId' | 'resources'>,
+  offered: Pick<OfferRecord, 'id' | 'frameworkId' | 'agentId' | 'resources' | 'requestId'>,
   refuseUntilMs?: number,
 ): void {
-  const { id, frameworkId, agentId, resources } = offered;
+  const { id, frameworkId, agentId, requestId, resources } = offered;
   if (resources.isEmpty) return;
   const decline = { atMs: context.now.monotonicMs, offer: context.state.offerNumberOf(id) };
   const refuse = refuseUntilMs === undefined ? undefined : { untilMs: refuseUntilMs, decline };
-  context.allocator.recoverResources({ frameworkId, agentId, resources, allocated: false, refuse });
+  context.allocator.recoverResources({ frameworkId, agentId, resources, allocated: false, refuse, requestId });
   context.allocation.requestAtInterval(context.now.monotonicMs);
   if (refuseUntilMs !== undefined) context.allocation.requestAtInterval(context.now.monotonicMs, refuseUntilMs);
 }

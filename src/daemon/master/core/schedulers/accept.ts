@@ -56,7 +56,7 @@ function recoverUnused(
   const { context, framework, agent } = scope;
   const left = scope.remaining.add(scope.withheld).add(scope.lent);
   const made = left.subtract(Resources.sum(offers.map(({ resources }) => resources)));
-  const of = { id: offers[0].id, frameworkId: framework.id, agentId: agent.id };
+  const of = { id: offers[0].id, requestId: offers[0].requestId, frameworkId: framework.id, agentId: agent.id };
   recoverOfferedResources(context, { resources: left.subtract(made), ...of }, untilMs);
   if (made.isEmpty) return;
   recoverOfferedResources(context, { resources: made, ...of });

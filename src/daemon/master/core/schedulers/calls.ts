@@ -3,7 +3,7 @@
  * status is decided here, and later failures are reported as events. See src/wire/proto/DESIGN.md#requests-and-answers,
  * checks 8 and 9.
  */
-import { type Rejection, type RejectionCode, reject } from '../../../../base/rejection.js';
+import { isRejection, type Rejection, type RejectionCode, reject } from '../../../../base/rejection.js';
 import type { Caller } from '../../../../security/caller.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { removeFramework } from '../frameworks/removal.js';
@@ -15,6 +15,7 @@ import { validateFrameworkPrincipal } from '../validation/authorization.js';
 import { handleAccept } from './accept.js';
 import { summarizeCall } from './call-summary.js';
 import {
+  checkRequest,
   handleDecline,
   handleInverseOfferResponse,
   handleRequest,
@@ -95,6 +96,10 @@ function dispatch(context: Context, framework: FrameworkRecord, request: Schedul
     refuseCall(context, request, 400, rejection);
     return;
   }
+  if (typeof handle !== 'function') {
+    refuseCall(context, request, 400, handle);
+    return;
+  }
   const isReconciliation = call.type === 'RECONCILE' || call.type === 'RECONCILE_OPERATIONS';
   if (isReconciliation && !isBelowReconciliationLimit(framework)) {
     const rejection = reject('unavailable', 'too many reconciliations are in progress: try again later');
@@ -107,7 +112,7 @@ function dispatch(context: Context, framework: FrameworkRecord, request: Schedul
   framework.calls.end();
 }
 
-type Handler = (() => void) | 'unknown' | 'incomplete';
+type Handler = (() => void) | 'unknown' | 'incomplete' | Rejection;
 
 function given<T>(message: T | undefined, handle: (message: T) => void): Handler {
   return message === undefined ? 'incomplete' : () => handle(message);
@@ -140,7 +145,7 @@ function handlerOf(context: Context, framework: FrameworkRecord, caller: Caller,
     case 'MESSAGE':
       return given(call.message, (message) => handleMessageToExecutor(context, framework, message));
     case 'REQUEST':
-      return given(call.request, (request) => handleRequest(context, framework, request));
+      return call.request === undefined ? 'incomplete' : requestHandler(context, framework, call.request);
     case 'ACCEPT_INVERSE_OFFERS':
       return given(call.accept_inverse_offers, (answer) =>
         handleInverseOfferResponse(context, framework, answer, 'ACCEPT'),
@@ -162,6 +167,11 @@ function handlerOf(context: Context, framework: FrameworkRecord, caller: Caller,
     case undefined:
       return 'unknown';
   }
+}
+
+function requestHandler(context: Context, framework: FrameworkRecord, request: scheduler.Call_Request): Handler {
+  const updates = checkRequest(context, framework, request);
+  return isRejection(updates) ? updates : () => handleRequest(context, framework, request, updates);
 }
 
 function teardown(context: Context, framework: FrameworkRecord): void {

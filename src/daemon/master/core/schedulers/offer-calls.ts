@@ -1,12 +1,16 @@
 /** Handles DECLINE, SUPPRESS, REVIVE, REQUEST and responses to inverse offers. See src/wire/proto/DESIGN.md#offers-and-filters. */
 
+import { isRejection, type Rejection } from '../../../../base/rejection.js';
 import { teamOf } from '../../../../security/rules/teams.js';
 import type * as allocator from '../../../../wire/gen/allocator.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
-import { OFFER_BUDGET_MS, offerBudgetsIn } from '../../../../wire/offer-budget.js';
+import { OFFER_BUDGET_MS, type OfferBudget, offerBudgetsIn } from '../../../../wire/offer-budget.js';
+import { OFFER_REQUEST_LIMITS, type OfferRequestUpdate } from '../../../../wire/offer-requests.js';
+import { parseOfferRequestUpdates } from '../../../../wire/validation/offer-requests.js';
 import { publishChange } from '../events/publish.js';
 import type { FrameworkRecord } from '../model/framework.js';
+import { sendOfferReports } from '../offers/allocate.js';
 import { computeFilterExpiryMs, secondsUntilFilterExpiry } from '../offers/filters.js';
 import { recordInverseOfferResponse } from '../offers/inverse-offers.js';
 import { recoverOfferedResources, removeOffer } from '../offers/outstanding-offers.js';
@@ -73,6 +77,7 @@ export function handleSuppress(context: Context, framework: FrameworkRecord, rol
   if (resolved === undefined) return;
   framework.setSuppressedRoles(new Set([...framework.suppressedRoles, ...resolved]));
   context.allocator.suppressRoles(framework.id, resolved);
+  sendOfferReports(context);
   publishChange(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
 }
 
@@ -85,20 +90,49 @@ export function handleRevive(context: Context, framework: FrameworkRecord, roles
   context.allocator.reviveRoles(framework.id, resolved);
   publishChange(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
   const { agents, frameworks } = context.state;
-  context.allocation.requestAfterRevive(context.now.monotonicMs, agents.size * frameworks.size);
+  if (resolved.every((role) => context.allocator.requests.has(framework.id, role)))
+    context.allocation.requestSearch(context.now.monotonicMs);
+  else context.allocation.requestAfterRevive(context.now.monotonicMs, agents.size * frameworks.size);
+}
+
+/** Returns the updates of offer requests in a REQUEST call, or the reason for refusing the whole call. */
+export function checkRequest(
+  { allocator, config }: Context,
+  framework: FrameworkRecord,
+  { requests = [] }: scheduler.Call_Request,
+): readonly OfferRequestUpdate[] | Rejection {
+  const limits = {
+    maxTextBytes: config.offerConstraintsRe2MaxMem,
+    maxProgramSize: config.offerConstraintsRe2MaxProgramSize,
+  };
+  const updates = parseOfferRequestUpdates(requests, limits);
+  return isRejection(updates) ? updates : (allocator.requests.check(framework.id, updates) ?? updates);
 }
 
 /**
- * Handles REQUEST by applying the offer budgets in the call. Other requests are ignored, as in the hierarchical
- * allocator of Mesos.
+ * Handles REQUEST by applying its offer budgets and the `updates` from `checkRequest`. Other requests are ignored, as in
+ * the hierarchical allocator of Mesos.
  */
-export function handleRequest(context: Context, framework: FrameworkRecord, request: scheduler.Call_Request): void {
+export function handleRequest(
+  context: Context,
+  framework: FrameworkRecord,
+  request: scheduler.Call_Request,
+  updates: readonly OfferRequestUpdate[],
+): void {
   context.counters.add('messages_resource_request');
   const budgets = offerBudgetsIn(request.requests ?? []);
-  if (budgets.length === 0) {
+  if (budgets.length + updates.length === 0)
     framework.calls.drop('REQUEST calls are ignored: resources are offered as they become available');
-    return;
-  }
+  if (budgets.length > 0) applyBudgets(context, framework, budgets);
+  if (updates.length === 0) return;
+  const { monotonicMs } = context.now;
+  const untilMs = monotonicMs + OFFER_REQUEST_LIMITS.lifetimeMs;
+  for (const update of updates) context.allocator.requests.update(framework.id, update, untilMs);
+  context.allocation.requestSearch(monotonicMs);
+  context.allocation.requestAtInterval(monotonicMs, untilMs);
+}
+
+function applyBudgets(context: Context, framework: FrameworkRecord, budgets: readonly OfferBudget[]): void {
   const roles = budgets.map(({ role }) => role);
   if (resolveRoles(context, framework, roles) === undefined) return;
   const { monotonicMs } = context.now;

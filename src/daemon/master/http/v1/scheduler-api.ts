@@ -10,6 +10,7 @@ import type { FastPathRule } from '../../../../http/fast-path/simple-head.js';
 import { ACKNOWLEDGEMENT_BATCHES_HEADER, ExtendedCall } from '../../../../wire/acknowledgement-batches.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { type MessageFormat, negotiateFormat } from '../../../../wire/media-type.js';
+import { OFFER_REQUESTS_HEADER } from '../../../../wire/offer-requests.js';
 import { TASK_DIGESTS_HEADER } from '../../../../wire/task-digests.js';
 import { validateSchedulerCall } from '../../../../wire/validation/scheduler-call.js';
 import type { CallApiDefinition, CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
@@ -93,6 +94,7 @@ function postToCore(
     const wantsBatches = exchange.header(ACKNOWLEDGEMENT_BATCHES_HEADER) === '1';
     const headers = {
       'Mesos-Stream-Id': streamId,
+      [OFFER_REQUESTS_HEADER]: '1',
       ...(wantsDigests && { [TASK_DIGESTS_HEADER]: '1' }),
       ...(wantsBatches && { [ACKNOWLEDGEMENT_BATCHES_HEADER]: '1' }),
     };
