@@ -154,8 +154,6 @@ export class FrameworkConnection {
       if (this.#client?.isSubscribed === true) this.#sendRoles(this.#client);
       return;
     }
-    if (effect.kind === 'suppress') for (const role of effect.roles) this.#revived.delete(role);
-    if (effect.kind === 'revive') for (const role of effect.roles) this.#revived.add(role);
     const client = this.#client;
     if (effect.kind === 'accept') void this.#accept(effect, client);
     else if (effect.kind === 'free-resources') void this.#freeResources(effect);
@@ -170,7 +168,10 @@ export class FrameworkConnection {
    */
   async #changeOffers(effect: Extract<FrameworkEffect, { readonly kind: 'suppress' | 'revive' }>): Promise<void> {
     while (this.#updatingRoles !== undefined) await this.#updatingRoles;
-    const roles = this.#onlyListed(effect.roles).filter((role) => this.#roles.includes(role));
+    const current = effect.roles.filter((role) => this.#roles.includes(role));
+    // Recorded only now, so that no UPDATE_FRAMEWORK revives a role ahead of its offer requests.
+    for (const role of current) this.#revived[effect.kind === 'revive' ? 'add' : 'delete'](role);
+    const roles = this.#onlyListed(current);
     // An empty list would apply to all roles.
     if (this.#client !== undefined && roles.length > 0) this.#call(this.#client, { ...effect, roles });
   }

@@ -28,6 +28,8 @@ export class UnusedCluster extends FakeCluster {
 export class MasterLink {
   readonly scheduler: FakeScheduler;
   readonly #revived = new Set<string>();
+  /** The calls for offers of a core that was told of a subscription before `subscribe` was called. */
+  readonly #early: ServicesEffect[] = [];
 
   constructor(
     private readonly harness: Harness,
@@ -56,7 +58,8 @@ export class MasterLink {
   /** Without `hasSeveralClaims`, the master acts like a release before 0.3.0. */
   perform(effect: ServicesEffect, hasSeveralClaims = true): void {
     const { scheduler } = this;
-    if (effect.kind === 'accept') {
+    if (scheduler.isClosed && ['request-offers', 'revive', 'suppress'].includes(effect.kind)) this.#early.push(effect);
+    else if (effect.kind === 'accept') {
       const offer_ids = effect.offerIds.map((value) => ({ value }));
       const accept = { offer_ids, operations: [...effect.operations], filters: { refuse_seconds: 0 } };
       scheduler.call({ type: 'ACCEPT', accept });
@@ -82,6 +85,7 @@ export class MasterLink {
   subscribe(): void {
     this.#revived.clear();
     this.scheduler.subscribe({ suppressed_roles: this.scheduler.info.roles ?? [this.scheduler.info.role ?? '*'] });
+    for (const effect of this.#early.splice(0)) this.perform(effect);
   }
 
   #requestOffers({ budget, update }: Extract<ServicesEffect, { readonly kind: 'request-offers' }>): void {

@@ -8,6 +8,11 @@ import type { ServicesEvent } from '../../../src/services/core/protocol/protocol
 import { FrameworkConnection } from '../../../src/services/shell/framework.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as scheduler from '../../../src/wire/gen/scheduler.js';
+import {
+  encodeOfferRequestUpdate,
+  OFFER_REQUESTS_HEADER,
+  offerReportToEvent,
+} from '../../../src/wire/offer-requests.js';
 import { encodeRecord } from '../../../src/wire/recordio.js';
 import { TASK_DIGESTS_HEADER, taskDigestToEvent } from '../../../src/wire/task-digests.js';
 import { FakeMaster } from '../client/fake-master.js';
@@ -84,7 +89,7 @@ test("expects no digests from an earlier master, and does not take an executor's
   send({ type: 'MESSAGE', message: { agent_id: { value: 'a1' }, executor_id: { value: '' }, data: new Uint8Array() } });
   send({ type: 'RESCIND', rescind: { offer_id: { value: 'o1' } } });
   await until('the next event', () => events.length > 1);
-  expect(events).toMatchObject([{ kind: 'connected', hasDigests: false }, { kind: 'rescinded' }]);
+  expect(events).toMatchObject([{ kind: 'connected', hasDigests: false, hasRequests: false }, { kind: 'rescinded' }]);
 });
 
 test('declines the offers of a refused ACCEPT, and repeats a DECLINE that fails', async () => {
@@ -111,4 +116,28 @@ test('revives a role only after the master has stored a change of roles, which w
   await until('the REVIVE', () => callsOf('REVIVE').length > 0);
   const lastCalls = master.seen.flatMap(({ call }) => (call.suppress || call.revive ? [call] : []));
   expect(lastCalls).toMatchObject([{ suppress: { roles: ['*'] } }, { revive: { roles: ['*', 'new'] } }]);
+});
+
+test('keeps a role suppressed until its offer requests are sent, and passes on their report', async () => {
+  const { events, framework, master, send } = await subscribe({ headers: { [OFFER_REQUESTS_HEADER]: '1' } });
+  const calls = () => master.seen.filter(({ path }) => path !== '/api/v1').map(({ call }) => call);
+  const update = { role: 'a', sequence: 1, isWhole: true, requests: [], withdrawn: [] };
+  framework.perform({ type: 'now', kind: 'roles', roles: ['a'] });
+  framework.perform({ type: 'now', kind: 'request-offers', update });
+  framework.perform({ type: 'now', kind: 'revive', roles: ['a'], budgets: [] });
+  framework.perform({ type: 'now', kind: 'roles', roles: ['a', 'b'] });
+  await until('the REVIVE', () => calls().length === 5);
+  framework.perform({ type: 'afterPersist', kind: 'accept', offerIds: ['o1'], operations: [], taskIds: [] });
+  const report = { role: 'a', sequence: 1, unmet: [] };
+  send(offerReportToEvent(report));
+  await until('the ACCEPT and the report', () => calls().length === 6 && events.length === 2);
+  expect(calls()).toMatchObject([
+    { subscribe: { suppressed_roles: ['*'] } },
+    { update_framework: { suppressed_roles: ['a'] } },
+    { update_framework: { suppressed_roles: ['a', 'b'] } },
+    { request: { requests: encodeOfferRequestUpdate(update) } },
+    { revive: { roles: ['a'] } },
+    { accept: { filters: { refuse_seconds: 0 } } },
+  ]);
+  expect(events).toMatchObject([{ hasRequests: true }, { kind: 'offer-report', report }]);
 });
