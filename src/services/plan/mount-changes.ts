@@ -84,6 +84,13 @@ export function* warnOfHostPaths(
     yield `an update runs the old and the new task on ${paths.join(', ')} at once, which can corrupt a database. Set "rollout: {min_ready: 0%, max_extra: 0%}" to stop the old one first, or set max_extra to confirm the overlap`;
 }
 
+/** Warns that an app of which no task was found after a snapshot restore may miss the data in its host paths. */
+export function* warnOfUnknownHome(spec: AppSpec): Iterable<string> {
+  const paths = dataHostPathsOf(spec);
+  if (paths.length > 0 && !spec.allAgents && hostConstraintsOf(spec).length === 0)
+    yield `no task of it was found after the snapshot restore, so it may start without what it wrote to ${paths.join(', ')}. If it first ran or moved after the snapshot, pin it to that host with "where" or "deploy.placement"`;
+}
+
 /** Warns of each path that will start empty, on other data, or without its data. */
 export function* warnOfMountChanges(planned: PlannedObject): Iterable<string> {
   const previous = planned.before?.spec ?? planned.renamedFrom;

@@ -24,7 +24,7 @@ import type { FieldError, FieldPath } from '../spec/spec-errors.js';
 import { prefixWarningPaths } from '../spec/warnings.js';
 import { isDeferred } from './adoption.js';
 import { describePlannedObject } from './describe-plan.js';
-import { isRenamed, warnOfHostPaths } from './mount-changes.js';
+import { isRenamed, warnOfHostPaths, warnOfUnknownHome } from './mount-changes.js';
 import { compareApp } from './plan-app.js';
 import { compareJob } from './plan-job.js';
 import type { PlannedObject, PlanState } from './plan-state.js';
@@ -64,6 +64,8 @@ export interface ProjectState extends PlanState {
   readonly volumes: readonly ExistingVolume[];
   /** The project's orphans and the outdated copies of its shared volumes, which `volumes` omits. */
   readonly strayCopies?: readonly ExistingVolume[] | undefined;
+  /** Whether a snapshot restore may have forgotten where the app last ran. */
+  readonly isUnlocated?: (id: string) => boolean;
 }
 
 export interface ResolvedImages {
@@ -151,6 +153,7 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
   const ofHostPaths = objects.flatMap((one, i) => {
     const { change, name = '' } = steps[i]?.entry ?? {};
     const found = change === 'none' ? [] : [...warnOfHostPaths(one, document.services[name], deployed)];
+    if (one.kind === 'app' && state.isUnlocated?.(one.spec.id)) found.push(...warnOfUnknownHome(one.spec));
     return found.map((why) => ({ at: one.definition.at, why }));
   });
   const strays = separateStrayCopies(changes, state.strayCopies);

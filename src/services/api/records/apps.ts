@@ -153,7 +153,12 @@ export interface ChangeFailure {
 /** Where a project's service has written to host paths. */
 export interface HostPathHomes {
   /** An agent for each instance, oldest first. Those beyond the app's number of instances await a scale-up. */
-  readonly agents: readonly { readonly agentId: string; readonly host: string }[];
+  readonly agents: readonly {
+    readonly agentId: string;
+    readonly host: string;
+    /** The time of the latest snapshot restore after which a task was seen there, in Unix ms. */
+    readonly seenAfter?: number | undefined;
+  }[];
   /** The hosts between which an instance has moved without the operator's request. */
   readonly move?: { readonly from: string; readonly to: string; readonly at: number } | undefined;
 }

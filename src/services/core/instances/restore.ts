@@ -13,8 +13,15 @@ export function unusedTaskNumber(number: number, restoredAt = 0): number {
 }
 
 /** Stores the framework id, together with what the scheduler knows about snapshot restores. */
-export function putFrameworkRecord({ origin, outbox, state: { seenOrphans } }: ServicesContext, id: string): void {
-  outbox.put({ kind: 'framework', id, ...origin, ...(seenOrphans.length > 0 && { seenOrphans }) });
+export function putFrameworkRecord({ origin, outbox, state }: ServicesContext, id: string): void {
+  const { forgottenTasks, seenOrphans } = state;
+  outbox.put({
+    kind: 'framework',
+    id,
+    ...origin,
+    ...(seenOrphans.length > 0 && { seenOrphans }),
+    ...(forgottenTasks.length > 0 && { forgottenTasks }),
+  });
 }
 
 /** Detects a restore, which always gives the cluster a new id. Call it once all records are loaded. */

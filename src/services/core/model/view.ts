@@ -18,7 +18,7 @@ import type {
 import type { UnusedOffer } from '../../placement/placement.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import type { ArchiveEntry, Deployment, Group } from './records.js';
+import type { ArchiveEntry, Deployment, ForgottenTask, Group } from './records.js';
 import type { ScopeIndexView } from './scope-index.js';
 import type { SecretCatalogView } from './secret-catalog.js';
 
@@ -90,6 +90,7 @@ export interface ServicesView {
   /** Returns the autoscaler's explanation of the instance count. Undefined unless the app autoscales. */
   autoscalingOf(appId: string): string | undefined;
   recentAgentsOf(appId: string): readonly RecentAgent[];
+  forgottenTasksOf(appId: string): readonly ForgottenTask[];
   hostPathHomesOf(appId: string): HostPathHomes | undefined;
   /** Returns the app's reservations, including those without an instance. */
   reservationsOf(appId: string): readonly ReservationStatus[];

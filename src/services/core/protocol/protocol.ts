@@ -31,7 +31,7 @@ import type { AppSpec, HealthCheck, ReadinessCheck } from '../../spec/app-spec.j
 import type { ImageDigests } from '../../spec/image-digests.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import type { FieldPath, SpecErrors } from '../../spec/spec-errors.js';
-import type { AgentUpdate, ArchiveEntry, Deployment, Group } from '../model/records.js';
+import type { AgentUpdate, ArchiveEntry, Deployment, ForgottenTask, Group } from '../model/records.js';
 import type { ScopeAddresses } from '../model/scope-index.js';
 import type { SecretListChange } from '../model/secret-catalog.js';
 import type { OrphanedReservation } from '../model/view.js';
@@ -52,6 +52,7 @@ export type StoredRecord =
       readonly kind: 'framework';
       readonly id: string;
       readonly seenOrphans?: readonly OrphanedReservation[];
+      readonly forgottenTasks?: readonly ForgottenTask[];
     } & StoreOrigin)
   /** An app with its rollout, so that the next scheduler can continue the rollout. */
   | {

@@ -27,7 +27,7 @@ import { RouteOwners } from '../../spec/network/route-owners.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { formatAutoscale } from '../../spec/rules/autoscale-rules.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
-import type { ArchiveEntry, Deployment, Group } from '../model/records.js';
+import type { ArchiveEntry, Deployment, ForgottenTask, Group } from '../model/records.js';
 import { ScopeIndex } from '../model/scope-index.js';
 import { SecretCatalog } from '../model/secret-catalog.js';
 import type { BackendWatch, FailingAgent, OrphanedReservation, ServicesView } from '../model/view.js';
@@ -99,6 +99,7 @@ export class ServicesState implements ServicesView {
   restoreHolds: ReadonlyMap<string, RestoreHold> = new Map();
   /** The orphans with data of projects that were seen after a snapshot restore. They are stored with the framework id. */
   seenOrphans: readonly OrphanedReservation[] = [];
+  forgottenTasks: readonly ForgottenTask[] = [];
   readonly scopes = new ScopeIndex();
   /** Definitions whose names must resolve before they are deployed, by app id. `reserveScopeNames` sets them. */
   readonly reservedNames = new Map<string, AppSpec>();
@@ -286,6 +287,10 @@ export class ServicesState implements ServicesView {
     if (app?.spec.autoscale === undefined) return undefined;
     const reason = autoscaling?.version === app.version ? autoscaling.reason : 'It awaits the next measurement.';
     return `Autoscales from ${formatAutoscale(app.spec.autoscale)}. ${reason}`;
+  }
+
+  forgottenTasksOf(appId: string): readonly ForgottenTask[] {
+    return this.forgottenTasks.filter(({ instanceId }) => appIdFromInstanceId(instanceId) === appId);
   }
 
   hostPathHomesOf(appId: string): HostPathHomes | undefined {

@@ -43,6 +43,7 @@ import { hasRolloutEnded } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { launchKeyOf } from '../state/launch-failures.js';
 import type { ServicesContext } from '../step/context.js';
+import { recordForgottenTask } from '../volumes/forgotten-tasks.js';
 import { recordUse } from '../volumes/reservations.js';
 import { verifyReservation } from '../volumes/restored-reservations.js';
 import { handleHealthCheckReport, recordUnhealthyKill, updateReadiness } from './health.js';
@@ -97,10 +98,10 @@ function handleTask(context: ServicesContext, { container, instanceId }: ParsedT
 /** Handles the status of a task without an instance, and kills the task if it is alive. */
 function handleUnknownTask(context: ServicesContext, status: mesos.TaskStatus): void {
   const taskId = status.task_id.value;
+  const instanceId = parseTaskId(taskId)?.instanceId;
   const statusClass = classifyTaskStatus(status);
   if (statusClass === 'ended') {
     context.kills.ended(context, taskId);
-    const instanceId = parseTaskId(taskId)?.instanceId;
     if (instanceId === undefined || context.state.instance(instanceId) !== undefined) return;
     const body = { instanceId, runSpecId: appIdFromInstanceId(instanceId), condition: conditionOfEnd(status.state) };
     publishEvent(context, 'unknown_instance_terminated_event', body);
@@ -111,6 +112,7 @@ function handleUnknownTask(context: ServicesContext, status: mesos.TaskStatus): 
     context.kills.ended(context, taskId);
     return;
   }
+  if (instanceId !== undefined && status.agent_id) recordForgottenTask(context, instanceId, status.agent_id.value);
   context.outbox.log('warn', 'killing a task that belongs to no app or job', { task_id: taskId });
   context.kills.enqueue({ taskId, agentId: status.agent_id?.value });
 }

@@ -31,6 +31,7 @@ export function load(
         state.framework = { id: record.id, isConnected: false };
         context.origin = { clusterId: record.clusterId, restoredAt: record.restoredAt };
         state.seenOrphans = record.seenOrphans ?? [];
+        state.forgottenTasks = record.forgottenTasks ?? [];
         break;
       case 'app':
       case 'versions':

@@ -8,6 +8,7 @@
 import { groupBy } from '../../../base/group-by.js';
 import type { HostPathHomes } from '../../api/records/apps.js';
 import type { Instance, InstancePlacement } from '../../api/records/instances.js';
+import { isReleaseActive } from '../../api/records/projects.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { hostConstraintsOf, valueMeetsConstraint } from '../../placement/fixed-constraints.js';
@@ -18,11 +19,13 @@ import { dataHostPathsOf, isResidentApp } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import type { Phase } from '../decisions/phases.js';
 import type { ReconcileDecision } from '../model/records.js';
+import { findService, isHeldByRestore } from '../model/releases.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { launchKeyOf } from '../state/launch-failures.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
+import { dropForgottenTasks } from './forgotten-tasks.js';
 import { reservationPlacementsOf } from './residents.js';
 
 type Stops = ReconcileDecision['end'];
@@ -39,13 +42,23 @@ export function recordHomes(context: ServicesContext, appEntry: AppEntry): void 
   const { isDeleting, lastConfigChangeAt, spec } = appEntry.app;
   const release = state.projects.size === 0 ? undefined : state.projects.get(projectNameOf(spec.id) ?? '')?.[0];
   if (release?.steps[spec.id] === undefined || isDeleting || spec.allAgents) return;
-  if (dataHostPathsOf(spec).length === 0 && appEntry.homes === undefined) return;
+  const { restoredAt = Number.POSITIVE_INFINITY } = context.origin;
+  if (dataHostPathsOf(spec).length === 0 && appEntry.homes === undefined) {
+    if (Date.parse(lastConfigChangeAt) > restoredAt) dropForgottenTasks(context, spec.id);
+    return;
+  }
   const agents = (appEntry.homes?.agents ?? inheritedHomesOf(state, appEntry)).map((home) => locate(state, home));
   const writers = [...appEntry.instances.values()].filter(({ configId }) => hasHostData(appEntry, configId));
   const running = writers.filter(({ phase }) => phase === 'running');
   for (const same of groupBy(running, ({ configId }) => configId).values())
     agents.push(...subtract(placesOf(same), agents).map(({ agentId, host }) => ({ agentId, host })));
+  const found = addSightings(context, spec.id, agents, running);
 
+  // A release ends the hold after a snapshot restore before it has updated the app.
+  const next = isReleaseActive(release) && release.restore ? findService(release.plan.spec, spec.id) : undefined;
+  const choice = hostConstraintsOf(next?.kind === 'app' ? next.spec : spec);
+  // Only a choice of hosts names other data. Another constraint may exclude the home by accident.
+  const isAllowed = ({ host }: Home) => choice.every((one) => valueMeetsConstraint(one, host));
   let move = appEntry.homes?.move;
   // The operator's next change of the service acknowledges the move. The rollback of the same release does not.
   if (move && Math.min(release.plan.createdAt, Date.parse(lastConfigChangeAt)) > move.at) move = undefined;
@@ -53,17 +66,46 @@ export function recordHomes(context: ServicesContext, appEntry: AppEntry): void 
   const elsewhere = subtract(placesOf(running), wanted);
   for (const from of subtract(wanted, placesOf(writers))) {
     const { agentId } = elsewhere.shift() ?? {};
-    const to = agents.slice(spec.instances).find((home) => home.agentId === agentId);
+    const spares = agents.slice(spec.instances);
+    // The instance may have moved after a restored snapshot. While the app is held, its agents can still return.
+    const isNewer = (home: Home) =>
+      (home.seenAfter ?? 0) > (from.seenAfter ?? 0) && isAllowed(home) && !isHeldByRestore(state, appEntry.app);
+    const to = spares.find((home) => home.agentId === agentId) ?? spares.find(isNewer);
     if (to === undefined) continue;
     agents.splice(agents.indexOf(to), 1);
     agents[agents.indexOf(from)] = to;
-    // Only a choice of hosts names other data. Another constraint may exclude the home by accident.
-    const isRequested = hostConstraintsOf(spec).some((one) => !valueMeetsConstraint(one, from.host));
-    if (!isRequested) move = { from: move?.from ?? from.host, to: to.host, at: now.unixMs };
+    if (isAllowed(from)) move = { from: move?.from ?? from.host, to: to.host, at: now.unixMs };
+  }
+  const restarted = placesOf(running).find(({ launchedAt }) => launchedAt > restoredAt);
+  if (restarted !== undefined) {
+    const late = subtract(found, agents.slice(0, spec.instances)).find(isAllowed);
+    if (late !== undefined) move ??= { from: late.host, to: restarted.host, at: now.unixMs };
+    dropForgottenTasks(context, spec.id);
   }
   if (JSON.stringify({ agents, move }) === JSON.stringify(appEntry.homes)) return;
   appEntry.homes = { agents, move };
   context.outbox.put(appEntry.toStoredRecord());
+}
+
+/**
+ * After a snapshot restore, adds the agents of forgotten tasks to `homes`, and marks each home on which a task is seen.
+ * Returns the homes on which no task had been seen before a forgotten one.
+ */
+function addSightings({ origin, state }: ServicesContext, appId: string, homes: Home[], running: readonly Instance[]) {
+  if (origin.restoredAt === undefined) return [];
+  const forgotten = state.forgottenTasksOf(appId);
+  // An instance from the snapshot is only assumed to be running until it has a status.
+  const confirmed = placesOf(running.filter(({ task }) => task !== undefined));
+  const seen = new Map(forgotten.map(({ agentId, seenAfter }) => [agentId, seenAfter]));
+  for (const { agentId } of confirmed) seen.set(agentId, origin.restoredAt);
+  // The list of agents may arrive after the tasks.
+  const places = forgotten.map(({ agentId }) => locate(state, { agentId, host: agentId }));
+  const known = homes.filter(({ seenAfter }) => seenAfter === origin.restoredAt);
+  homes.push(...subtract(places, homes));
+  for (const [i, home] of homes.entries())
+    if ((seen.get(home.agentId) ?? 0) > (home.seenAfter ?? 0))
+      homes[i] = { ...home, seenAfter: seen.get(home.agentId) };
+  return subtract(places, known);
 }
 
 /** Returns the homes of a deleted service of the project that had one of the app's paths. */
@@ -81,9 +123,10 @@ export function shareHostPath(one: AppSpec, other: AppSpec): boolean {
   return dataHostPathsOf(one).some((path) => dataHostPathsOf(other).includes(path));
 }
 
-/** Follows a machine that has registered under a new agent id. */
+/** Follows a machine that has registered under a new agent id, and names one of which only the id was known. */
 function locate({ agents, hasAgentList }: ServicesState, home: Home): Home {
   const known = agents.get(home.agentId);
+  if (known !== undefined && home.host === home.agentId) return { ...home, host: known.host };
   if (!hasAgentList || (known !== undefined && known.isUnreachable !== true)) return home;
   const [same, other] = [...agents.values()].filter(({ host, isAway }) => host === home.host && !isAway);
   return same === undefined || other !== undefined ? home : { ...home, agentId: same.id };
@@ -174,7 +217,8 @@ export function keepOldestHomes({ app, homes, instances }: AppEntry, stops: Stop
 /** Returns the agent on which the first shared volume of these apps belongs, if one of them has data there. */
 export function findHomeOf(state: ServicesState, apps: readonly AppSpec[]): SchedulerAgent | undefined {
   return apps
-    .flatMap((spec) => (dataHostPathsOf(spec).length > 0 && state.appEntry(spec.id)?.homes?.agents[0]) || [])
+    .filter((spec) => dataHostPathsOf(spec).length > 0)
+    .flatMap(({ id }) => state.forgottenTasksOf(id)[0] ?? state.hostPathHomesOf(id)?.agents[0] ?? [])
     .map(({ agentId }) => state.agents.get(agentId))
     .find(Boolean);
 }

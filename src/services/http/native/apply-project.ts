@@ -136,7 +136,17 @@ function projectStateOf(request: ApiRequest, name: string, project: Project | un
     releases: project ?? [],
     volumes: storedVolumesOf(request, project).filter((one) => one.project === name),
     strayCopies: strayCopiesOf(request).filter((one) => one.project === name),
+    isUnlocated: (id: string) => project !== undefined && isUnlocated(request, project, id),
   };
+}
+
+/** Whether the project awaits its first start after a snapshot restore, and no task has shown where the app last ran. */
+function isUnlocated({ services: { view } }: ApiRequest, project: Project, id: string): boolean {
+  const { restore } = project[0];
+  if (restore === undefined || view.forgottenTasksOf(id).length > 0) return false;
+  if (project.some(({ number, state, plan }) => number > restore.release && state === 'succeeded' && !plan.isStopped))
+    return false;
+  return restore.release > 0 && !view.hostPathHomesOf(id)?.agents.some(({ seenAfter }) => seenAfter === restore.at);
 }
 
 /**

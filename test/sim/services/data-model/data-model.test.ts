@@ -178,11 +178,22 @@ it('advises no export from an agent that is gone, and finds the backup of its or
   expect(transcript.join('\n')).not.toContain('volume export');
 });
 
+it.for([
+  [['project stop shop'], 1],
+  [[], 0],
+] as const)('warns of a host path after a snapshot restore only if no task is found: %j', async ([more, count]) => {
+  const later = [...more, 'snapshot restore', 'project deploy --no-start'].map((one) => ({ do: one }));
+  const steps = [deploy({ hasFiles: true }), { do: 'snapshot' }, deploy({ image: 2 }), ...later];
+  const [output = ''] = (await play({ seed: 1, steps })).transcript.join('\n').split('# repair');
+  expect(output.match(/no task of it was found .* \/srv\/files/g) ?? []).toHaveLength(count);
+});
+
 const FAILED_SEEDS = [
   ...[1_000_683, 2_000_046, 2_000_568, 3_000_009, 3_000_434, 4_000_059, 4_001_548, 4_001_605, 5_000_575, 5_000_977],
   ...[
     5_001_878, 6_000_074, 7_000_252, 7_000_894, 8_002_564, 9_000_081, 9_001_043, 9_002_508, 9_002_787, 10_001_188,
     10_001_535, 10_004_004, 10_004_990, 11_004_022, 11_006_128, 12_001_950, 13_004_829, 13_012_875, 13_017_390,
+    15_004_864,
   ],
 ];
 

@@ -38,6 +38,8 @@ const COMMON_FLAGS = {
 
 /** A refusal names a command, a flag or other arguments, unless there is nothing to do, or the file lacks a key. */
 const LEADS_ON = /mesoctl \w| --\w|Try: (shop|one of these names)|has no rollout to|add the key "backup"/;
+/** The warnings which say that an archive lacks some writes. */
+const NEWER_DATA = /Warning: (another copy may have newer data|\S+ on \S+ (was|may have been) used |any writes to)/;
 
 function parse(line: string) {
   const { positionals, values } = parseArgs({ args: line.split(' '), options: OPTIONS, allowPositionals: true });
@@ -139,7 +141,11 @@ export class Operator {
         return oracle.fileAccepted({ ...file, hasBackup: false });
       case 'project deploy': {
         const options = { force, prune, no_start: flags['no-start'], allow_missing_secrets: true };
-        await services.native.apply({ documents: [toProjectDocument(file)], ...options }, NO_TIMEOUT);
+        const { warnings } = await services.native.apply(
+          { documents: [toProjectDocument(file)], ...options },
+          NO_TIMEOUT,
+        );
+        for (const { message } of warnings) this.#print(`warning: ${message}`);
         this.acceptedFile = file;
         return oracle.fileAccepted(file);
       }
@@ -260,7 +266,7 @@ export class Operator {
         named,
         hasId: argument !== undefined || flags.from !== undefined,
         replaces: flags.replace,
-        hasWarned: output.includes('Warning:'),
+        hasWarned: NEWER_DATA.test(output),
         isFinished: hasSucceeded && !output.includes('is not finished'),
         scope: (name === 'shop' ? this.world.deployed.flatMap(({ mounts }) => Object.values(mounts)) : []).filter(
           // A volume that does not exist may be skipped with a warning, because no service starts without it.

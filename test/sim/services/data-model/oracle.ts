@@ -90,7 +90,6 @@ interface Start extends Writer {
 export class Oracle {
   /** Whether the last accepted file has `backup`. */
   hasBackup = false;
-  hasRestoredSnapshot = false;
   #lastRow = 0;
   #datasets: Dataset[] = [];
   /** Starts are judged after the command during which they happen, because a refused command gives no consent. */
@@ -100,7 +99,11 @@ export class Oracle {
   readonly #imageOfRow = new Map<number | undefined, number>();
   /** The volumes of which an instance may start empty, because the operator has deleted its data. */
   readonly #deleted = new Set<string>();
-  /** The first rows of data whose newest copy was deleted after a snapshot restore, which chooses the older copy. */
+  /** The newest copies at the time of the last snapshot. */
+  #inSnapshot: readonly Directory[] = [];
+  /** The copies that became the newest between a snapshot and its restore. */
+  readonly #forgotten = new Set<Directory>();
+  /** The first rows of data whose forgotten copy was deleted, which chooses the older copy. */
   readonly #reverted = new Set<number | undefined>();
   readonly #everScaled = new Set<string>();
   /** Imports that may or may not have taken the place of a dataset. */
@@ -163,12 +166,21 @@ export class Oracle {
 
   deletionAccepted(directories: readonly Directory[]): void {
     const deleted = this.#datasets.filter(({ directory }) => directories.includes(directory));
-    for (const { rows, volume } of deleted) {
+    for (const { directory, rows, volume } of deleted) {
       this.#deleted.add(volume);
-      if (this.hasRestoredSnapshot) this.#reverted.add(rows[0]);
+      if (this.#forgotten.has(directory)) this.#reverted.add(rows[0]);
     }
     this.#datasets = this.#datasets.filter((one) => !deleted.includes(one));
     if (deleted.length > 0) this.#partlyRestored.clear();
+  }
+
+  snapshotSaved(): void {
+    this.#inSnapshot = this.#datasets.map(({ directory }) => directory);
+  }
+
+  snapshotRestored(): void {
+    for (const { directory } of this.#datasets)
+      if (!this.#inSnapshot.includes(directory)) this.#forgotten.add(directory);
   }
 
   clusterLost(): void {

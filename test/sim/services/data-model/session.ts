@@ -47,10 +47,11 @@ async function playStep(operator: Operator, step: Step): Promise<unknown> {
       return world.restart();
     case 'snapshot':
       operator.note(action);
+      oracle.snapshotSaved();
       return world.saveSnapshot();
     case 'snapshot restore':
       if (!world.restoreSnapshot()) return;
-      oracle.hasRestoredSnapshot = true;
+      oracle.snapshotRestored();
       return operator.note(action);
     case 'rebuild':
       operator.note(action);

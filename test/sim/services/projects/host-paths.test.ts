@@ -202,3 +202,68 @@ describe('a service with a writable host path', () => {
     expect(scenario.tasks).toEqual(['db a3']);
   });
 });
+
+describe('a service that ran on a2 after a restored snapshot', () => {
+  const onA2 = project([db(pinnedTo('a2'))]);
+
+  function restore(inSnapshot: typeof onA2 | undefined, later = (scenario: VolumeScenario) => scenario.deploy(onA2)) {
+    const scenario = new VolumeScenario();
+    const { world } = scenario;
+    world.clusterId = 'first';
+    world.restart();
+    world.settle();
+    if (inSnapshot !== undefined) scenario.deploy(inSnapshot);
+    const snapshot = new Map(world.stored);
+    later(scenario);
+    world.stored.clear();
+    for (const [key, record] of snapshot) world.stored.set(key, record);
+    world.clusterId = 'second';
+    world.restoreCount++;
+    world.restart();
+    scenario.rest();
+    // The next scheduler no longer finds the tasks.
+    world.restart();
+    return scenario;
+  }
+
+  test.each([
+    ['no project', undefined, undefined],
+    ['no instance', project([db({ instances: 0 })]), undefined],
+    ['no host path', project([db(mounting('/srv/pg', 'RO'))]), undefined],
+    ['another home', project([db()]), 'has moved away from its data on a1'],
+  ])('returns there if the snapshot has %s', (_, inSnapshot, summary) => {
+    const scenario = restore(inSnapshot);
+    scenario.deploy(project([db()]));
+    expect([scenario.tasks, problemOf(scenario)?.summary]).toEqual([['db a2'], summary]);
+    expect(scenario.world.core.view.forgottenTasksOf('/shop/db')).toEqual([]);
+  });
+
+  test('gets its first shared volume there', () => {
+    const scenario = restore(undefined);
+    scenario.deploy(project([sharing('db', ['wal'], mounting('/srv/pg'))], { wal: 10 }));
+    expect(scenario.tasks).toEqual(['db a2']);
+  });
+
+  test('starts on another host that the operator names', () => {
+    const scenario = restore(project([db()]));
+    scenario.deploy(project([db(pinnedTo('a1'))]));
+    expect([scenario.tasks, problemOf(scenario)]).toEqual([['db a1'], undefined]);
+  });
+
+  test('keeps its first home if that task was a second instance', () => {
+    const scenario = restore(project([db()]), (one) => one.deploy(project([db({ instances: 2 })])));
+    scenario.deploy(project([db({ cpus: 0.2 })]));
+    expect([scenario.tasks, problemOf(scenario)]).toEqual([['db a1'], undefined]);
+  });
+
+  test('reports its data there if the agent returns too late', () => {
+    const scenario = restore(undefined, (one) => {
+      one.deploy(onA2);
+      one.world.cluster.loseAgent('a2', 'unreachable');
+    });
+    scenario.deploy(project([db()]));
+    scenario.world.cluster.returnAgent('a2');
+    scenario.rest();
+    expect([scenario.tasks, problemOf(scenario)?.summary]).toEqual([['db a1'], 'has moved away from its data on a2']);
+  });
+});

@@ -94,6 +94,7 @@ export class FakeServices implements ActiveScheduler {
       usage: new Map(),
       backupRefusals: new Map(),
       backupGaps: new Map(),
+      forgottenTasksOf: () => [],
       hostPathHomesOf: () => undefined,
       orphanedCopyOf: () => undefined,
       watchBackends: () => ({ take: () => new Set(this.apps.keys()) }),
