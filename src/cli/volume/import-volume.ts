@@ -170,9 +170,9 @@ async function handOverToApp(
       'Warning: another copy may have newer data than this archive, as after a snapshot restore. See: mesoctl volume list',
     );
   const old = all.find(({ id }) => id === replaced?.id);
-  if (old?.hasNewerWrites && old.state !== 'lost')
+  if (old?.hasNewerWrites)
     messages.push(
-      `Warning: ${describeNewerWrites(old, data)}, and has the only copy of those writes. To get them, run: ${sh`mesoctl volume export ${old.reference} FILE`}`,
+      `Warning: ${describeNewerWrites(old, data)}, and has the only copy of those writes. To get them${old.state === 'lost' ? ' if its disk returns' : ''}, run: ${sh`mesoctl volume export ${old.reference} FILE`}`,
     );
   else if (replaced !== undefined && replaced.state !== 'lost')
     messages.push(
