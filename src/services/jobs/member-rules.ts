@@ -1,6 +1,5 @@
 /** Decides which members of an array or gang may start, and derives the run's state from theirs. Pure; times are Unix ms. */
 import { assertPresent } from '../../base/assert.js';
-import { isFailedLaunch } from '../../wire/task-state.js';
 import type { Run } from '../api/records/jobs.js';
 import type { RunHold } from '../api/records/queues.js';
 import { formatMemberId, taskNumberOf } from '../api/records/run-id.js';
@@ -113,37 +112,40 @@ function concludeArray(run: Run, set: MemberSet, at: number): Run {
   return finishRun({ ...run, failedIndex: index, exitStatus, cause, message, isAgentLost }, run.ending ?? state, at);
 }
 
-function mayHaveStarted(member: Run): boolean {
-  const { taskEnd: end } = member;
-  return (
-    !end || !(hasNeverRun(member, end) || isFailedLaunch(end) || end.reason === 'REASON_TASK_KILLED_DURING_LAUNCH')
-  );
+/** Whether the member's task did not reach its agent, or the agent was lost before it confirmed the task. */
+function isUndelivered(member: Run): boolean {
+  const { isAgentLost, isSeen, taskEnd } = member;
+  return isAgentLost === true ? isSeen !== true : taskEnd !== undefined && hasNeverRun(member, taskEnd);
 }
 
-/** Ends the attempt of a gang as if the run had had one task: that of the member that caused the end. */
+/**
+ * Ends the launch of a gang as if the run had had one task: that of the member that caused the end. Invariant: a launch
+ * that the cluster did not deliver whole uses up neither an attempt nor any of the timeout, whatever the others did.
+ */
 function concludeGang(run: Run, set: MemberSet, at: number): Run {
   const members = [...set.ended.values()];
-  // Prefer a timeout, preemption or drain as the gang's outcome. Other members may fail as a consequence, and be
-  // reported first.
+  const undelivered = members.find(isUndelivered);
+  // Prefer an undelivered member, a timeout, a preemption or a drain as the gang's outcome. Other members may fail as a
+  // consequence, and be reported first.
   const decisive =
+    undelivered ??
     members.find(({ state }) => state === 'timed-out') ??
     members.find(({ taskEnd }) => taskEnd?.reason === 'REASON_CONTAINER_PREEMPTED') ??
     members.find(({ cause, isAgentLost }) => cause === 'drain' || isAgentLost) ??
     set.ended.get(run.failedIndex ?? -1) ??
     members.find(({ state }) => state !== 'succeeded') ??
     assertPresent(set.ended.get(0), 'a gang must have rank 0');
-  const { cause, exitStatus, index, killedAfterGraceSeconds, place, state, taskId } = decisive;
+  const { cause, exitStatus, index, isSeen, killedAfterGraceSeconds, place, state, taskId } = decisive;
   const taskEnd = assertPresent(decisive.taskEnd, 'an ended gang member must have the end of its task');
   const message = state === 'succeeded' ? decisive.message : `rank ${index}: ${decisive.message ?? taskEnd.state}`;
-  const isSeen = members.some(mayHaveStarted);
-  const ending = run.ending ?? (state === 'timed-out' ? state : undefined);
+  const isExcused = undelivered !== undefined || taskEnd.isExcused;
+  const ending = run.ending ?? (state === 'timed-out' && undelivered === undefined ? state : undefined);
   const failedIndex = run.failedIndex === undefined ? undefined : index;
-  const asSingle = { ...run, place, taskId, isSeen, ending, failedIndex };
-  const mayRestart = run.spec.run.retries > 0 || run.spec.run.preemptible === true || !isSeen;
-  return endTask(asSingle, mayRestart ? taskEnd : { ...taskEnd, isExcused: undefined }, at, {
-    exitStatus,
-    cause,
-    message,
-    killedAfterGraceSeconds,
-  });
+  const counted = isExcused && ending === undefined ? withoutAttemptStart(run) : run;
+  const asSingle = { ...counted, place, taskId, isSeen, ending, failedIndex, message };
+  return endTask(asSingle, { ...taskEnd, isExcused }, at, { exitStatus, cause, killedAfterGraceSeconds });
+}
+
+function withoutAttemptStart(run: Run): Run {
+  return { ...run, [run.spentMs === undefined ? 'startedAt' : 'resumedAt']: undefined };
 }

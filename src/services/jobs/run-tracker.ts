@@ -418,9 +418,11 @@ export class RunTracker {
    * Returns the time until an unreachable task is abandoned. It never expires while disconnected from the master,
    * because the agent may have returned.
    */
-  #unreachableLeftMs({ id }: Run, { connectedForMs, now }: JobSchedulerContext): number {
-    const since = this.#unreachable.get(id) ?? Number.POSITIVE_INFINITY;
-    return Math.max(since + UNREACHABLE_MS - now.monotonicMs, RECONCILIATION_MS - connectedForMs);
+  #unreachableLeftMs(unit: Run, { connectedForMs, now }: JobSchedulerContext): number {
+    const since = this.#unreachable.get(unit.id) ?? Number.POSITIVE_INFINITY;
+    // The rest of a gang must not run on without a member that probably never arrived.
+    const waitMs = isGang(unit) && unit.isSeen !== true ? 0 : UNREACHABLE_MS;
+    return Math.max(since + waitMs - now.monotonicMs, RECONCILIATION_MS - connectedForMs);
   }
 
   /**

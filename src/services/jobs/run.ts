@@ -1,7 +1,7 @@
 /**
  * State transitions of a job run, array index or gang member, as pure functions of its record. Execution is at most once: a task id is stored
  * before its ACCEPT is sent, and a new task is created only if the previous command certainly never started or the job
- * retries failures.
+ * retries failures. The exception is the incomplete launch of a gang (member-rules.ts).
  */
 
 import { backoffMs } from '../../base/backoff.js';

@@ -17,6 +17,11 @@ function crashBeforeAccept(number: number): ServicesSimulationOptions {
   return { crashes: ({ kind }) => kind === 'accept' && ++accepts === number };
 }
 
+function withSecondAccept(fate: 'lost' | 'refused'): ServicesSimulationOptions {
+  let accepts = 0;
+  return { fateOfAccept: () => (++accepts === 2 ? fate : 'arrives') };
+}
+
 describe('a gang', () => {
   it('succeeds when all members have', () => {
     const world = startGang().exit(0, 0).takeOver().exit(2, 0);
@@ -59,10 +64,10 @@ describe('a gang', () => {
     expect([world.wait(1).active, world.newest.attempt]).toEqual([ALL, 2]);
   });
 
-  it.each([2, 3])('uses one attempt and leaves no task if the scheduler dies before ACCEPT %i', (number) => {
-    const world = startGang({ retries: 5 }, crashBeforeAccept(number));
-    expect([world.cluster.launches.size, world.active, world.newest.attempt]).toEqual([number - 1, [], 2]);
-    expect(world.wait(60).active).toEqual(ALL);
+  it.each([2, 3])('uses no attempt and leaves no task if the scheduler dies before ACCEPT %i', (number) => {
+    const world = startGang({}, crashBeforeAccept(number));
+    expect([world.cluster.launches.size, world.active, world.ends]).toEqual([number - 1, [], ['waiting']]);
+    expect([world.wait(2).active, world.newest.attempt]).toEqual([ALL, 1]);
   });
 
   it('uses no attempt if no member can have begun', () => {
@@ -70,22 +75,39 @@ describe('a gang', () => {
     expect([world.crashCount, world.active, world.newest.attempt]).toEqual([1, ALL, 1]);
   });
 
-  it.each(['refused', 'lost'] as const)('fails without retries if one ACCEPT is %s', (fate) => {
-    let accepts = 0;
-    const world = startGang({}, { fateOfAccept: () => (++accepts === 2 ? fate : 'arrives') }).wait(120);
-    expect([world.active, world.ends]).toEqual([[], ['failed']]);
+  it.each(['refused', 'lost'] as const)('uses no attempt if one ACCEPT is %s', (fate) => {
+    const world = startGang({}, withSecondAccept(fate)).wait(120);
+    expect([world.active, world.newest.attempt, world.succeed().ends]).toEqual([ALL, 1, ['succeeded']]);
   });
 
-  it.each([
-    ['REASON_TASK_KILLED_DURING_LAUNCH', 'running'],
-    [undefined, 'failed'],
-  ] as const)('with one refused ACCEPT, whose other members are killed with reason %s, is then %s', (reason, state) => {
-    let accepts = 0;
-    const world = new MemberSimulation({ fateOfAccept: () => (++accepts === 2 ? 'refused' : 'arrives') });
-    world.cluster.addAgent('a2', 100);
-    world.cluster.dying = new Set();
-    const [launched = -1] = world.start({ nodes: 2, cpus: 100 }).wait(1).active;
-    expect(world.end(launched, 'TASK_KILLED', { reason }).wait(120).ends).toEqual([state]);
+  it('uses no attempt if a member fails because another was not delivered', () => {
+    const world = startGang({}, withSecondAccept('lost'));
+    const [launched = -1] = world.active;
+    expect([world.exit(launched, 1).wait(120).active, world.newest.attempt]).toEqual([ALL, 1]);
+  });
+
+  it.each([30, 100])('has its whole timeout of %i s after an incomplete launch', (timeoutSeconds) => {
+    const world = startGang({ timeoutSeconds }, withSecondAccept('lost'));
+    for (let second = 0; second < 120 && world.active.length < ALL.length; second++) world.wait(1);
+    expect([world.wait(timeoutSeconds - 2).active, world.wait(3).ends]).toEqual([ALL, ['timed-out']]);
+  });
+
+  it.each(['REASON_TASK_KILLED_DURING_LAUNCH', undefined] as const)(
+    'repeats an incomplete launch only after the other members are killed, with reason %s',
+    (reason) => {
+      const world = new MemberSimulation(withSecondAccept('refused'));
+      world.cluster.addAgent('a2', 100);
+      world.cluster.dying = new Set();
+      const [launched = -1] = world.start({ nodes: 2, cpus: 100 }).wait(1).active;
+      expect(world.takeOver().wait(120).active).toEqual([launched]);
+      expect(world.end(launched, 'TASK_KILLED', { reason }).wait(120).ends).toEqual(['running']);
+    },
+  );
+
+  it('does not repeat an incomplete launch after a stop', () => {
+    const world = startGang({}, withSecondAccept('lost'));
+    world.answerTo({ type: 'stop-run', jobId: 'report', runId: world.newest.id });
+    expect([world.wait(120).active, world.ends]).toEqual([[], ['stopped']]);
   });
 
   it('uses no attempt if it is preempted, even if another member reports its failure first', () => {

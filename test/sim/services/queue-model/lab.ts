@@ -47,8 +47,11 @@ export interface Task {
   isDying?: boolean;
 }
 
-/** `killed` is by the scheduler, `interrupted` by a crash or a drain, and `refused` by a broken agent. */
-export type TaskOutcome = 'succeeded' | 'failed' | 'killed' | 'preempted' | 'interrupted' | 'refused';
+/**
+ * `killed` is by the scheduler, `interrupted` by a crash or a drain, and `refused` by a broken agent. A gang member is
+ * `undelivered` if its agent crashes before it has reported the task.
+ */
+export type TaskOutcome = 'succeeded' | 'failed' | 'killed' | 'preempted' | 'interrupted' | 'refused' | 'undelivered';
 
 interface LabObserver {
   launched(task: Task): void;
@@ -181,12 +184,16 @@ export class Lab {
     machine.outage = outage;
     if (outage === 'crash') {
       agent.disconnect();
-      for (const task of tasks) this.#end(task, 'interrupted', 'TASK_FAILED');
+      for (const task of tasks) {
+        const isUndelivered = task.job.nodes !== undefined && !task.isRunning;
+        if (isUndelivered) agent.tasks.delete(task.id);
+        this.#end(task, isUndelivered ? 'undelivered' : 'interrupted', 'TASK_FAILED');
+      }
     } else if (outage === 'drain') {
       this.#operate({ type: 'DRAIN_AGENT', drain_agent: { agent_id } });
       for (const task of tasks) this.#kill(task, 'interrupted', 'REASON_AGENT_DRAINING');
     } else if (before === 'crash') {
-      agent.reregister();
+      agent.reregister().answerReconciliation();
       for (const id of [...agent.tasks.keys()])
         agent.update(id, 'TASK_FAILED', { reason: 'REASON_EXECUTOR_TERMINATED' });
     } else if (before === 'drain') this.#operate({ type: 'REACTIVATE_AGENT', reactivate_agent: { agent_id } });

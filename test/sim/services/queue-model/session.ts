@@ -212,18 +212,18 @@ export class Session {
     }
     this.#freeLimits(run);
     if (--unit.live > 0) return;
-    const [first] = unit.fates.splice(0);
-    unit.ranFor += Math.max(now, unit.readyAt) - launchedAt;
+    const fates = unit.fates.splice(0);
+    const first = fates.includes('undelivered') ? 'undelivered' : fates[0];
+    if (first !== 'undelivered') unit.ranFor += Math.max(now, unit.readyAt) - launchedAt;
     if (first === 'succeeded') {
       unit.state = 'succeeded';
       return;
     }
     if (first === 'preempted' && !job.preemptible) this.#fail('exactly once', `${nameOf(task)} is not preemptible`);
-    const isRestartOfGang = first === 'refused' && job.nodes !== undefined && !job.retries && !job.preemptible;
     const isCharged = (first === 'failed' && job.quirk !== 'typo') || (first === 'interrupted' && !job.preemptible);
     if (isCharged) unit.readyAt = Math.max(unit.readyAt, now + SECONDS.retry);
     if (isCharged) unit.failures++;
-    if (isRestartOfGang || unit.failures > (job.retries ?? 0) || unit.ranFor >= limitOf(job, this.scenario.policy))
+    if (unit.failures > (job.retries ?? 0) || unit.ranFor >= limitOf(job, this.scenario.policy))
       unit.state = 'may-fail';
     if (first === 'preempted') unit.ranFor = 0;
     if (first !== 'killed') this.#arrive(run);
