@@ -1,13 +1,15 @@
 /** The master's part in claims: it tracks running work, and calls the real allocator and victim selection. */
 import type { AllocationSchedule } from '../offers/allocator/allocation-schedule.js';
 import type { Allocator } from '../offers/allocator/allocator.js';
-import { findAwaited, toRunningUse } from '../offers/claims/expected-release.js';
+import { toRunningUse } from '../offers/claims/expected-release.js';
 import type { ClaimKey, ClaimStatus } from '../offers/claims/types.js';
 import { type PreemptingClaim, planPreemption } from '../offers/claims/victims.js';
+import { toMilli } from '../offers/resources/resource-value.js';
 import { Resources } from '../offers/resources/resources.js';
 import { isSameRoleOrSubrole } from '../offers/resources/roles.js';
 import { CLAIM_LEVELS, type ClaimLevel, type FrameworkSpec, type Scenario } from './scenario.js';
 import type { RunningWork } from './simulated-cluster.js';
+import { SimulatedPlan } from './simulated-plan.js';
 
 export class SimulatedClaims {
   /** Increases with every launch, termination and release of a claim. */
@@ -23,9 +25,9 @@ export class SimulatedClaims {
     private readonly scenario: Scenario,
     private readonly allocator: Allocator,
     private readonly schedule: AllocationSchedule,
-    agentIds: Iterable<string>,
+    private readonly totalsByAgent: ReadonlyMap<string, Resources>,
   ) {
-    for (const agentId of agentIds) this.#workByAgent.set(agentId, new Map());
+    for (const agentId of totalsByAgent.keys()) this.#workByAgent.set(agentId, new Map());
     const marked = [...scenario.roles].filter(([, policy]) => policy.isPreemptible).map(([role]) => role);
     const isMarked = (role: string) => marked.some((top) => isSameRoleOrSubrole(role, top));
     this.#preemptibleSpecs = new Set(
@@ -76,19 +78,27 @@ export class SimulatedClaims {
     return this.allocator.claims.status(key);
   }
 
-  /** Returns when the claim's agents are free at the latest, or undefined if it waits for a task without a timeout. */
-  expectedAtMs(key: ClaimKey): number | undefined {
-    let latestMs = 0;
-    for (const agent of this.status(key)?.agents ?? []) {
-      const uses = Array.from(this.#workByAgent.get(agent.agentId) ?? [], ([{ endsAtMs }, resources]) => ({
-        endsAtMs,
-        resources,
+  /** Returns a plan for the role, with the running tasks and no slots. */
+  createPlan(role: string, nowMs: number): SimulatedPlan {
+    const toUse = ({ endsAtMs, spec: { isLongRunning } }: RunningWork, resources: Resources) => ({
+      endsAtMs,
+      isLongRunning,
+      resources,
+    });
+    const agents = Array.from(this.totalsByAgent, ([id, total]) => {
+      const usable = total.allocatableTo(role);
+      const uses = Array.from(this.#workByAgent.get(id) ?? [], ([work, used]) => toUse(work, used.allocatableTo(role)));
+      return [id, { totalMilli: (name: string) => usable.scalarMilli(name), uses }] as const;
+    });
+    const limits = [...this.scenario.roles]
+      .filter(([top, policy]) => policy.limits.size > 0 && isSameRoleOrSubrole(role, top))
+      .map(([top, policy]) => ({
+        totalMilli: (name: string) => toMilli(policy.limits.get(name) ?? Infinity),
+        uses: [...this.#workByAgent.values()]
+          .flatMap((running) => [...running])
+          .flatMap(([work, used]) => (isSameRoleOrSubrole(work.role, top) ? toUse(work, used) : [])),
       }));
-      const awaited = findAwaited(this.allocator.claims, key, agent, uses);
-      if (awaited === undefined) return undefined;
-      latestMs = Math.max(latestMs, awaited.at(-1)?.endsAtMs ?? 0);
-    }
-    return Number.isFinite(latestMs) ? latestMs : undefined;
+    return new SimulatedPlan(agents, limits, nowMs);
   }
 
   preemptFor({ role }: ClaimKey): void {

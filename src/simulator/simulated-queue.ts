@@ -1,9 +1,8 @@
 /**
  * A model of the built-in scheduler for one role. Its workloads share a queue, ordered by priority and then by age. It
- * claims for the first job that can ever fit, backfills held resources, and starts whatever fits elsewhere.
+ * claims for the first job that can ever fit, and starts whatever delays no job ahead of it.
  */
 import type { OfferDecision } from '../offers/allocator/allocator.js';
-import { mayBackfill } from '../offers/claims/backfill.js';
 import type { ClaimBlocker, ClaimKey } from '../offers/claims/types.js';
 import type { Resources } from '../offers/resources/resources.js';
 import { CLAIM_LIMITS } from '../wire/claims.js';
@@ -11,7 +10,7 @@ import type { SimulatedJob } from './job.js';
 import type { FrameworkSpec } from './scenario.js';
 import type { SimulatedClaims } from './simulated-claims.js';
 import type { SimulatedCluster, SimulatedScheduler } from './simulated-cluster.js';
-import { selectTaskResources } from './take-task.js';
+import { countSlots, SimulatedPass, type WaitingJob } from './simulated-pass.js';
 import { Workload, type WorkloadOwner } from './workload.js';
 
 /** The interval at which a claim is repeated. A job other than a gang also waits this long before it claims. */
@@ -20,6 +19,8 @@ const REPEAT_MS = 5000;
 const QUIET_REPEAT_MS = 60_000;
 /** How long a claim that waits for its role's limit keeps later jobs from starting. */
 const MAX_LIMIT_WAIT_MS = 3_600_000;
+/** The time that a slot allows for launching its task. */
+const LAUNCH_MS = 5000;
 const PERMANENT_BLOCKERS: readonly (ClaimBlocker | undefined)[] = [
   'TOO_LARGE',
   'LONG_RUNNING',
@@ -27,16 +28,10 @@ const PERMANENT_BLOCKERS: readonly (ClaimBlocker | undefined)[] = [
   'HEADROOM',
 ];
 
-interface QueuedJob {
-  readonly job: SimulatedJob;
+interface QueuedJob extends WaitingJob {
   readonly workload: Workload;
-  readonly isGang: boolean;
   /** The most pieces to claim. It is 0 if no claim for the job can be served. */
   maxPieces: number;
-}
-
-interface RemainingOffer extends OfferDecision {
-  rest: Resources;
 }
 
 export class SimulatedQueue implements SimulatedScheduler, WorkloadOwner {
@@ -75,7 +70,9 @@ export class SimulatedQueue implements SimulatedScheduler, WorkloadOwner {
       (other) => (other.workload.priority - workload.priority || job.readyMs - other.job.readyMs) >= 0,
     );
     const isGang = workload.spec.jobs.isGang === true;
-    this.#queue.splice(ahead + 1, 0, { job, workload, isGang, maxPieces: CLAIM_LIMITS.pieces });
+    const durationMs = (workload.spec.timeoutMs ?? Number.POSITIVE_INFINITY) + LAUNCH_MS;
+    const work = { resources: job.resources, nodes: isGang ? job.waiting : 1, durationMs };
+    this.#queue.splice(ahead + 1, 0, { ...work, job, workload, isGang, maxPieces: CLAIM_LIMITS.pieces });
     this.cluster.revive(this);
     this.#updateClaim();
   }
@@ -96,9 +93,11 @@ export class SimulatedQueue implements SimulatedScheduler, WorkloadOwner {
     const [first] = this.#queue;
     if (first !== undefined) first.workload.counts.offers += decisions.length;
     this.cluster.offersEnded(this, decisions);
-    const offers = decisions.map((decision) => ({ ...decision, rest: decision.resources }));
-    this.#place(offers);
-    for (const { agentId, rest } of offers) if (!rest.isEmpty) this.cluster.decline(this, agentId, rest);
+    const offered = new Map<string, Resources>();
+    for (const { agentId, resources } of decisions)
+      offered.set(agentId, offered.get(agentId)?.add(resources) ?? resources);
+    this.#place(offered, decisions);
+    for (const [agentId, rest] of offered) if (!rest.isEmpty) this.cluster.decline(this, agentId, rest);
     this.#removeStarted();
   }
 
@@ -112,55 +111,39 @@ export class SimulatedQueue implements SimulatedScheduler, WorkloadOwner {
     this.updateSuppression();
   }
 
-  #place(offers: readonly RemainingOffer[]): void {
-    const ofKind = (kind: OfferDecision['claim']) => offers.filter(({ claim }) => claim === kind);
-    const ordinary = this.#waitsForLimit ? [] : ofKind(undefined);
-    const held = this.claims.allows('backfill') ? ofKind('backfill') : [];
-    const expectedAtMs = held.length > 0 ? this.claims.expectedAtMs(this.#key) : undefined;
-    const all = [...ofKind('ready'), ...ofKind(undefined), ...ofKind('backfill')];
-    const withBackfill = [...ordinary, ...held];
-    // Later jobs of a workload may use no other offers, so a size that did not fit need not be tried again.
+  #place(offered: Map<string, Resources>, decisions: readonly OfferDecision[]): void {
+    const { claims, cluster } = this;
+    const pass = new SimulatedPass(offered, () => claims.createPlan(this.#key.role, cluster.nowMs));
+    const hasPlan = claims.allows('backfill');
+    // Later jobs of a workload have no more room, so a size that did not fit need not be tried again.
     const tooLarge = new Map<Workload, Resources>();
-    let isBehindClaim = false;
     for (const entry of this.#queue) {
-      const { job, workload } = entry;
-      const unclaimed = mayBackfill(this.cluster.nowMs, workload.spec.timeoutMs, expectedAtMs)
-        ? withBackfill
-        : ordinary;
-      const usable = isBehindClaim ? unclaimed : all;
-      if (entry.isGang) this.#placeGang(entry, usable);
-      else if (tooLarge.get(workload) !== job.resources) this.#placeTasks(entry, usable);
+      const { isGang, job, maxPieces, workload } = entry;
+      if (isGang || tooLarge.get(workload) !== job.resources)
+        for (const uses of pass.place(entry)) this.#launch(entry, uses);
       if (!job.canStart) continue;
       tooLarge.set(workload, job.resources);
-      isBehindClaim ||= entry === this.#claim?.entry;
+      const status = entry === this.#claim?.entry ? claims.status(this.#key) : undefined;
+      if (hasPlan && maxPieces > 0) pass.addSlots(entry, status?.isPaused === false ? status.agents : []);
+      if (status === undefined) continue;
+      if (this.#waitsForLimit) return;
+      if (!hasPlan) this.#declineHeld(offered, decisions);
     }
   }
 
-  #placeTasks(entry: QueuedJob, offers: readonly RemainingOffer[]): void {
-    for (const offer of offers)
-      while (entry.job.canStart) {
-        const taken = selectTaskResources(offer.rest, entry.job.resources);
-        if (taken === undefined) break;
-        this.#launch(entry, [[offer, taken]]);
-      }
+  #declineHeld(offered: Map<string, Resources>, decisions: readonly OfferDecision[]): void {
+    for (const { agentId, claim, resources } of decisions) {
+      const rest = offered.get(agentId);
+      if (claim === undefined || rest === undefined) continue;
+      const held = rest.contains(resources) ? resources : rest;
+      offered.set(agentId, rest.subtract(held));
+      if (!held.isEmpty) this.cluster.decline(this, agentId, held);
+    }
   }
 
-  #placeGang(entry: QueuedJob, offers: readonly RemainingOffer[]): void {
-    const { resources, waiting } = entry.job;
-    const members = new Map<string, readonly [RemainingOffer, Resources]>();
-    for (const offer of offers) {
-      const taken = selectTaskResources(offer.rest, resources);
-      if (taken !== undefined && !members.has(offer.agentId)) members.set(offer.agentId, [offer, taken]);
-    }
-    if (members.size >= waiting) this.#launch(entry, [...members.values()].slice(0, waiting));
-  }
-
-  #launch({ job, workload }: QueuedJob, tasks: readonly (readonly [RemainingOffer, Resources])[]): void {
-    for (const [offer, taken] of tasks) {
-      offer.rest = offer.rest.subtract(taken);
-      job.maybeStart(this.cluster.agentIndexOf(offer.agentId), this.cluster.nowMs);
-    }
-    workload.launch(job, new Map(tasks.map(([{ agentId }, taken]) => [agentId, taken])));
+  #launch({ job, workload }: QueuedJob, uses: ReadonlyMap<string, Resources>): void {
+    for (const agentId of uses.keys()) job.maybeStart(this.cluster.agentIndexOf(agentId), this.cluster.nowMs);
+    workload.launch(job, uses);
   }
 
   // Claims.
@@ -183,7 +166,10 @@ export class SimulatedQueue implements SimulatedScheduler, WorkloadOwner {
     const { entry, count, sinceMs } = this.#claim;
     const { blocker, state } = this.claims.status(this.#key) ?? {};
     if (state === 'pending' || state === 'launched') this.#repeated = undefined;
-    this.#waitsForLimit = blocker === 'QUOTA_LIMIT' && this.cluster.nowMs - sinceMs < MAX_LIMIT_WAIT_MS;
+    this.#waitsForLimit =
+      blocker === 'QUOTA_LIMIT' &&
+      this.cluster.nowMs - sinceMs < MAX_LIMIT_WAIT_MS &&
+      this.#planAgents(entry).size === 0;
     const half = entry.isGang ? 0 : Math.floor(count / 2);
     if (PERMANENT_BLOCKERS.includes(blocker) || (blocker === 'QUOTA_LIMIT' && half > 0)) entry.maxPieces = half;
   }
@@ -207,10 +193,20 @@ export class SimulatedQueue implements SimulatedScheduler, WorkloadOwner {
     else if (!isRepeat) return;
     this.#claim.count = count;
     const piece = job.resources.unallocated();
+    const planned = claims.allows('backfill') && { position: 0, preferredAgents: this.#planAgents(entry) };
     claims.set(
-      { ...this.#key, piece, count, together: isGang, onePerAgent: isGang, priority: workload.priority },
+      { ...this.#key, ...planned, piece, count, together: isGang, onePerAgent: isGang, priority: workload.priority },
       nowMs,
     );
+  }
+
+  /** Returns how many of the claimant's tasks have a slot with a known start on each agent. */
+  #planAgents(entry: QueuedJob): ReadonlyMap<string, number> {
+    const counts = new Map<string, number>();
+    if (!this.claims.allows('backfill')) return counts;
+    const plan = this.claims.createPlan(this.#key.role, this.cluster.nowMs);
+    for (const id of plan.addSlots(entry, countSlots(entry))) counts.set(id, (counts.get(id) ?? 0) + 1);
+    return counts;
   }
 
   #findClaimant(): QueuedJob | undefined {

@@ -31,6 +31,7 @@ export class Simulation implements SimulatedCluster {
   readonly #allocator: Allocator;
   readonly #schedule: AllocationSchedule;
   readonly #agentIndex = new Map<string, number>();
+  readonly #totalsByAgent = new Map<string, Resources>();
   readonly #frameworks = new Map<string, SimulatedScheduler>();
   /** The built-in scheduler's queues by role. */
   readonly #queues = new Map<string, SimulatedQueue>();
@@ -199,7 +200,7 @@ export class Simulation implements SimulatedCluster {
   #queueOf(role: string): SimulatedQueue {
     const known = this.#queues.get(role);
     if (known !== undefined) return known;
-    this.#claims ??= new SimulatedClaims(this.scenario, this.#allocator, this.#schedule, this.#agentIndex.keys());
+    this.#claims ??= new SimulatedClaims(this.scenario, this.#allocator, this.#schedule, this.#totalsByAgent);
     const queue = new SimulatedQueue(role, this, this.#claims);
     this.#queues.set(role, queue);
     this.#subscribe(queue, { role, capabilities: ['GPU_RESOURCES'] });
@@ -244,6 +245,7 @@ export class Simulation implements SimulatedCluster {
     for (let i = 1; i <= count; i++) {
       const id = count === 1 ? name : `${name}-${i}`;
       this.#agentIndex.set(id, this.#agentIndex.size);
+      this.#totalsByAgent.set(id, resources);
       const info = { hostname: id, attributes: [...attributes] };
       this.#allocator.addAgent({
         id,
