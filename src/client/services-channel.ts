@@ -33,6 +33,8 @@ export interface ServicesSettings {
   readonly stabilityPeriodMs?: number | undefined;
   /** The value of --scope-subnet. */
   readonly scopeSubnet?: string | undefined;
+  /** The value of --max-service-port. */
+  readonly maxServicePort?: number | undefined;
   /** Delay before the process tries to become the active scheduler. */
   readonly delayMs: number;
   readonly logLevel: LogLevel;

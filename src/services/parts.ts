@@ -40,6 +40,8 @@ export interface ServicesDepsOptions {
   readonly stabilityPeriodMs?: number | undefined;
   /** The value of --scope-subnet. */
   readonly scopeSubnet?: string | undefined;
+  /** The value of --max-service-port. */
+  readonly maxServicePort?: number | undefined;
   /** DNS server settings. Undefined disables DNS. */
   readonly dns?: Pick<DnsOptions, 'port' | 'waitsForPort'> | undefined;
   /** Access control of the master that started this process. Undefined for a standalone process. */
@@ -69,6 +71,7 @@ export function createServicesDeps(options: ServicesDepsOptions): ServicesDeps {
         launchTimeoutMs: options.launchTimeoutMs,
         stabilityPeriodMs: options.stabilityPeriodMs,
         scopeSubnet: options.scopeSubnet,
+        maxServicePort: options.maxServicePort,
         jobs: new JobScheduler({ random, nextDue, clockSteps }),
       });
       return { core, view: core.view, jobs: core.jobs };
@@ -84,6 +87,7 @@ export function createServicesDeps(options: ServicesDepsOptions): ServicesDeps {
         secure,
         trust: keys && { keys, role: 'master' },
         defaultUser: user,
+        maxServicePort: options.maxServicePort,
         accessControl: options.accessControl,
         logger,
       }),

@@ -24,6 +24,7 @@ export interface ServicesFlags extends ClusterFlags, ListenFlags {
   readonly 'task-launch-timeout': string;
   readonly 'stability-period': string;
   readonly 'scope-subnet': string;
+  readonly 'max-service-port'?: number;
   readonly debug: boolean;
 }
 
@@ -55,6 +56,7 @@ export async function runServices(flags: ServicesFlags): Promise<void> {
     delayMs: 0,
     launchTimeoutMs,
     stabilityPeriodMs: parseDurationFlag('--stability-period', flags['stability-period']),
+    maxServicePort: flags['max-service-port'],
     scopeSubnet: flags['scope-subnet'],
     logger: createDaemonLogger('mesoctl-services', flags.debug ? 'debug' : 'info'),
   };

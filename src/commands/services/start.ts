@@ -2,6 +2,7 @@ import { clusterFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 import { DEFAULT_SCOPE_SUBNET } from '../../wire/scopes.js';
+import { SERVICE_PORT_RANGE } from '../../wire/service-port-range.js';
 
 /** Runs the app and job scheduler as a standalone process. */
 export default class ServicesStart extends BaseCommand {
@@ -42,6 +43,13 @@ export default class ServicesStart extends BaseCommand {
       summary: 'how long a changed app must stay ready before the change has succeeded',
       helpValue: 'DURATION',
       default: '10secs',
+    }),
+    'max-service-port': Flags.integer({
+      summary: 'highest service port that is assigned to apps',
+      helpValue: 'PORT',
+      min: SERVICE_PORT_RANGE.last,
+      max: 65535,
+      default: SERVICE_PORT_RANGE.last,
     }),
     'scope-subnet': Flags.string({
       summary: 'subnet for the virtual addresses of scopes and named VIPs',

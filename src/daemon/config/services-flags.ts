@@ -3,6 +3,7 @@
 import { flagWithDefault, optionalFlag } from '../../base/flags/flag.js';
 import * as kinds from '../../base/flags/kinds.js';
 import { DEFAULT_SCOPE_SUBNET, validateScopeSubnet } from '../../wire/scopes.js';
+import { SERVICE_PORT_RANGE } from '../../wire/service-port-range.js';
 
 const group = 'services';
 /** Minimum launch timeout: twice the interval at which agents report download progress. */
@@ -64,6 +65,15 @@ export const SERVICES_FLAGS = {
       group,
     },
     DEFAULT_SCOPE_SUBNET,
+  ),
+  maxServicePort: flagWithDefault(
+    {
+      name: 'max-service-port',
+      summary: 'highest service port that is assigned to apps; the lowest is 10000',
+      kind: kinds.integer({ min: SERVICE_PORT_RANGE.last, max: 65_535 }),
+      group,
+    },
+    String(SERVICE_PORT_RANGE.last),
   ),
   dnsPort: optionalFlag({
     name: 'dns-port',

@@ -88,6 +88,7 @@ async function settingsOf(deps: ServicesSubprocessDeps): Promise<ServicesSetting
     user: servicesUser ?? (process.geteuid?.() === 0 ? NOBODY : currentUserName()),
     launchTimeoutMs: config.taskLaunchTimeoutMs,
     stabilityPeriodMs: config.stabilityPeriodMs,
+    maxServicePort: config.maxServicePort,
     scopeSubnet: config.scopeSubnet,
     delayMs: isLeading() ? 0 : DELAY_MS,
     logLevel,

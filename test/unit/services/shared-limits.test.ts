@@ -57,6 +57,20 @@ it.each<[Apps, Apps, RegExp]>([
   },
 );
 
+it.each([
+  [undefined, /^422 .* 10,001 service ports from 10000 to 20000.* --max-service-port/],
+  [20_001, /10,002 service ports from 10000 to 20001/],
+  [20_002, ACCEPTED],
+])(
+  'with --max-service-port %s, the refusal of 10,002 ports beside port 20001 matches %s',
+  (maxServicePort, expected) => {
+    const portDefinitions = Array.from({ length: 10_002 }, () => ({ port: 0 }));
+    const { apps, changes } = setUp({ a: { portDefinitions: [{ port: 20_001 }] } }, { b: { portDefinitions } });
+    const context = { options: { maxServicePort }, state: { apps, teams: new Map() } };
+    expect(refusalOf(checkSharedLimits(context as never, changes, undefined))).toMatch(expected);
+  },
+);
+
 const DB = { aliases: ['db'] };
 it.each<[Apps, Apps, RegExp]>([
   [{ a: DB }, { b: DB }, /both \/a and \/b would have the name "db"/],

@@ -360,7 +360,7 @@ function allocateServicePorts(
     const own = new ServicePorts();
     if (before?.isDeleting === false) own.add(before.spec);
     const taken = { has: (port: number) => isUsed(port) && !own.taken.has(port) };
-    const given = spec && options.assignServicePorts(spec, before?.spec, taken, options.random);
+    const given = spec && options.assignServicePorts(spec, before?.spec, taken, options.random, options.maxServicePort);
     if (isRejection(given)) {
       problem = given.message;
       break;

@@ -78,6 +78,7 @@ export interface ServicesCoreOptions {
     previous: AppSpec | undefined,
     taken: TakenPorts,
     random: Random,
+    maxPort?: number,
   ) => AppSpec | Rejection;
   readonly jobs?: JobSchedulerHooks | undefined;
   /** Maximum units of work per step, such as apps reconciled or offers matched. */
@@ -94,6 +95,8 @@ export interface ServicesCoreOptions {
   readonly stabilityPeriodMs?: number | undefined;
   /** The value of --scope-subnet. */
   readonly scopeSubnet?: string | undefined;
+  /** The value of --max-service-port. */
+  readonly maxServicePort?: number | undefined;
 }
 
 /** Holds offers and places waiting instances on them. `OfferManager` implements and documents the methods. */

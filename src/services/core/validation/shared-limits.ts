@@ -13,9 +13,10 @@ import {
 } from '../../../security/rules/shares.js';
 import { teamOf, teamsOf } from '../../../security/rules/teams.js';
 import { SCOPE_WIRE_LIMITS } from '../../../wire/scopes.js';
+import { SERVICE_PORT_RANGE } from '../../../wire/service-port-range.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
-import { countServicePorts, SERVICE_PORT_COUNT, servicePortsOf } from '../../spec/network/service-ports.js';
+import { countServicePorts, servicePortsOf } from '../../spec/network/service-ports.js';
 import { maxInstancesOf } from '../../spec/rules/autoscale-rules.js';
 import { measureDefinition } from '../../spec/rules/definition-size.js';
 import type { JobChange } from '../protocol/job-protocol.js';
@@ -29,13 +30,17 @@ interface DefinitionLimit extends SharedLimit {
   count(specs: readonly AppSpec[]): number;
 }
 
-const LIMITS: readonly DefinitionLimit[] = [
-  {
-    ...countLimit(SERVICE_PORT_COUNT, 'service ports from 10000 to 20000'),
+function servicePortLimit(maxPort = SERVICE_PORT_RANGE.last): DefinitionLimit {
+  const { first } = SERVICE_PORT_RANGE;
+  return {
+    ...countLimit(maxPort - first + 1, `service ports from ${first} to ${maxPort}`),
     status: 422,
-    fix: 'Specify ports outside that range, or delete apps',
-    count: countServicePorts,
-  },
+    fix: 'Specify ports outside that range, delete apps, or raise --max-service-port on all masters',
+    count: (specs) => countServicePorts(specs, maxPort),
+  };
+}
+
+const LIMITS: readonly DefinitionLimit[] = [
   {
     ...countLimit(10_000, 'routes'),
     status: 409,
@@ -103,12 +108,13 @@ function storeLimit(storeBytes: number): DefinitionLimit {
 }
 
 export function checkSharedLimits(
-  { options: { memoryBytes, storeBytes }, state: { apps, teams } }: ServicesContext,
+  { options: { maxServicePort, memoryBytes, storeBytes }, state: { apps, teams } }: ServicesContext,
   changes: readonly AppChange[],
   boundRoles: BoundRoles,
 ): AppChangeResult | undefined {
   const changed = changes.flatMap(({ spec }) => spec ?? []);
   const limits = [
+    servicePortLimit(maxServicePort),
     ...LIMITS,
     ...(memoryBytes === undefined ? [] : [memoryLimit(memoryBytes)]),
     ...(storeBytes === undefined ? [] : [storeLimit(storeBytes())]),

@@ -1,4 +1,5 @@
 /** Marathon's `/v2/info` and `/v2/leader`. They use only Marathon's fields, because strict clients reject others. */
+import { SERVICE_PORT_RANGE } from '../../../wire/service-port-range.js';
 import type { ApiRequest } from '../api-request.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';
 
@@ -11,9 +12,14 @@ export interface SchedulerInfo {
   readonly port: number;
   readonly masters: string;
   readonly defaultUser: string;
+  /** The value of --max-service-port. */
+  readonly maxServicePort?: number | undefined;
 }
 
-export function showInfo({ services }: ApiRequest, { address, defaultUser, masters, port }: SchedulerInfo): Reply {
+export function showInfo(
+  { services }: ApiRequest,
+  { address, defaultUser, masters, maxServicePort, port }: SchedulerInfo,
+): Reply {
   return jsonReply({
     name: 'marathon',
     version: MARATHON_VERSION,
@@ -29,8 +35,8 @@ export function showInfo({ services }: ApiRequest, { address, defaultUser, maste
       framework_name: 'marathon',
       mesos_user: defaultUser,
       failover_timeout: 31_536_000,
-      local_port_min: 10_000,
-      local_port_max: 20_000,
+      local_port_min: SERVICE_PORT_RANGE.first,
+      local_port_max: maxServicePort ?? SERVICE_PORT_RANGE.last,
       features: [],
     },
     zookeeper_config: {},

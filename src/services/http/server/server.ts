@@ -68,6 +68,8 @@ export interface ServicesHttpOptions {
   readonly trust?: TlsTrustConfig | undefined;
   /** Unix user for tasks that specify none. */
   readonly defaultUser: string;
+  /** The value of --max-service-port. */
+  readonly maxServicePort?: number | undefined;
   /**
    * Access control of the master that started this process. If undefined, requests are authenticated with the masters
    * over HTTP.
@@ -167,8 +169,14 @@ class ServicesHttpServer {
   }
 
   get #about(): SchedulerInfo {
-    const { defaultUser, masters } = this.#options;
-    return { address: this.#address, port: this.#port, masters: masters.map(formatAddress).join(','), defaultUser };
+    const { defaultUser, masters, maxServicePort } = this.#options;
+    return {
+      address: this.#address,
+      port: this.#port,
+      masters: masters.map(formatAddress).join(','),
+      defaultUser,
+      maxServicePort,
+    };
   }
 
   #routes(): Router {

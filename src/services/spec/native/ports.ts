@@ -141,7 +141,8 @@ export function expandAppPorts({ labels, ports }: AppDocument, mode: Mode, draft
 export function printAppPorts(spec: AppSpec): ContainerKeys['ports'] {
   const declared = declaredPortsOf(spec);
   const numbers = servicePortsOf(spec).filter(Boolean);
-  const areAssigned = numbers.every(isAssignableServicePort) && new Set(numbers).size === numbers.length;
+  const areAssigned =
+    numbers.every((port) => isAssignableServicePort(port)) && new Set(numbers).size === numbers.length;
   if (!(areAssigned || spec.requirePorts) || !declared.every((one) => hasOnlyNativeKeys(one, spec.labels)))
     return undefined;
   const ports = declared.map((one): Port => {

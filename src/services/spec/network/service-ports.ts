@@ -1,23 +1,23 @@
 /**
  * Assigns service ports, the cluster-wide numbers by which load balancers identify an app's ports. An unspecified one
- * gets a free number from 10000 to 20000, and keeps it across updates.
+ * gets a free number from 10000 to `maxPort`, and keeps it across updates.
  */
 import { groupBy } from '../../../base/group-by.js';
 import type { Random } from '../../../base/random.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
+import { SERVICE_PORT_RANGE } from '../../../wire/service-port-range.js';
 import type { AppSpec, PortDefinition, PortMapping } from '../app-spec.js';
 import { declaredPortsOf, isOnHostNetwork } from '../app-traits.js';
 
-const FIRST = 10_000;
-const LAST = 20_000;
-export const SERVICE_PORT_COUNT = LAST - FIRST + 1;
+const { first: FIRST, last: LAST } = SERVICE_PORT_RANGE;
+const DEFAULT_COUNT = LAST - FIRST + 1;
 
 type Port = PortDefinition | PortMapping;
 
 export type TakenPorts = Pick<ReadonlySet<number>, 'has'>;
 
-export function isAssignableServicePort(port: number): boolean {
-  return port >= FIRST && port <= LAST;
+export function isAssignableServicePort(port: number, maxPort = LAST): boolean {
+  return port >= FIRST && port <= maxPort;
 }
 
 /** Returns the app's service ports in declaration order; 0 means not assigned yet. */
@@ -26,13 +26,13 @@ export function servicePortsOf(spec: AppSpec): readonly number[] {
 }
 
 /** Counts the service ports in the assignable range that the definitions use, including those still to be assigned. */
-export function countServicePorts(specs: readonly AppSpec[]): number {
+export function countServicePorts(specs: readonly AppSpec[], maxPort: number): number {
   const numbers = new Set<number>();
   let missing = 0;
   for (const spec of specs)
     for (const port of declaredPortsOf(spec)) {
       const number = servicePortOf(port);
-      if (isAssignableServicePort(number)) numbers.add(number);
+      if (isAssignableServicePort(number, maxPort)) numbers.add(number);
       else if (number === 0 && getsServicePorts(spec)) missing++;
     }
   return numbers.size + missing;
@@ -46,6 +46,7 @@ export function assignServicePorts(
   previous: AppSpec | undefined,
   taken: TakenPorts,
   random: Random,
+  maxPort = LAST,
 ): AppSpec | Rejection {
   const kept = keepServicePorts(spec, previous, taken);
   const ports = servicePortsOf(kept);
@@ -53,15 +54,16 @@ export function assignServicePorts(
   if (missing === 0 || !getsServicePorts(spec)) return kept;
   const own = new Set(ports);
   const free: number[] = [];
-  const start = Math.floor(random.next() * SERVICE_PORT_COUNT);
-  for (let i = 0; i < SERVICE_PORT_COUNT && free.length < missing; i++) {
-    const port = FIRST + ((start + i) % SERVICE_PORT_COUNT);
+  const start = Math.floor(random.next() * DEFAULT_COUNT);
+  for (let i = 0; FIRST + i <= maxPort && free.length < missing; i++) {
+    // The default range is used up first, because printed definitions omit only its ports.
+    const port = FIRST + (i < DEFAULT_COUNT ? (start + i) % DEFAULT_COUNT : i);
     if (!own.has(port) && !taken.has(port)) free.push(port);
   }
   if (free.length < missing)
     return reject(
       'invalid',
-      `${spec.id} needs ${missing} service ports, but only ${free.length} from ${FIRST} to ${LAST} are free: specify other ports, or delete apps`,
+      `${spec.id} needs ${missing} service ports, but only ${free.length} from ${FIRST} to ${maxPort} are free: specify other ports, delete apps, or raise --max-service-port on all masters`,
     );
   let next = 0;
   return withServicePorts(

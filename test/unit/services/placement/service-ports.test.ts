@@ -71,7 +71,14 @@ describe('service ports', () => {
     expect(new Set(assignedPorts(withPorts(...all))).size).toBe(10_001);
     const refused = assignServicePorts(withPorts(...all, 0), undefined, new Set(), random);
     expect(isRejection(refused) && refused.message).toMatch(
-      /needs 10002 service ports, but only 10001 from 10000 to 20000/,
+      /needs 10002 service ports, but only 10001 from 10000 to 20000 .* --max-service-port/,
     );
+  });
+
+  it('come from above 20000 only when the default range is full', () => {
+    const taken = { has: (port: number) => port !== 15_000 && port <= 20_001 };
+    const assign = (...ports: number[]) => assignServicePorts(withPorts(...ports), undefined, taken, random, 20_002);
+    expect(assign(0, 0)).toEqual(withPorts(15_000, 20_002));
+    expect(assign(0, 0, 0)).toMatchObject({ message: expect.stringContaining('only 2 from 10000 to 20002') });
   });
 });
