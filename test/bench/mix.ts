@@ -12,7 +12,7 @@
  * --http-percent 50  The apps with an HTTP check, which the scheduler runs up to its limit. The others have a command.
  * --secured          Runs three secured masters instead of one that is not secured.
  * --build BUILD      Runs the masters of a released commit, or of a built checkout's directory.
- * --profile DIR      Writes DIR/PHASE-PROCESS.cpuprofile. Profiling adds CPU time and memory.
+ * --profile DIR      Writes DIR/PHASE-PROCESS.cpuprofile. Profiling adds CPU time and memory, and writing can cause an election.
  * --seed 1
  *
  * It needs about 10,000 open files, and only one can run at a time, because tasks listen on fixed loopback addresses.
@@ -62,7 +62,7 @@ if (!(size.scale > 0 && size.httpPercent >= 0)) throw new Error('--scale and --h
 /** The time limit of each phase, in seconds. */
 const limits = {
   join: 120,
-  define: 120,
+  define: 180,
   fill: 300,
   steady: seconds + 30,
   rack: 90,

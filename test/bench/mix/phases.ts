@@ -49,16 +49,13 @@ export class MixPhases {
       counts.wanted.set(name, instances === 'all' ? this.size.agents : instances);
     const goal = sum(counts.wanted.values());
     const startMs = performance.now();
-    await this.#apply(oversized);
     await this.#apply(everywhere);
-    // These go first, because the fill could never finish if other work left no room for them on some agent.
-    await cluster.waitFor(
-      'instances for every agent',
-      everywhere.length * this.size.agents,
-      () => counts.started.apps,
-      100,
-    );
-    console.log(`  the apps for every agent run after ${since(startMs)}`);
+    // These get a head start of up to 1 ms per instance, because other work could leave no room for them on some agent.
+    const daemons = everywhere.length * this.size.agents;
+    while (counts.started.apps < daemons && performance.now() - startMs < Math.max(daemons, 10_000))
+      await this.#sleep(100);
+    console.log(`  ${counts.started.apps} of ${daemons} instances for every agent run after ${since(startMs)}`);
+    await this.#apply(oversized);
     Promise.all([this.#submitRuns(), runCompetitor(cluster.masters)]).catch((error) => this.ending.abort(error));
     const submit = async () => {
       await this.#inBatches((apps) =>
