@@ -5,6 +5,7 @@
  *   node --import tsx test/bench/mix.ts AGENTS [OPTION...] [-- MASTER_FLAG...]
  *
  * --apps 10000       The number of apps.
+ * --roles 10         The number of roles that apps and jobs use.
  * --scale FACTOR     Multiplies the instances of each app. The default gives an agent about 18, and is 1 for 4,000 agents.
  * --phases LIST      The phases after join, define and fill, from steady, rack, takeover and overload (default: steady).
  * --limit PHASE=S    Ends a phase after S seconds with the figures so far, and continues. It can be repeated.
@@ -35,6 +36,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     apps: { type: 'string', default: '10000' },
+    roles: { type: 'string', default: '10' },
     scale: { type: 'string' },
     phases: { type: 'string', default: 'steady' },
     limit: { type: 'string', multiple: true, default: [] },
@@ -54,6 +56,7 @@ const size = {
   agents,
   apps,
   seed,
+  roles: parseCount('--roles', values.roles),
   scale: Number(values.scale ?? (2.5 * agents) / apps),
   httpPercent: Number(values['http-percent']),
 };

@@ -1,6 +1,7 @@
 /** The phases of the mix. Each prints its own figures, and throws if it cannot finish or if its audit fails. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assertPresent } from '../../../src/base/assert.js';
+import type { EmulatedTask } from '../../../src/daemon/emulator/emulated-agent.js';
 import { countRegistered } from '../../../src/daemon/emulator/emulated-agents.js';
 import { timed } from '../compare.js';
 import type { BenchCluster } from '../many-instances/cluster.js';
@@ -22,6 +23,8 @@ export class MixPhases {
   /** The ids of the runs that the scheduler has accepted. */
   readonly #runs: string[] = [];
   #smallApps = 0;
+  /** The tasks that rollouts replace. */
+  readonly #outdated: EmulatedTask[] = [];
 
   constructor(
     private readonly cluster: BenchCluster,
@@ -86,13 +89,9 @@ export class MixPhases {
     const rollOut = async (at: number) => {
       const app = assertPresent(apps[at % apps.length], 'the mix must have apps');
       const old = this.counts.tasksOf(app.name);
+      this.#outdated.push(...old);
       await this.#apply([{ ...app, cmd: `serve ${at}` }]);
-      await this.cluster.waitFor(
-        `stopped instances of ${app.name}`,
-        old.length,
-        () => old.filter(({ state }) => state !== 'TASK_RUNNING').length,
-        200,
-      );
+      await this.#waitUntilReplaced(old);
     };
     await Promise.all([this.#repeat('rollout', seconds, ROLLOUT_EVERY_MS, rollOut), this.#timeSmallApps(seconds)]);
   }
@@ -138,6 +137,8 @@ export class MixPhases {
 
   async takeover(): Promise<void> {
     const { cluster, counts } = this;
+    // The audit cannot tell the kills and additional instances of a rollout from faults.
+    await this.#waitUntilReplaced(this.#outdated);
     const { registeredAgents } = cluster;
     const formerId = cluster.agents.all.at(-1)?.masterId;
     const before = counts.runningTasks();
@@ -175,6 +176,11 @@ export class MixPhases {
     if (faults > 0) throw new Error('tasks were lost or doubled');
   }
 
+  #waitUntilReplaced(tasks: readonly EmulatedTask[]): Promise<void> {
+    const countStopped = () => tasks.filter(({ state }) => state !== 'TASK_RUNNING').length;
+    return this.cluster.waitFor('replaced instances', tasks.length, countStopped, 200);
+  }
+
   async #countAgreeingApps(): Promise<number> {
     const { apps } = await this.cluster.call<{ apps: { id: string; tasksRunning: number }[] }>(
       'GET',
@@ -201,7 +207,7 @@ export class MixPhases {
   async #startSmallApp(): Promise<void> {
     const { counts } = this;
     const { instances } = SMALL_APP;
-    const app = plainApp('small', this.#smallApps++, instances, 0.1);
+    const app = plainApp(this.size, 'small', this.#smallApps++, instances, 0.1);
     counts.wanted.set(app.name, instances);
     await this.#apply([app]);
     while (counts.runningOf(app.name) + counts.failuresOf(app.name) < instances) await this.#sleep(10);

@@ -8,6 +8,7 @@ export interface MixSize {
   /** The factor for the instances of each app. */
   readonly scale: number;
   readonly httpPercent: number;
+  readonly roles: number;
   readonly seed: number;
 }
 
@@ -31,7 +32,8 @@ const RUN_SIZES: Sizes = [
   [1000, 8],
 ];
 const PROFILES = 200;
-const ROLES = 10;
+/** A dependent run waits for the run that was submitted this many runs earlier. */
+const PARENT_DISTANCE = 10;
 const UTILIZATION = 0.8;
 const MEAN_TASK_SECONDS = 30;
 const BATCH_CPUS = 2;
@@ -39,7 +41,7 @@ const EVERYWHERE_APPS = 3;
 const OVERSIZED_APPS = 20;
 
 const times = <T>(length: number, make: (at: number) => T) => Array.from({ length }, (_, at) => make(at));
-const roleOf = (number: number) => `role${number % ROLES}`;
+const roleOf = ({ roles }: MixSize, number: number) => `role${number % roles}`;
 const needs = (cpus: number) => ({ cpus: Number(cpus.toFixed(3)), mem: `${Math.ceil(cpus * MB_PER_CPU * 0.9)}M` });
 
 /** Yields the sizes in random order. Each hundred has the exact percentages, so that totals vary little with the seed. */
@@ -51,14 +53,20 @@ function* drawSizes(sizes: Sizes, random: Random): Generator<number, never> {
 }
 
 /** Returns an app without a port. The apps that phases add have none, so that the default service ports suffice. */
-export function plainApp(prefix: string, number: number, instances: number | 'all', cpus: number): AppDocument {
+export function plainApp(
+  size: MixSize,
+  prefix: string,
+  number: number,
+  instances: number | 'all',
+  cpus: number,
+): AppDocument {
   const name = `${prefix}${number}`;
   const env = Object.fromEntries(times(20, (at) => [`SETTING_${at}`, `${name}-${at}`.padEnd(30, 'x')]));
   const spread = instances === 'all' ? undefined : 'hostname';
   return {
     kind: 'app',
     name,
-    role: roleOf(number),
+    role: roleOf(size, number),
     cmd: 'serve',
     instances,
     ...needs(cpus),
@@ -88,24 +96,24 @@ export function generateApps(size: MixSize): Record<'everywhere' | 'ordinary' | 
   const unit = cpus / drafts.reduce((sum, { instances, weight }) => sum + instances * weight, 0);
   const ports = { http: 0 };
   return {
-    everywhere: times(EVERYWHERE_APPS, (at) => ({ ...plainApp('everywhere', at, 'all', 0.05), ports })),
-    oversized: times(OVERSIZED_APPS, (at) => ({ ...plainApp('oversized', at, 1, 128 + at), ports })),
+    everywhere: times(EVERYWHERE_APPS, (at) => ({ ...plainApp(size, 'everywhere', at, 'all', 0.05), ports })),
+    oversized: times(OVERSIZED_APPS, (at) => ({ ...plainApp(size, 'oversized', at, 1, 128 + at), ports })),
     ordinary: drafts.map(({ hasVolume, instances, profile, weight }, at) => ({
-      ...plainApp('app', at, instances, unit * weight),
-      role: roleOf(profile),
+      ...plainApp(size, 'app', at, instances, unit * weight),
+      role: roleOf(size, profile),
       ports,
       ...(random.next() * 100 < size.httpPercent && { health: { http: '/health' } }),
-      ...(Math.floor(profile / ROLES) % 10 === 5 && { spread: ['hostname', '@zone'] }),
+      ...(Math.floor(profile / 10) % 10 === 5 && { spread: ['hostname', '@zone'] }),
       ...(hasVolume && { volumes: { data: '1G' } }),
     })),
   };
 }
 
 /** Returns apps of low priority that need 40% of the cluster, which is twice what is free. */
-export function generateOverload({ agents }: MixSize): AppDocument[] {
+export function generateOverload(size: MixSize): AppDocument[] {
   const [apps, cpus] = [100, 12];
-  const instances = Math.ceil((2 * (1 - UTILIZATION) * MEAN_CPUS * agents) / apps / cpus);
-  return times(apps, (at) => ({ ...plainApp('overload', at, instances, cpus), priority: 10 }));
+  const instances = Math.ceil((2 * (1 - UTILIZATION) * MEAN_CPUS * size.agents) / apps / cpus);
+  return times(apps, (at) => ({ ...plainApp(size, 'overload', at, instances, cpus), priority: 10 }));
 }
 
 /** Yields the requests that submit runs, each with its time in seconds. The names of all jobs begin with `job`. */
@@ -118,7 +126,7 @@ export function* generateRuns(size: MixSize): Generator<readonly [number, object
     document: {
       kind: 'job',
       name: `job${kind}${number}`,
-      role: roleOf(number),
+      role: roleOf(size, number),
       cmd: `sleep ${seconds.toFixed(1)}`,
       timeout: `${Math.ceil(4 * seconds) + 600}s`,
       retries: 3,
@@ -138,7 +146,8 @@ export function* generateRuns(size: MixSize): Generator<readonly [number, object
     const tasks = sizes.next().value;
     // This is a Pareto distribution with shape 1.5, whose mean is three times its minimum.
     const seconds = MEAN_TASK_SECONDS / 3 / (1 - random.next()) ** (1 / 1.5);
-    const after = number >= ROLES && random.next() < 0.5 ? [{ job: `job${number - ROLES}` }] : undefined;
+    const after =
+      number >= PARENT_DISTANCE && random.next() < 0.5 ? [{ job: `job${number - PARENT_DISTANCE}` }] : undefined;
     yield [atSeconds, { ...job('', number, seconds, tasks > 1 ? { array: `1-${tasks}` } : {}), after }];
   }
 }
