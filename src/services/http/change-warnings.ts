@@ -22,7 +22,7 @@ interface Changed {
   readonly before?: ImageWorkload | undefined;
 }
 
-type SpecFilter = (spec: Changed['spec']) => boolean;
+const dnsLabelsOf = (spec: Changed['spec']) => [appOrJobDnsLabel(spec)];
 
 export function appChangeWarnings(change: ServicesChange, view: ServicesView, permissions: Permissions): string[] {
   if (change.type !== 'apps') return [];
@@ -33,9 +33,10 @@ export function appChangeWarnings(change: ServicesChange, view: ServicesView, pe
       : { spec, workload: spec, before: before?.isDeleting === false ? before.spec : undefined };
   });
   const deleted = new Set(change.apps.flatMap(({ id, spec }) => (spec === null ? id : [])));
-  const stored = (isWanted: SpecFilter) =>
-    [...view.apps.values()]
-      .filter(({ isDeleting, spec }) => isWanted(spec) && !isDeleting && !deleted.has(spec.id))
+  const stored = (labels: ReadonlySet<string>) =>
+    view.apps
+      .listBy(dnsLabelsOf, labels)
+      .filter(({ isDeleting, spec }) => !isDeleting && !deleted.has(spec.id))
       .map(({ spec }) => ({ spec, workload: spec }));
   return [...rootWarnings(changed), ...dnsWarnings(changed, stored, permissions)];
 }
@@ -46,8 +47,10 @@ export function jobChangeWarnings(changes: readonly JobChange[], view: JobsView,
     workload: spec.run,
     before: view.jobs.get(spec.id)?.spec.run,
   }));
-  const stored = (isWanted: SpecFilter) =>
-    [...view.jobs.values()].filter(({ spec }) => isWanted(spec)).map(({ spec }) => ({ spec, workload: spec.run }));
+  const stored = (labels: ReadonlySet<string>) =>
+    [...view.jobs.values()]
+      .filter(({ spec }) => labels.has(appOrJobDnsLabel(spec)))
+      .map(({ spec }) => ({ spec, workload: spec.run }));
   // A temporary job has a random name, so skip the DNS collision check, which scans all jobs.
   const isTemporary = changes.some((change) => change.type === 'put-job' && change.isTemporary === true);
   return [...rootWarnings(changed), ...(isTemporary ? [] : dnsWarnings(changed, stored, permissions))];
@@ -81,13 +84,13 @@ function defaultsToRoot(workload: ImageWorkload): boolean {
  */
 function dnsWarnings(
   changed: readonly Changed[],
-  stored: (isWanted: SpecFilter) => readonly Changed[],
+  stored: (labels: ReadonlySet<string>) => readonly Changed[],
   permissions: Permissions,
 ): string[] {
   const created = changed.filter(({ before }) => before === undefined);
   if (created.length === 0) return [];
   const labels = new Set(created.map(({ spec }) => appOrJobDnsLabel(spec)));
-  const rivals = stored((spec) => labels.has(appOrJobDnsLabel(spec)));
+  const rivals = stored(labels);
   const users = new Map(rivals.map((other) => [appOrJobDnsLabel(other.spec), other]));
   const warnings: string[] = [];
   for (const one of created.sort((a, b) => (a.spec.id < b.spec.id ? -1 : 1))) {

@@ -1,9 +1,11 @@
 /** Scopes and VIPs in the scheduler: addresses, backends, refusals, and what the leader is sent when. */
+
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { MesoError } from '../../../src/base/error.js';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { backendsOf } from '../../../src/services/core/decisions/backends.js';
+import { AppTable } from '../../../src/services/core/model/app-table.js';
 import { buildScope } from '../../../src/services/core/read/build-scope.js';
 import { findScopeConflict } from '../../../src/services/core/validation/scope-conflicts.js';
 import { ScopePublisher } from '../../../src/services/shell/scope-publisher.js';
@@ -137,8 +139,8 @@ it('accepts 100 apps in a scope and no more', async () => {
     basedOn: null,
     spec: { ...spec, id: `/a${i}` },
   }));
-  expect(findScopeConflict(new Map(), changes.slice(1))).toBeUndefined();
-  expect(findScopeConflict(new Map(), changes)).toContain(`${limit}.`);
+  expect(findScopeConflict(new AppTable(), changes.slice(1))).toBeUndefined();
+  expect(findScopeConflict(new AppTable(), changes)).toContain(`${limit}.`);
 });
 
 it('keeps all members of a scope with private ports off the agents that cannot guard them', async () => {

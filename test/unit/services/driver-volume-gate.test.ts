@@ -1,4 +1,5 @@
 /** The scheduler's calls for driver volumes, with the master's real handler and records. */
+
 import { expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -7,6 +8,7 @@ import { DriverVolumeRecords } from '../../../src/daemon/master/registry/driver-
 import { SERVICES_CALLER } from '../../../src/security/caller.js';
 import { ALLOW_ALL_APPROVER } from '../../../src/security/rules/approver.js';
 import type { App } from '../../../src/services/api/records/apps.js';
+import { AppTable } from '../../../src/services/core/model/app-table.js';
 import { DriverVolumeGate } from '../../../src/services/shell/driver-volume-gate.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { MemoryRecordStore } from '../../harness/memory-record-store.js';
@@ -19,7 +21,7 @@ function withVolume(id: string, role: string, name: string): AppSpec {
 
 function start(...stored: AppSpec[]) {
   const leader = { records: new MemoryRecordStore(), status: 200 };
-  const apps = new Map(stored.map((spec) => [spec.id, { spec } as App]));
+  const apps = new AppTable(stored.map((spec) => [spec.id, { spec } as App]));
   const gate = new DriverVolumeGate(
     { apps },
     {

@@ -1,7 +1,9 @@
 /** How the contents of configuration files are stored, counted and reported. */
+
 import { randomBytes } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { App } from '../../../src/services/api/records/apps.js';
+import { AppTable } from '../../../src/services/core/model/app-table.js';
 import type { StoredRecord } from '../../../src/services/core/protocol/protocol.js';
 import { storedRecordIdOf } from '../../../src/services/core/protocol/record-name.js';
 import { costOfChange } from '../../../src/services/store/change-cost.js';
@@ -98,7 +100,8 @@ it.each([0, 1, 2, 3])('loads a whole definition and leaks no content after a cra
 it('charges store space once for a new content, and not for a stored one', () => {
   const apps = ['/a', '/b'].map((id) => ({ id, spec: appSpec(id, { files: { a: LARGEST } }), basedOn: null }));
   const cost = (isStored: boolean) =>
-    costOfChange({ type: 'apps', apps, force: false }, { apps: new Map(), groups: new Map() }, () => isStored).bytes /
+    costOfChange({ type: 'apps', apps, force: false }, { apps: new AppTable(), groups: new Map() }, () => isStored)
+      .bytes /
     (256 * 1024);
   expect([Math.floor(cost(false)), Math.floor(cost(true))]).toEqual([1, 0]);
 });

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { App } from '../../../src/services/api/records/apps.js';
+import { AppTable } from '../../../src/services/core/model/app-table.js';
 import { findIdClash } from '../../../src/services/core/validation/id-clashes.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 
@@ -11,7 +12,7 @@ function stateWith(apps: Readonly<Record<string, boolean>>) {
   const entries = Object.entries(apps).map(
     ([id, isDeleting]) => [id, { spec: specOf(id), isDeleting } as App] as const,
   );
-  return { apps: new Map(entries), groups: new Map() };
+  return { apps: new AppTable(entries), groups: new Map() };
 }
 
 it('apps with a stored id clash can be changed, but no further app can join the clash', () => {

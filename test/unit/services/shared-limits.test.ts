@@ -1,6 +1,8 @@
 /** A change may reach a limit exactly, and may keep an excess or a conflict that already exists. */
+
 import { expect, it } from 'vitest';
 import type { App } from '../../../src/services/api/records/apps.js';
+import { AppTable } from '../../../src/services/core/model/app-table.js';
 import { findScopeConflict } from '../../../src/services/core/validation/scope-conflicts.js';
 import { checkSharedLimits, checkTeamServicePorts } from '../../../src/services/core/validation/shared-limits.js';
 import { findTeamRouteViolation } from '../../../src/services/spec/network/team-routes.js';
@@ -18,7 +20,7 @@ function setUp(stored: Apps, changed: Apps, common = {}) {
       isDeleting,
       spec: appSpec(`/${name}`, { ...common, ...keys }),
     }));
-  return { apps: new Map(list(stored).map((one) => [one.id, one as unknown as App])), changes: list(changed) };
+  return { apps: new AppTable(list(stored).map((one) => [one.id, one as unknown as App])), changes: list(changed) };
 }
 
 const refusalOf = (result: ReturnType<typeof checkSharedLimits>) =>

@@ -18,6 +18,7 @@ import type {
 import type { UnusedOffer } from '../../placement/placement.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import type { AppTableView } from './app-table.js';
 import type { ArchiveEntry, Deployment, ForgottenTask, Group } from './records.js';
 import type { ScopeIndexView } from './scope-index.js';
 import type { SecretCatalogView } from './secret-catalog.js';
@@ -36,7 +37,7 @@ export interface ServicesView {
   /** Fault-domain region of the leading master. */
   readonly region: string | undefined;
   /** Apps and pods by id. */
-  readonly apps: ReadonlyMap<string, App>;
+  readonly apps: AppTableView;
   readonly groups: ReadonlyMap<string, Group>;
   /** Deleted apps and earlier settings of groups, by their keys in the store. */
   readonly archive: ReadonlyMap<string, ArchiveEntry>;

@@ -143,11 +143,13 @@ export function listAppClaimCandidates(
   return candidates.sort(compareByPlacementOrder);
 }
 
+const roleIfPrioritized = ({ priority, role }: AppSpec) => (priority === undefined ? [] : [role]);
+
 /** Returns the priorities of the role's apps that set one, and of the claimant, which must never preempt itself. */
 export function listAppTaskPriorities({ apps }: ServicesState, claimant: ClaimCandidate): readonly TaskPriority[] {
-  return [...apps.values()]
-    .filter(({ spec }) => spec.id === claimant.id || (spec.priority !== undefined && spec.role === claimant.spec.role))
-    .map(({ spec }) => ({ task_id_prefix: formatInstanceId(spec.id, ''), priority: priorityOf(spec) }));
+  return [...new Set(apps.listBy(roleIfPrioritized, [claimant.spec.role]).concat(apps.get(claimant.id) ?? []))].map(
+    ({ spec }) => ({ task_id_prefix: formatInstanceId(spec.id, ''), priority: priorityOf(spec) }),
+  );
 }
 
 function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, configId, homeIds }: Wanted) {

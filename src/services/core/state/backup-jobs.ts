@@ -85,6 +85,8 @@ export function backupSettingsOf(
   return backup ?? (project?.[0].steps[id] && project[0].plan.spec.backup);
 }
 
+const backupKeysOf = ({ backup }: AppSpec) => (backup ? ['backup'] : []);
+
 export function* listBackupSubjects(view: ServicesView, { jobs }: JobsView): Iterable<BackupSubject> {
   const specsOf = (id: string): BackupSubject['services'] => {
     const [app, ...older] = view.versionsOf(id);
@@ -100,8 +102,8 @@ export function* listBackupSubjects(view: ServicesView, { jobs }: JobsView): Ite
     const ids = [...Object.values(declaredSpecOf(project).services).map(({ spec }) => spec.id), ...Object.keys(steps)];
     yield { name, settings: plan.spec.backup, services: [...new Set(ids)].flatMap(specsOf) };
   }
-  for (const [id, { spec }] of view.apps)
-    if (spec.backup) yield { name: id.slice(1), settings: spec.backup, services: specsOf(id) };
+  for (const { spec } of view.apps.listBy(backupKeysOf, ['backup']))
+    if (spec.backup) yield { name: spec.id.slice(1), settings: spec.backup, services: specsOf(spec.id) };
 }
 
 /** Returns the subject's backup jobs, and by service id what lacks a backup. */

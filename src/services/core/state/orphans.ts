@@ -20,9 +20,10 @@ interface OrphanSources extends Pick<ServicesView, 'agents' | 'framework'> {
   appEntry(appId: string): AppEntry | undefined;
 }
 
-export function findOrphans(state: OrphanSources): readonly OrphanedReservation[] {
+/** Returns the orphans of one app, or of all. */
+export function findOrphans(state: OrphanSources, appId?: string): readonly OrphanedReservation[] {
   const { agents, inventory, reservations, seenOrphans } = state;
-  const present = [...inventory.agentIds]
+  const present = [...(appId === undefined ? inventory.agentIds : inventory.agentIdsOf(appId))]
     .flatMap((id) => inventory.onAgent(id))
     .flatMap((entry) => orphanOf(state, entry) ?? []);
   const presentIds = new Set(present.map(({ instanceId }) => instanceId));
@@ -32,7 +33,9 @@ export function findOrphans(state: OrphanSources): readonly OrphanedReservation[
       !presentIds.has(instanceId) &&
       reservations.get(instanceId) === undefined,
   );
-  return [...present, ...absent.map((one) => ({ ...one, isAbsent: true as const }))];
+  return [...present, ...absent.map((one) => ({ ...one, isAbsent: true as const }))].filter(
+    (one) => one.appId === (appId ?? one.appId),
+  );
 }
 
 function orphanOf(state: OrphanSources, entry: InventoryEntry): OrphanedReservation | undefined {

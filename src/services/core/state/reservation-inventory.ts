@@ -4,6 +4,8 @@
  * report nothing, so a missing entry never justifies deleting data.
  */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
+import { appIdFromInstanceId } from '../../api/records/instance-id.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { type ReservationContents, reservationContentsOf } from '../../placement/reservation-sizing.js';
 import { type InstanceReservedResources, reservedResourcesByInstance } from '../../placement/reserved-resources.js';
@@ -24,9 +26,14 @@ export interface InventoryEntry extends InstanceReservedResources {
 export class ReservationInventory {
   /** Entries by agent id, then by role and instance id. Agents without reservations are omitted. */
   readonly #byAgent = new Map<string, ReadonlyMap<string, InventoryEntry>>();
+  readonly #agentIdsByApp = new Map<string, Set<string>>();
 
   get agentIds(): Iterable<string> {
     return this.#byAgent.keys();
+  }
+
+  agentIdsOf(appId: string): Iterable<string> {
+    return this.#agentIdsByApp.get(appId) ?? [];
   }
 
   of({ instanceId, place, role }: Reservation): InventoryEntry | undefined {
@@ -63,11 +70,21 @@ export class ReservationInventory {
           });
       }
     }
+    this.#indexApps(agentId, [...entries.values()]);
     this.#byAgent.set(agentId, entries);
   }
 
   delete(agentId: string): void {
+    this.#indexApps(agentId, []);
     this.#byAgent.delete(agentId);
+  }
+
+  #indexApps(agentId: string, entries: readonly InventoryEntry[]): void {
+    const appIdOf = ({ instanceId }: InventoryEntry) => appIdFromInstanceId(instanceId);
+    const [index, appIds] = [this.#agentIdsByApp, new Set(entries.map(appIdOf))];
+    for (const id of this.onAgent(agentId).map(appIdOf))
+      if (!appIds.has(id) && index.get(id)?.delete(agentId) && index.get(id)?.size === 0) index.delete(id);
+    for (const id of appIds) getOrInsert(index, id, () => new Set()).add(agentId);
   }
 }
 

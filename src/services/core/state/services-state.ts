@@ -27,6 +27,7 @@ import { RouteOwners } from '../../spec/network/route-owners.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { formatAutoscale } from '../../spec/rules/autoscale-rules.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
+import { AppTable } from '../model/app-table.js';
 import type { ArchiveEntry, Deployment, ForgottenTask, Group } from '../model/records.js';
 import { ScopeIndex } from '../model/scope-index.js';
 import { SecretCatalog } from '../model/secret-catalog.js';
@@ -72,7 +73,7 @@ export interface KnownAgent extends SchedulerAgent {
 export class ServicesState implements ServicesView {
   isLoaded = false;
   framework: { readonly id?: string | undefined; readonly isConnected: boolean } = { isConnected: false };
-  readonly apps = new Map<string, App>();
+  readonly apps = new AppTable();
   readonly groups = new Map<string, Group>();
   readonly archive = new Map<string, ArchiveEntry>();
   archiveStart: string | undefined;
@@ -331,7 +332,7 @@ export class ServicesState implements ServicesView {
     const known = this.reservations.of(`/${volume}`).filter((one) => !needsUnreserve(one));
     const copy =
       known.map(({ instanceId, place, state }) => ({ instanceId, host: place.host, isAbsent: state === 'lost' }))[0] ??
-      this.orphans().find(({ appId, volumes }) => appId === `/${volume}` && volumes.length > 0);
+      findOrphans(this, `/${volume}`).find(({ volumes }) => volumes.length > 0);
     const isUndeclared = findVolumeSet(this.projects.get(splitSharedVolume(volume).project), volume) === undefined;
     return { volume, otherCopy: copy && nameCopy(volume, copy), shortage, isUndeclared };
   }
@@ -342,9 +343,7 @@ export class ServicesState implements ServicesView {
     const own = this.reservations.of(id).filter((one) => isReservationRetained(one) && holdsData(one));
     // Only a snapshot restore forgets some of a service's instances and not the others.
     if (own.length >= (this.restoreCount === undefined ? 1 : Math.max(1, spec.instances))) return undefined;
-    const copy = this.orphans().find(
-      (one) => one.appId === id && one.role === role && !one.isPartial && one.volumes.length > 0,
-    );
+    const copy = findOrphans(this, id).find((one) => one.role === role && !one.isPartial && one.volumes.length > 0);
     return copy && { ...nameCopy(id.slice(1), copy), paths: copy.volumes.map(({ containerPath }) => containerPath) };
   }
 

@@ -8,6 +8,8 @@ import type { AppChange } from '../protocol/protocol.js';
 import type { ServicesState } from '../state/services-state.js';
 import { ancestorGroupIds } from './dependencies.js';
 
+const groupIdsOf = ({ id }: { readonly id: string }) => ancestorGroupIds(id);
+
 /**
  * Returns an error if a new app or group id conflicts with another. `groups` holds the changed groups; null means
  * deleted. Conflicts that are already stored are ignored, so those apps can still be changed.
@@ -34,10 +36,8 @@ export function findIdClash(
     return undefined;
   };
   let taken: string | undefined;
-  for (const id of state.apps.keys()) {
-    const clash = newAppAt(parentGroupId(id));
-    if (clash !== undefined && isApp(id)) taken ??= clash;
-  }
+  for (const { spec } of state.apps.listBy(groupIdsOf, newApps))
+    if (isApp(spec.id)) taken ??= newAppAt(parentGroupId(spec.id));
   for (const id of state.groups.keys()) if (groups.get(id) !== null) taken ??= newAppAt(id);
   if (taken !== undefined)
     return `${taken} is a group and cannot also be an app or a pod: choose another id, or delete the group first`;

@@ -2,10 +2,10 @@
 import { groupBy } from '../../../base/group-by.js';
 import { formatCount } from '../../../base/text/format.js';
 import { DEFAULT_SCOPE, SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
-import type { App } from '../../api/records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isServiceName } from '../../spec/network/scope.js';
 import { maxInstancesOf } from '../../spec/rules/autoscale-rules.js';
+import type { AppTableView } from '../model/app-table.js';
 import { namedScopeClaimOf, type ScopeClaim, scopeClaimsOf } from '../model/scope-claims.js';
 import type { AppChange } from '../protocol/protocol.js';
 
@@ -16,11 +16,14 @@ const MAX_BACKENDS = 1_000;
  * Returns an error if the changes add a name conflict or exceed a scope's limits. Existing conflicts, which an
  * automatic rollback can cause, are tolerated so that they can be resolved.
  */
-export function findScopeConflict(apps: ReadonlyMap<string, App>, changes: readonly AppChange[]): string | undefined {
+export function findScopeConflict(apps: AppTableView, changes: readonly AppChange[]): string | undefined {
   const changed = changes.flatMap(({ spec }) => (spec === null || scopeClaimsOf(spec).length === 0 ? [] : spec));
   if (changed.length === 0) return undefined;
   const ids = new Set(changes.map(({ id }) => id));
-  const stored = [...apps.values()].filter(({ isDeleting }) => !isDeleting).map(({ spec }) => spec);
+  const stored = apps
+    .listBy(scopeKeysOf, changed.flatMap(scopeKeysOf))
+    .filter(({ isDeleting }) => !isDeleting)
+    .map(({ spec }) => spec);
   const resulting = stored.filter(({ id }) => !ids.has(id)).concat(changed);
   const [before, after] = [groupByScope(stored), groupByScope(resulting)];
   for (const [key, [first]] of groupByScope(changed)) {
@@ -54,6 +57,10 @@ export function countDeclaredEntries(specs: readonly AppSpec[]): number {
       byScope.set(scopeKey(scope), (byScope.get(scopeKey(scope)) ?? 0) + entries);
     }
   return [...byScope.values()].reduce((sum, entries) => sum + Math.min(entries, SCOPE_WIRE_LIMITS.entries), 0);
+}
+
+function scopeKeysOf(spec: AppSpec): readonly string[] {
+  return scopeClaimsOf(spec).map(({ scope }) => scopeKey(scope));
 }
 
 function vipClaimsIn(spec: AppSpec): readonly ScopeClaim[] {

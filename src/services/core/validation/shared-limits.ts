@@ -10,8 +10,9 @@ import {
   findExceededTeamShare,
   isBoundTo,
   type SharedLimit,
+  teamShareOf,
 } from '../../../security/rules/shares.js';
-import { teamOf, teamsOf } from '../../../security/rules/teams.js';
+import { type Teams, teamOf, teamsOf } from '../../../security/rules/teams.js';
 import { SCOPE_WIRE_LIMITS } from '../../../wire/scopes.js';
 import { SERVICE_PORT_RANGE } from '../../../wire/service-port-range.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -27,6 +28,7 @@ import { countDeclaredEntries, countScopes, countVipLabels } from './scope-confl
 interface DefinitionLimit extends SharedLimit {
   readonly status: 409 | 422;
   readonly fix: string;
+  /** The count of several definitions never exceeds the sum of their single counts. */
   count(specs: readonly AppSpec[]): number;
 }
 
@@ -118,7 +120,16 @@ export function checkSharedLimits(
     ...LIMITS,
     ...(memoryBytes === undefined ? [] : [memoryLimit(memoryBytes)]),
     ...(storeBytes === undefined ? [] : [storeLimit(storeBytes())]),
-  ].filter(({ count }) => count(changed) > 0);
+  ].filter((limit, position) => {
+    if (limit.count(changed) === 0) return false;
+    const amountOf = (spec: AppSpec) => limit.count([spec]);
+    const sums = new Map(apps.sumByRole(`limit ${position}`, amountOf));
+    const add = (spec: AppSpec, sign: number) =>
+      sums.set(spec.role, (sums.get(spec.role) ?? 0) + sign * amountOf(spec));
+    for (const app of new Set(changes.map(({ id }) => apps.get(id)))) if (app && !app.isDeleting) add(app.spec, -1);
+    for (const spec of changed) add(spec, 1);
+    return mayExceed(limit, [...sums], { boundRoles, changed, teams });
+  });
   if (limits.length === 0) return undefined;
   const replaced = new Set(changes.map(({ id }) => apps.get(id)?.spec));
   const before = [...apps.values()].filter(({ isDeleting }) => !isDeleting).map(({ spec }) => spec);
@@ -147,6 +158,22 @@ export function checkSharedLimits(
     return { type: 'refused', status: limit.status, message: `cannot deploy ${subject}: ${cause}. ${limit.fix}` };
   }
   return undefined;
+}
+
+/** Checks upper bounds of the usage by role. Only a change that fails here needs an exact count of all apps. */
+function mayExceed(
+  limit: DefinitionLimit,
+  bounds: readonly (readonly [role: string, amount: number])[],
+  { boundRoles, changed, teams }: { boundRoles: BoundRoles; changed: readonly AppSpec[]; teams: Teams },
+): boolean {
+  const sumOf = (includes: (role: string) => boolean) =>
+    bounds.reduce((sum, [role, amount]) => sum + (includes(role) ? amount : 0), 0);
+  const usage = { total: sumOf(() => true), own: sumOf((role) => isBoundTo(boundRoles, role)) };
+  if (findExceededLimit(limit, { total: 0, own: 0 }, usage) !== undefined) return true;
+  const roles = changed.map(({ role }) => role);
+  return teamsOf(teams, roles).some(
+    (team) => sumOf((role) => teamOf(teams, role) === team) > teamShareOf(limit.max, team),
+  );
 }
 
 export function checkRoleShare(

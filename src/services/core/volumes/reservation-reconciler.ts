@@ -10,7 +10,8 @@ import type { TimerHandle } from '../../../base/timers.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
-import { type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
+import { outlivesApp, type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
+import { isSameForPlacement } from '../../placement/agent-groups.js';
 import {
   buildUnreserveOperations,
   formatOperationId,
@@ -18,6 +19,7 @@ import {
   isVolume,
   reservedResourcesByInstance,
 } from '../../placement/reserved-resources.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { findMountObstacle } from '../../plan/shared-volume-obstacle.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import { projectNameOf } from '../../spec/project-spec.js';
@@ -194,11 +196,15 @@ export class ReservationReconciler implements ReservationHandler {
   agentsChanged(context: ServicesContext, event: Extract<ServicesEvent, { readonly kind: 'agents' }>): void {
     const { state } = context;
     const { changed, gone } = event;
+    const concernsProjects = () =>
+      state.projects.size > 0 && (event.isWhole || gone.length > 0 || !changed.every((one) => isRoutine(context, one)));
+    // Check the inventory both before and after the event, which may add or remove a volume.
+    if (concernsProjects()) this.invalidateDemand();
     if (updateInventory(context, event)) this.scheduleReconciliation(context, 0);
     if (gone.length > 0) this.scheduleReconciliation(context, 0);
     if (changed.some(({ id, isDraining }) => isDraining && state.agents.get(id)?.isDraining !== true))
       this.invalidateDemand();
-    if (state.restoreCount !== undefined || state.projects.size > 0) this.invalidateDemand();
+    if (state.restoreCount !== undefined || concernsProjects()) this.invalidateDemand();
     const hasNew = changed.some(({ id }) => !state.agents.has(id));
     if (hasNew && [...state.reservations.all()].some((one) => one.state === 'lost')) this.#beginSearch(context);
   }
@@ -239,6 +245,17 @@ export class ReservationReconciler implements ReservationHandler {
       all.some((one) => one.state === 'creating') ? RECONCILE_SOON_MS : RECONCILE_INTERVAL_MS,
     );
   }
+}
+
+/** Whether only the agent's reservations have changed, and all of them are in ordinary use. That needs no review. */
+function isRoutine({ state }: ServicesContext, agent: SchedulerAgent): boolean {
+  const before = state.agents.get(agent.id);
+  const { excludedScopes, launchFault } = before ?? {};
+  if (before === undefined || !isSameForPlacement(before, { ...agent, excludedScopes, launchFault })) return false;
+  return state.inventory.onAgent(agent.id).every(({ instanceId }) => {
+    const one = state.reservations.get(instanceId);
+    return one !== undefined && !outlivesApp(one) && !needsUnreserve(one) && one.releasedVolumes === undefined;
+  });
 }
 
 /** Frees the orphans without volumes that a project's services leave on an agent that returns after it was marked gone. */

@@ -20,6 +20,8 @@ const DRIFT_MS = 2_000;
 const MAX_ATTEMPTS = 3;
 /** How many new agents a plan examines for one task. Successive plans sweep over a larger pool. */
 export const SWEEP_AGENTS = 500;
+/** The relative cost of an agent in a sweep, which builds a list of agents for each slot. */
+const SWEEP_COST = 4;
 
 /** One task, or one gang. */
 export interface Work extends Load {
@@ -128,7 +130,8 @@ export function planWork(input: PlanInput): { readonly slots: readonly Slot[]; r
     ideal ??= slots;
     const broken = slots.filter(({ rank, start }) => !kept.has(before[rank]) && isLate(start, before[rank], input.now));
     if (broken.length === 0) {
-      const cost = attempt * slots.reduce((sum, slot) => sum + examinedFor(slot).length, 0);
+      const cost =
+        attempt * slots.reduce((sum, slot) => sum + examinedFor(slot).length * (slot.sweep ? SWEEP_COST : 1), 0);
       return {
         slots: withPromises(
           withYields(slots, ideal, (rank) => kept.has(before[rank]), sharesLimit),
@@ -273,8 +276,15 @@ function idsOf(agents: Work['agents'] = []): readonly string[] {
   return agents.map(({ id }) => id);
 }
 
-function findIn(pool: Work['agents'], ids: Iterable<string>): SchedulerAgent[] {
-  return [...ids].flatMap((id) => pool[positionsIn(pool).get(id) ?? pool.length] ?? []);
+function findIn(pool: Work['agents'], ids: Iterable<string>, max = Infinity): SchedulerAgent[] {
+  const found: SchedulerAgent[] = [];
+  let positions: ReadonlyMap<string, number> | undefined;
+  for (const id of ids) {
+    positions ??= positionsIn(pool);
+    const agent = pool[positions.get(id) ?? pool.length];
+    if (agent !== undefined && found.push(agent) === max) break;
+  }
+  return found;
 }
 
 /** Returns the pool's agents that have these ids, in the pool's order, without scanning the pool. */
@@ -349,7 +359,7 @@ class Attempt {
     const size = Math.max(SWEEP_AGENTS, 2 * nodes);
     const agents = new Set([
       ...findIn(pool, [...idsOf(old?.agents), ...(claimed?.keys() ?? [])]),
-      ...findIn(pool, offered.keys()).slice(0, size),
+      ...findIn(pool, offered.keys(), size),
     ]);
     // A due slot does not follow the sweep, because it waits for the offers of its agents.
     const due = old?.isDue && old.sweep ? this.#search(work, this.#lanesOf([...agents]), now) : NOWHERE;

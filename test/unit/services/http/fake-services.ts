@@ -8,6 +8,7 @@ import type { Instance, TaskFailure } from '../../../../src/services/api/records
 import type { Job, Run } from '../../../../src/services/api/records/jobs.js';
 import type { LaunchQueueStatus } from '../../../../src/services/api/records/queues.js';
 import type { ReservationStatus } from '../../../../src/services/api/records/reservations.js';
+import { AppTable } from '../../../../src/services/core/model/app-table.js';
 import type { ArchiveEntry, Deployment, Group } from '../../../../src/services/core/model/records.js';
 import { ScopeIndex } from '../../../../src/services/core/model/scope-index.js';
 import { SecretCatalog } from '../../../../src/services/core/model/secret-catalog.js';
@@ -25,7 +26,7 @@ import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 const BEGAN_MS = Date.parse('2026-01-02T10:00:00.000Z');
 
 export class FakeServices implements ActiveScheduler {
-  readonly apps = new Map<string, App>();
+  readonly apps = new AppTable();
   readonly groups = new Map<string, Group>();
   readonly archive = new Map<string, ArchiveEntry>();
   readonly deployments = new Map<string, Deployment>();

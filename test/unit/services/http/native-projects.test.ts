@@ -1,8 +1,10 @@
 /** The routes of `/mesoctl/v2` for projects and releases. */
+
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../../src/base/rejection.js';
 import { parseAcls } from '../../../../src/security/rules/acls.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
+import { AppTable } from '../../../../src/services/core/model/app-table.js';
 import { countWaits } from '../../../../src/services/http/native/waits.js';
 import { DriverVolumeGate } from '../../../../src/services/shell/driver-volume-gate.js';
 import { createIsOwnedKey } from '../../../../src/services/store/owned-keys.js';
@@ -170,7 +172,7 @@ describe('the checks of apps and jobs', () => {
       return {};
     };
     const { as } = await startNativePort({
-      driverVolumes: new DriverVolumeGate({ apps: new Map() }, { callExtension }),
+      driverVolumes: new DriverVolumeGate({ apps: new AppTable() }, { callExtension }),
     });
     const document = shop({ db: { ...WEB, volumes: { data: { driver: 'nfs', name: 'rows' } } } });
     await as('ann').plan([document]);
