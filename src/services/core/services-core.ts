@@ -139,7 +139,10 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         handleDisconnected(context);
         break;
       case 'offers':
-        offerManager.offered(context, volumes.offered(context, event.offers));
+        offerManager.offered(context, event.offers);
+        break;
+      case 'offer-report':
+        offerManager.reported(event.report);
         break;
       case 'rescinded':
         offerManager.rescinded(event.offerId);
@@ -152,7 +155,6 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
       case 'image-pulled':
         this.#releases.handlePull(event);
         break;
-      case 'offer-report':
       case 'tick':
         break;
       case 'status':

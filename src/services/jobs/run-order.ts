@@ -94,21 +94,21 @@ export function visitInOrder(
   const accounts = new PriorityQueue<AccountCursor>();
   for (const groups of groupBy(queue.groups, ({ runs }) => runs[0]?.run.account).values()) {
     const account = new AccountCursor();
-    for (const group of groups) account.groups.add(new GroupCursor(group));
+    for (const group of groups) account.groups.push(new GroupCursor(group));
     account.usage = queue.usageOf(account.first.current.run);
-    accounts.add(account);
+    accounts.push(account);
   }
-  for (let account = accounts.removeFirst(); account !== undefined; account = accounts.removeFirst()) {
+  for (let account = accounts.pop(); account !== undefined; account = accounts.pop()) {
     const cursor = account.first;
     const decision = decide(cursor.current, cursor.group, cursor.launches++);
     if (decision === 'stop') return;
     if (decision !== 'skip-group') account.usage += queue.chargeOf(cursor.current.run);
-    if (decision !== 'launch') account.groups.removeFirst();
+    if (decision !== 'launch') account.groups.pop();
     if (decision === 'launch-last' && ++cursor.index < cursor.group.runs.length) {
       cursor.launches = 0;
-      account.groups.add(cursor);
+      account.groups.push(cursor);
     }
-    if (account.groups.first !== undefined) accounts.add(account);
+    if (account.groups.first !== undefined) accounts.push(account);
   }
 }
 

@@ -181,6 +181,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
     offersOf: OffersByRole,
     claims: ReadonlyMap<string, RoleClaim>,
     dueIn: Parameters<JobQueueHooks['demands']>[2],
+    admits: Parameters<JobQueueHooks['demands']>[3],
   ): readonly PlacementDemand[] {
     return this.roles.flatMap((role) => {
       const offers = offersOf(role);
@@ -189,7 +190,9 @@ export class RunQueue implements QueueView, JobQueueHooks {
         const entry = this.#entries.get(id);
         return entry === undefined ? [] : [[entry, tasks] as const];
       });
-      const selected = selectForOffers(this.#queueOf(role), offers, claims.get(role), new Map(due));
+      const queue = this.#queueOf(role);
+      const groups = queue.groups.filter(({ key }) => admits?.(role, key) !== false);
+      const selected = selectForOffers({ ...queue, groups }, offers, claims.get(role), new Map(due));
       return Array.from(selected, ([{ run }, positions]) => this.#demandOf(run, positions));
     });
   }

@@ -33,10 +33,12 @@ export interface PlacementDemand {
   /** Ids of agents on which `waiting` tasks must not be placed. */
   readonly avoidedAgents?: ReadonlySet<string> | undefined;
   /**
-   * Placements of this configuration's instances, excluding `departing`. The list may be incomplete if no constraint
-   * depends on where other instances run.
+   * Placements of this configuration's instances, excluding `departing` and those of `countsOf`. The list may be
+   * incomplete if no constraint depends on where other instances run.
    */
   readonly placed: readonly InstancePlacement[];
+  /** Returns the number of placed instances for each value of a field. The app's index keeps the result current. */
+  readonly countsOf?: ((field: string) => ReadonlyMap<string, number>) | undefined;
   /** The number of placed instances, including any that `placed` omits. Defaults to the length of `placed`. */
   readonly placedCount?: number | undefined;
   /** Placements of this configuration's instances that are stopping or whose agent is entering maintenance. */
@@ -75,6 +77,8 @@ export interface PlanGuard {
   /** Whether the demand's next task can start on the agent now without delaying planned work. */
   allows(demand: PlacementDemand, agentId: string): boolean;
   isPlannedOn(demand: PlacementDemand, agentId: string): boolean;
+  /** Returns the ids of the agents for which `isPlannedOn` is true. */
+  listDueAgents(demand: PlacementDemand): readonly string[];
   placed(demand: PlacementDemand, agentId: string): void;
 }
 
@@ -116,6 +120,8 @@ export interface PlacementInput {
   readonly demands: readonly PlacementDemand[];
   /** Agents by id, for fault domains, maintenance, and the values that GROUP_BY spreads over. */
   readonly agents: ReadonlyMap<string, SchedulerAgent>;
+  /** An object that is replaced whenever `agents` change. Passes with the same one share what they derive from them. */
+  readonly agentsVersion?: object | undefined;
   readonly random: Random;
   /** Time of the pass, in Unix ms. */
   readonly at: number;
@@ -129,10 +135,6 @@ export interface PlacementInput {
   readonly launching?: number | undefined;
   /** Maximum number of launches in flight. One app may use only half while other apps wait. */
   readonly maxLaunching: number;
-  /**
-   * Maximum number of tasks per offer, by role. Set if the offers cover only a sample of the agents with free capacity.
-   */
-  readonly tasksPerOffer?: ReadonlyMap<string, number | undefined> | undefined;
   /** The identity for new reservations. Required if any demand needs new persistent volumes. */
   readonly reserver?: ReservingFramework | undefined;
   /** The shared volumes that tasks may mount, by the persistence id of their current copy. */

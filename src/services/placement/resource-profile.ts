@@ -118,11 +118,17 @@ function olderAgentNeedsOf(spec: AppSpec): ResourceProfile['olderAgentNeeds'] {
   return mayUseDockerEngine(spec) ? 'engine' : 'upgrade';
 }
 
-/** Returns the minimum of each resource across `candidates`. An offer below any minimum fits none of them. */
-export function minAmountsOf(candidates: readonly ResourceProfile[]): ScalarMilliAmounts {
-  const minimum = (name: keyof ScalarMilliAmounts) =>
-    candidates.reduce((min, { amounts }) => Math.min(min, amounts[name]), Number.POSITIVE_INFINITY);
-  return { cpus: minimum('cpus'), mem: minimum('mem'), disk: minimum('disk'), gpus: minimum('gpus') };
+/** Agents with GPUs are not kept free of a task that can run nowhere else. */
+export function pinnedProfileOf(spec: AppSpec): ResourceProfile {
+  const profile = resourceProfileOf(spec);
+  return { ...profile, key: `pinned ${profile.key}`, mayWasteGpus: true };
+}
+
+/** Returns a key that is equal for profiles with the same results of `agentSuitsProfile`. */
+export function suitabilityKeyOf(profile: ResourceProfile): string {
+  const { fixed, namesRegion, needsEngine, needsSecretSupport, olderAgentNeeds } = profile;
+  const needs = [needsEngine, needsSecretSupport, profile.needsContainerSettings, olderAgentNeeds];
+  return JSON.stringify([fixed, namesRegion, profile.scopeKey, needs]);
 }
 
 /**

@@ -11,10 +11,15 @@ export function isGroupByWithoutCount([, operator, value = '']: Constraint): boo
   return operator === 'GROUP_BY' && !(Number(value) > 0);
 }
 
-export interface SpreadBalancerInput {
-  readonly placed: readonly { readonly values: ConstraintValues }[];
-  /** Constraint values of the eligible agents. */
-  readonly candidates: readonly ConstraintValues[];
+/** The number of an app's instances for each value of one field. */
+export interface FieldCounts {
+  readonly field: string;
+  countOf(value: string | undefined): number;
+}
+
+interface SpreadBalancerInput {
+  /** Returns the constraint values of the eligible agents. It is called at most once. */
+  candidates(): readonly ConstraintValues[];
   /** Whether the app's other constraints allow an agent. Once it is false for an agent, it must stay false until `invalidate` is called. */
   isAllowed(values: ConstraintValues): boolean;
 }
@@ -22,66 +27,67 @@ export interface SpreadBalancerInput {
 /** An agent's load: for each field in order, the number of instances that share the agent's value. */
 type Load = readonly number[];
 
-export class SpreadBalancer {
-  readonly #counts: ReadonlyMap<string, Map<string, number>>;
-  readonly #input: SpreadBalancerInput;
-  /**
-   * Cached minimum load and the candidates that had it. Loads only grow, so the cache is valid while any of them still
-   * has that load.
-   */
-  #lowest: { readonly load: Load; readonly candidates: ConstraintValues[] } | undefined;
+/** A prime above any number of agents. Steps of this size visit all candidates, and neighbors in a rack far apart. */
+const STRIDE = 15_485_863;
 
-  constructor(fields: readonly string[], input: SpreadBalancerInput) {
-    this.#counts = new Map(fields.map((field) => [field, new Map<string, number>()]));
-    this.#input = input;
-    for (const { values } of input.placed) this.add(values);
-  }
+/** The distinct values of each field in a list of candidates. */
+const valuesByField = new WeakMap<readonly ConstraintValues[], Map<string, readonly string[]>>();
+
+export class SpreadBalancer {
+  #candidates: readonly ConstraintValues[] | undefined;
+  #cursor = 0;
+  /** The minimum load, which is valid while `holder` still has it. Loads only grow, so it is a lower bound after that. */
+  #lowest: { readonly load: Load; readonly holder?: ConstraintValues } | undefined;
+
+  constructor(
+    readonly fields: readonly FieldCounts[],
+    private readonly input: SpreadBalancerInput,
+  ) {}
 
   /** Whether placing an instance on an agent with these values keeps the spread as even as possible. */
   accepts(values: ConstraintValues): boolean {
-    return compare(this.#loadOf(values), this.#lowestLoad()) <= 0;
-  }
-
-  add(values: ConstraintValues): void {
-    for (const [field, counts] of this.#counts) {
-      const value = values[field];
-      if (value !== undefined) counts.set(value, (counts.get(value) ?? 0) + 1);
-    }
+    const load = this.#loadOf(values);
+    return compare(load, this.#lowest?.load ?? []) <= 0 || compare(load, this.lowestLoad()) <= 0;
   }
 
   invalidate(): void {
     this.#lowest = undefined;
   }
 
-  #loadOf(values: ConstraintValues): Load {
-    return Array.from(this.#counts, ([field, counts]) => counts.get(values[field] ?? '') ?? 0);
-  }
-
-  #lowestLoad(): Load {
-    if (this.#lowest === undefined || !this.#isStillLowest(this.#lowest)) this.#lowest = this.#findLowest();
+  /** Returns the minimum load of the allowed candidates. The search ends at the first one that reaches a lower bound. */
+  lowestLoad(): Load {
+    const { holder, load: before = [] } = this.#lowest ?? {};
+    if (before[0] === Infinity) return before;
+    if (holder !== undefined && this.input.isAllowed(holder) && compare(this.#loadOf(holder), before) === 0)
+      return before;
+    this.#candidates ??= this.input.candidates();
+    const candidates = this.#candidates;
+    const minima = this.fields.map((counts) => minCountOf(counts, candidates));
+    const bound = compare(minima, before) >= 0 ? minima : before;
+    this.#lowest = { load: [Infinity] };
+    for (let left = candidates.length; left > 0 && compare(this.#lowest.load, bound) > 0; left--) {
+      this.#cursor = (this.#cursor + STRIDE) % candidates.length;
+      const values = candidates[this.#cursor] ?? {};
+      const load = this.#loadOf(values);
+      if (compare(load, this.#lowest.load) < 0 && this.input.isAllowed(values)) this.#lowest = { load, holder: values };
+    }
     return this.#lowest.load;
   }
 
-  #isStillLowest({ candidates, load }: { readonly load: Load; readonly candidates: ConstraintValues[] }): boolean {
-    if (load[0] === Number.POSITIVE_INFINITY) return true;
-    for (let last = candidates.at(-1); last !== undefined; last = candidates.at(-1)) {
-      if (this.#input.isAllowed(last) && compare(this.#loadOf(last), load) === 0) return true;
-      candidates.pop();
-    }
-    return false;
+  #loadOf(values: ConstraintValues): Load {
+    return this.fields.map((counts) => counts.countOf(values[counts.field]));
   }
+}
 
-  #findLowest(): { readonly load: Load; readonly candidates: ConstraintValues[] } {
-    let lowest = { load: [Number.POSITIVE_INFINITY] as Load, candidates: [] as ConstraintValues[] };
-    for (const values of this.#input.candidates) {
-      if (!this.#input.isAllowed(values)) continue;
-      const load = this.#loadOf(values);
-      const order = compare(load, lowest.load);
-      if (order < 0) lowest = { load, candidates: [] };
-      if (order <= 0) lowest.candidates.push(values);
-    }
-    return lowest;
-  }
+function minCountOf(counts: FieldCounts, candidates: readonly ConstraintValues[]): number {
+  const { field } = counts;
+  const known = valuesByField.get(candidates) ?? new Map<string, readonly string[]>();
+  const values = known.get(field) ?? [...new Set(candidates.flatMap((one) => one[field] ?? []))];
+  valuesByField.set(candidates, known.set(field, values));
+  let min = Infinity;
+  for (let i = 0; i < values.length && min > 0; i++)
+    min = Math.min(min, counts.countOf(values[(i * STRIDE) % values.length]));
+  return min;
 }
 
 function compare(a: Load, b: Load): number {

@@ -32,6 +32,7 @@ export class MasterSimulation {
   readonly world = new JobSimulation({
     cluster: new UnusedCluster(),
     hasDigests: true,
+    hasRequests: true,
     core: { measureOffers, match: matchOffersInTimeSlices },
     onEffect: (effect) => effect.kind !== 'reconcile' && this.#link.perform(effect, this.hasSeveralClaims),
   });

@@ -29,6 +29,8 @@ export interface ServicesSimulationOptions {
   readonly cluster?: FakeCluster;
   /** Whether the master sends task digests. By default every other connection has them, depending on the seed. */
   readonly hasDigests?: boolean;
+  /** Whether the master serves offer requests, which only a real master core does. */
+  readonly hasRequests?: boolean;
   /** Creates the job scheduler of each process. Undefined disables jobs. */
   readonly jobs?: () => JobSchedulerHooks;
   readonly core?: Partial<ServicesCoreOptions>;
@@ -159,8 +161,8 @@ export class ServicesSimulation {
 
   connect(isNewProcess = false): void {
     this.cluster.unixMs = this.unixMs;
-    const { seed = 1, hasDigests = (seed + this.#connections++) % 2 === 0 } = this.#options;
-    this.post({ kind: 'connected', frameworkId: 'services', hasDigests, restoreCount: this.restoreCount });
+    const { hasRequests, seed = 1, hasDigests = (seed + this.#connections++) % 2 === 0 } = this.#options;
+    this.post({ kind: 'connected', frameworkId: 'services', hasDigests, hasRequests, restoreCount: this.restoreCount });
     this.cluster.connect(
       {
         status: (status) => this.post({ kind: 'status', status }),

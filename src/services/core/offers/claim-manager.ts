@@ -138,6 +138,10 @@ export class ClaimManager implements ClaimHandler {
     return this.#claims.keys();
   }
 
+  claimantsOf(role: string): readonly ClaimCandidate[] {
+    return (this.#claims.get(role) ?? []).map(({ candidate }) => candidate);
+  }
+
   #find(role: string, key: string | undefined): Claim | undefined {
     return this.#claims.get(role)?.find(({ candidate }) => candidate.key === key);
   }

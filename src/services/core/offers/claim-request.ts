@@ -9,7 +9,7 @@ import type { ClaimProgress, WaitReason } from '../../api/records/queues.js';
 import { positionsIn, selectFrom } from '../../placement/backfill/planner.js';
 import type { Pins } from '../../placement/backfill/slot-guard.js';
 import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
-import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
+import { constraintFieldsOf, countedConstraintsOf } from '../../placement/counted-constraints.js';
 import { AGENT_ID_FIELD, agentConstraintValue, constraintValuesOf } from '../../placement/field-value.js';
 import { isAgentOnlyConstraint } from '../../placement/fixed-constraints.js';
 import { chooseGangAgents, withLeaderPort } from '../../placement/matching/gang-placement.js';
@@ -111,13 +111,12 @@ export function buildClaimRequest(
 }
 
 function allowedAgents(demand: PlacementDemand, agents: readonly SchedulerAgent[]): readonly SchedulerAgent[] {
-  const { avoidedAgents, departing, pinned, placed, spec, waiting } = demand;
+  const { avoidedAgents, pinned, spec } = demand;
   if (pinned !== undefined) return selectFrom(agents, pinned.keys());
   const others = spec.constraints.filter((one) => !isAgentOnlyConstraint(one));
   if (!avoidedAgents?.size && others.every(([, operator, value]) => operator === 'GROUP_BY' && !value))
     return others.reduce((left, [field]) => withField(left, field), agents);
-  const total = Math.max(spec.instances, placed.length + waiting.length);
-  const counted = new CountedConstraints(spec.constraints, { placed, departing, total, candidates: () => [] });
+  const counted = countedConstraintsOf(demand);
   const fields = constraintFieldsOf(spec.constraints);
   return agents.filter(
     (agent) => avoidedAgents?.has(agent.id) !== true && counted.allow(constraintValuesOf(agent, fields)),
@@ -151,20 +150,28 @@ function pieceOf({ amounts, anyPorts, namedPorts, volumes }: ResourceProfile): m
   ];
 }
 
-/**
- * Restricts a claim to the `allowed` agents. Only equality with a name means the same in an offer constraint: patterns
- * and numbers are compared differently. The agents that fail any other condition are listed.
- */
+/** Returns the constraints that mean the same in an offer constraint. Patterns and numbers are compared differently. */
+export function listEqualities(fixed: readonly Constraint[]): readonly Constraint[] {
+  return fixed.filter(
+    ([field, operator, value = '']) => field !== AGENT_ID_FIELD && !operator.endsWith('LIKE') && /^[a-z]/i.test(value),
+  );
+}
+
+export function selectorOf(field: string): scheduler.AttributeConstraint_Selector {
+  return PSEUDOATTRIBUTES.has(field)
+    ? { pseudoattribute_type: PSEUDOATTRIBUTES.get(field) }
+    : { attribute_name: field };
+}
+
+/** Restricts a claim to the `allowed` agents. The agents that fail a condition other than an equality are listed. */
 function restrictTo(
   allowed: ReadonlyMap<string, unknown>,
   all: readonly SchedulerAgent[],
   fixed: readonly Constraint[],
 ): Pick<ClaimRequest, 'constraints' | 'excluded_agents'> {
-  const equalities = fixed.filter(([, operator, value = '']) => !operator.endsWith('LIKE') && /^[a-z]/i.test(value));
+  const equalities = listEqualities(fixed);
   const attribute_constraints = equalities.map(([field, , value = '']) => ({
-    selector: PSEUDOATTRIBUTES.has(field)
-      ? { pseudoattribute_type: PSEUDOATTRIBUTES.get(field) }
-      : { attribute_name: field },
+    selector: selectorOf(field),
     predicate: { text_equals: { value } },
   }));
   // An attribute that is not text satisfies every offer constraint.

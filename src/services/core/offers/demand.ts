@@ -5,9 +5,9 @@ import type { TaskPriority } from '../../../wire/gen/mesoctl-claims.js';
 import { formatInstanceId } from '../../api/records/instance-id.js';
 import { type Instance, type InstancePlacement, isQueued, taskIdOf } from '../../api/records/instances.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
-import { pinnedProfileOf } from '../../placement/matching/pinned-placement.js';
 import type { PlacementDemand, WaitingTask } from '../../placement/placement.js';
-import { resourceProfileOf } from '../../placement/resource-profile.js';
+import { compareRanks, type QueueRank } from '../../placement/queue-order.js';
+import { pinnedProfileOf, resourceProfileOf } from '../../placement/resource-profile.js';
 import { findDelegableCheck } from '../../placement/task/check-targets.js';
 import { preemptionDelayMs } from '../../plan/failure-streak.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -18,25 +18,19 @@ import { requestedSecretVersions } from '../model/pinned-versions.js';
 import { isHeldByRestore } from '../model/releases.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { AppEntry } from '../state/app-entry.js';
-import type { InstanceStatus, InstancesByStatus } from '../state/instance-index.js';
+import { type InstanceStatus, type InstancesByStatus, PLACED_STATUSES } from '../state/instance-index.js';
 import { launchKeyOf } from '../state/launch-failures.js';
 import type { ServicesState } from '../state/services-state.js';
 import { listAwaitedHomes } from '../volumes/host-paths.js';
 import { reservationPlacementsOf } from '../volumes/residents.js';
 import type { OfferDemand } from './role-demand.js';
 
-const PLACED: readonly InstanceStatus[] = ['starting', 'unready', 'ready', 'unconfirmed', 'unreachable'];
 const DEPARTING: readonly InstanceStatus[] = ['leaving', 'stopping'];
-const MIN_APPS_PER_PASS = 32;
-
-type Rank = Pick<ClaimCandidate, 'live' | 'priority' | 'since'> & { readonly isReplacement: boolean };
 
 export interface DemandOptions {
   readonly state: ServicesState;
-  readonly monotonicMs: number;
   /** Maximum number of waiting instances to include per configuration. */
   readonly limit: number;
-  readonly spreadOver: PlacementDemand['spreadOver'];
   /** The agents for which an `instances: all` app lists its tasks. */
   readonly agentIds: Iterable<string>;
 }
@@ -55,8 +49,9 @@ function authorOf(state: ServicesState, appId: string, configId: string): string
 
 export function buildAppPlacementDemands(
   appEntry: AppEntry,
-  { state, monotonicMs, limit, agentIds, spreadOver }: DemandOptions,
+  { state, limit, agentIds }: DemandOptions,
 ): readonly PlacementDemand[] {
+  const { monotonicMs } = state;
   const demands = wantedOf(state, appEntry, monotonicMs).map((wanted): PlacementDemand => {
     const { configId, homeIds, imageDigests, secretVersions, spec } = wanted;
     const byStatus = appEntry.instanceIndex.of(configId);
@@ -77,10 +72,10 @@ export function buildAppPlacementDemands(
       },
       waiting: isPinned ? [] : waitingOf(byStatus.waiting, limit),
       pinned: isPinned ? pinnedTasksOf(appEntry, configId, agentIds, monotonicMs) : undefined,
-      placed: isCounted ? placementsOf(byStatus, PLACED) : [],
-      placedCount: isPinned ? 0 : countOf(byStatus, PLACED),
+      placed: [],
+      countsOf: (field) => appEntry.instanceIndex.countsOf(configId, field),
+      placedCount: isPinned ? 0 : countOf(byStatus, PLACED_STATUSES),
       departing: isCounted ? placementsOf(byStatus, DEPARTING) : [],
-      spreadOver,
       avoidedAgents: state.launchFailures.avoidedBy(launchKeyOf(spec.id, configId)),
       launching: byStatus.starting.size,
       delegatesCheck:
@@ -94,35 +89,18 @@ export function buildAppPlacementDemands(
   return isResidentApp(appEntry.app.spec) ? withOneVolumeCreator(demands) : demands;
 }
 
-/**
- * Returns the first apps in placement order that together fill `slots`, with up to `limit` instances each. Returns at
- * least `MIN_APPS_PER_PASS` apps if there are that many, because some may be at their own launch limit.
- */
-export function firstAppsFor(slots: number, apps: readonly AppEntry[], limit: number): readonly AppEntry[] {
-  if (apps.length <= MIN_APPS_PER_PASS) return apps;
-  const ranked = apps.map((appEntry) => {
-    const { app, instanceIndex } = appEntry;
-    const byStatus = instanceIndex.of(app.lastConfigChangeAt);
-    const first = byStatus.waiting.values().next().value;
+export function rankOfApp({ app, homes, instanceIndex, slots }: AppEntry): QueueRank & { readonly isBound: boolean } {
+  const byStatus = instanceIndex.of(app.lastConfigChangeAt);
+  const first = byStatus.waiting.values().next().value;
+  return {
+    id: app.spec.id,
+    priority: priorityOf(app.spec),
     // Without a waiting instance of the current configuration, the app replaces one of an older configuration.
-    const isReplacement = first === undefined || first.isReplacement === true;
-    const tasks = Math.min(limit, byStatus.waiting.size);
-    const live = countOf(byStatus, PLACED);
-    return { appEntry, tasks, priority: priorityOf(app.spec), isReplacement, live, since: first?.phaseSince ?? 0 };
-  });
-  const chosen: AppEntry[] = [];
-  let left = slots;
-  for (const { appEntry, tasks } of ranked.sort(compareByPlacementOrder)) {
-    left -= tasks;
-    if (chosen.push(appEntry) >= MIN_APPS_PER_PASS && left <= 0) break;
-  }
-  return chosen;
-}
-
-function compareByPlacementOrder(a: Rank, b: Rank): number {
-  return (
-    b.priority - a.priority || Number(b.isReplacement) - Number(a.isReplacement) || a.live - b.live || a.since - b.since
-  );
+    isReplacement: first === undefined || first.isReplacement === true,
+    live: countOf(byStatus, PLACED_STATUSES),
+    since: first?.phaseSince ?? 0,
+    isBound: slots !== undefined || homes !== undefined,
+  };
 }
 
 function claimKeyOf({ id }: AppSpec, configId: string): string {
@@ -140,7 +118,7 @@ export function listAppClaimCandidates(
     if (appEntry === undefined) return [];
     return wantedOf(state, appEntry, monotonicMs).flatMap((wanted) => claimCandidateOf(state, appEntry, wanted) ?? []);
   });
-  return candidates.sort(compareByPlacementOrder);
+  return candidates.sort(compareRanks);
 }
 
 const roleIfPrioritized = ({ priority, role }: AppSpec) => (priority === undefined ? [] : [role]);
@@ -157,7 +135,7 @@ function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, conf
   const isPinned = appEntry.slots !== undefined || homeIds.length > 0;
   const buildDemand = () => {
     const agentIds = isPinned ? [...byStatus.waiting.values()].flatMap(({ pinnedAgentId }) => pinnedAgentId ?? []) : [];
-    const options = { state, monotonicMs: state.monotonicMs, limit: 1, agentIds, spreadOver: undefined };
+    const options = { state, limit: 1, agentIds };
     const demand = buildAppPlacementDemands(appEntry, options).find((one) => one.configId === configId);
     return assertPresent(demand, 'a waiting configuration must have a demand');
   };
@@ -166,7 +144,7 @@ function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, conf
   const [first] = claiming ?? waitingOf(byStatus.waiting, 1);
   if (first === undefined) return undefined;
   const { isReplacement, since } = first;
-  const live = countOf(byStatus, PLACED);
+  const live = countOf(byStatus, PLACED_STATUSES);
   const priority = priorityOf(appEntry.app.spec);
   return {
     id: spec.id,
@@ -194,12 +172,22 @@ function pinnedTasksOf(
 ): ReadonlyMap<string, WaitingTask> {
   const tasks = new Map<string, WaitingTask>();
   for (const agentId of agentIds) {
-    const [instance, other] = appEntry.slots?.instancesOn(agentId) ?? [];
-    if (instance === undefined || !isQueued(instance) || instance.configId !== configId || other !== undefined)
-      continue;
-    if (appEntry.backoffLeftMsOf(instance, monotonicMs) === 0) tasks.set(agentId, waitingTaskOf(instance));
+    const instance = findLaunchableOn(appEntry, agentId, monotonicMs);
+    if (instance?.configId === configId) tasks.set(agentId, waitingTaskOf(instance));
   }
   return tasks;
+}
+
+/** Yields the ids of the agents on which an instance of an `instances: all` app could start now. */
+export function* listPinnedAgents(appEntry: AppEntry, configId: string, monotonicMs: number): Iterable<string> {
+  for (const { pinnedAgentId: id } of appEntry.instanceIndex.of(configId).waiting.values())
+    if (id !== undefined && findLaunchableOn(appEntry, id, monotonicMs) !== undefined) yield id;
+}
+
+function findLaunchableOn(appEntry: AppEntry, agentId: string, monotonicMs: number): Instance | undefined {
+  const [instance, other] = appEntry.slots?.instancesOn(agentId) ?? [];
+  if (instance === undefined || !isQueued(instance) || other !== undefined) return undefined;
+  return appEntry.backoffLeftMsOf(instance, monotonicMs) === 0 ? instance : undefined;
 }
 
 /** Pins one waiting task to each home agent. The other tasks follow once those are placed. */
@@ -237,6 +225,7 @@ function residentDemandOf(
       return reservation !== undefined && state.mayLaunchOn(reservation) ? [{ ...task, home: reservation.place }] : [];
     }),
     placed: reservationPlacementsOf(state, appEntry),
+    countsOf: undefined,
     placedCount: undefined,
     departing: [],
     avoidedAgents: appEntry.avoidedAgents,
@@ -247,19 +236,7 @@ export function buildAppOfferDemand(state: ServicesState, appEntry: AppEntry, mo
   const wanted = wantedOf(state, appEntry, monotonicMs);
   const roles = [...new Set(wanted.map(({ spec }) => spec.role))];
   const key = [appEntry.waits, ...wanted.map((one) => keyOf(appEntry, one, monotonicMs))].join(' ');
-  const isBound =
-    appEntry.slots !== undefined || wanted.some(({ homeIds, spec }) => homeIds.length > 0 || needsEveryAgent(spec));
-  const tasks = isBound ? undefined : wanted.reduce((sum, { configId }) => sum + appEntry.countWaiting(configId), 0);
-  return { roles, key, tasks };
-}
-
-/**
- * Whether placing the app needs offers from all agents. A sample of agents can miss the agent of a volume, or a group
- * of GROUP_BY. Grouping by host works with any sample.
- */
-function needsEveryAgent(spec: AppSpec): boolean {
-  const groups = spec.constraints.filter(([, operator]) => operator === 'GROUP_BY');
-  return isResidentApp(spec) || groups.some(([field]) => field !== 'hostname');
+  return { roles, key, tasks: wanted.reduce((sum, { configId }) => sum + appEntry.countWaiting(configId), 0) };
 }
 
 /**
@@ -275,7 +252,9 @@ function keyOf(
   if (slots !== undefined) return `${configId}/${launchBackoff.leftMs(configId, monotonicMs) > 0}`;
   if (homeIds.length === 0 && !hasCountedConstraints(spec.constraints)) return configId;
   const byStatus = instanceIndex.of(configId);
-  return [configId, spec.instances, countOf(byStatus, PLACED), countOf(byStatus, DEPARTING), ...homeIds].join('/');
+  return [configId, spec.instances, countOf(byStatus, PLACED_STATUSES), countOf(byStatus, DEPARTING), ...homeIds].join(
+    '/',
+  );
 }
 
 interface Wanted {

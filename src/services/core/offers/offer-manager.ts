@@ -1,36 +1,33 @@
 /**
- * Holds offers and runs placement passes. Each offer is matched against all waiting instances once, and again only when
- * new demand appears. Unused offers are declined.
+ * Holds offers and runs placement passes (DESIGN.md). Unused offers are declined.
  *
  * Invariant: an offer is accepted or declined once, and never after a reconnection.
  */
 
 import { groupBy } from '../../../base/group-by.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { appIdFromInstanceId, parseTaskId } from '../../api/records/instance-id.js';
-import { taskIdOf } from '../../api/records/instances.js';
-import type { OfferRejectionCount } from '../../api/records/queues.js';
+import type { OfferRequestReport } from '../../../wire/offer-requests.js';
 import type { SlotGuard } from '../../placement/backfill/slot-guard.js';
 import { measureOffers } from '../../placement/capacity.js';
 import { withLentResources } from '../../placement/lent-resources.js';
 import { offeredAmountsOf } from '../../placement/open-offer.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../placement/placement.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
-import { markInstancePlaced } from '../instances/instances.js';
 import { isVolumeUnfilled } from '../state/volume-sets.js';
-import type { OfferHandler, ServicesContext } from '../step/context.js';
+import type { OfferHandler, ServicesContext, VolumeSearch } from '../step/context.js';
 import { limitHomeWait } from '../volumes/host-paths.js';
-import { recordReservation, recordSharedWrites } from '../volumes/reservations.js';
 import { ClaimManager } from './claim-manager.js';
-import { buildAppOfferDemand, buildAppPlacementDemands, firstAppsFor, listLaunchableConfigIds } from './demand.js';
+import { buildAppOfferDemand, buildAppPlacementDemands, listLaunchableConfigIds } from './demand.js';
+import { launchesOf, recordPlacements, selectLaunchable } from './launches.js';
 import { type MergedOffers, mergeOffers, roleOf } from './merge-offers.js';
+import { MAX_OFFERS, OfferRequester } from './offer-requester.js';
 import { PlanManager } from './plan-manager.js';
-import { type OfferDemand, RoleDemandTracker, reviveIntervalMs } from './role-demand.js';
+import { JOBS, type OfferDemand, RoleDemandTracker, reviveIntervalMs, VOLUMES } from './role-demand.js';
 import type { Offered } from './role-plan.js';
 import { SpreadWaits } from './spread-waits.js';
 
 /** Maximum number of placement slices, and of accepted tasks, per core step. */
-const SLICES_PER_STEP = 50;
+const SLICES_PER_STEP = 150;
 const TASKS_PER_STEP = 100;
 /** Throttled matching resumes when the launches in flight have dropped to this fraction. */
 const RESUME_FRACTION = 0.75;
@@ -45,17 +42,8 @@ const OFFER_HOLD_MS = 5_000;
 const SLOT_HOLD_MS = 250;
 /** Maximum number of unused offers held while REVIVE is rate-limited. */
 const MAX_SPARE_OFFERS = 200;
-/**
- * The size limit of one ACCEPT, in JSON characters of at most three bytes each. The masters refuse a call of more than
- * 16 MiB, and a task carries its app's whole environment.
- */
-const MAX_ACCEPT_CHARS = 4 * 1024 * 1024;
-/** Keys under which jobs and volume cleanup register their demand, next to app ids. */
-const JOBS = 'jobs';
-const VOLUMES = 'volumes';
-
-/** Cached JSON size of a task, by definition. The tasks of one definition have nearly the same size. */
-const charsBySpec = new WeakMap<object, number>();
+/** How long a new connection waits for the list of agents, whose length decides whether roles request offers. */
+const AGENT_LIST_MS = 5_000;
 
 const NO_DEMAND: OfferDemand = { roles: [], key: '' };
 
@@ -75,13 +63,14 @@ interface Pass extends MergedOffers {
   readonly offeredRoles: ReadonlySet<string>;
   /** Offers that remain to be accepted. Set once matching has finished. */
   accepting?: readonly (readonly [offerId: string, tasks: readonly PlacedTask[]])[];
+  result?: PlacementResult;
   /** True if a launch limit left offers undecided although instances are waiting. */
   isHeldBack?: boolean;
 }
 
 export class OfferManager implements OfferHandler {
   readonly plans = new PlanManager();
-  readonly claims = new ClaimManager(this.plans, () => this.#demand.unsampled);
+  readonly claims = new ClaimManager(this.plans, () => this.#requester?.listLacking() ?? this.#demand.waiting);
   /** Outstanding offers by id, in order of arrival. */
   readonly #held = new Map<string, HeldOffer>();
   /** Ids of held offers that have not been matched against the current demand. */
@@ -89,24 +78,35 @@ export class OfferManager implements OfferHandler {
   /** The offers that are held for due slots, and until when. They join every pass. */
   readonly #forSlots = new Map<string, number>();
   readonly #demand = new RoleDemandTracker();
-  readonly #appSpreads = new SpreadWaits();
-  readonly #runSpreads = new SpreadWaits();
+  /** Undefined while roles take the offers of all agents, as in a small cluster or under a leader before 0.4.0. */
+  #requester: OfferRequester | undefined;
+  #leaderHasRequests = false;
+  #volumeSearches: readonly VolumeSearch[] = [];
+  readonly #spreads = new SpreadWaits();
   #pass: Pass | undefined;
   /** Number of launches in flight when matching was throttled; 0 if it is not throttled. */
   #throttledAt = 0;
   /** True while the launch limit stops all matching. */
   #isFull = false;
-  #demandSequence = 0;
+  #sequence = 0;
   /** True if all held offers must be matched again. */
   #hasNewDemand = false;
   /** The roles in which a pass has tried to place secrets, files or a scope since `reconsiderOffersForCapabilities` was last called. */
   readonly #rolesNeedingCapabilities = new Set<string>();
 
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): void {
-    for (const offer of offers.map(withLentResources)) {
+    const unused = new Set(context.volumes.offered(context, offers));
+    for (const original of offers) {
+      const offer = withLentResources(original);
+      this.#requester?.offered(offer);
+      if (!unused.has(original)) continue;
       this.#held.set(offer.id.value, { offer, until: context.now.monotonicMs + OFFER_HOLD_MS });
-      this.#fresh.add(offer.id.value);
+      if (this.#requester === undefined) this.#fresh.add(offer.id.value);
     }
+  }
+
+  reported(report: OfferRequestReport): void {
+    this.#requester?.reported(report);
   }
 
   rescinded(offerId: string): void {
@@ -114,8 +114,10 @@ export class OfferManager implements OfferHandler {
     this.#fresh.delete(offerId);
   }
 
-  /** Resets the offer state for a new connection. `hasBudgets` is true if the leader supports offer budgets. */
-  restart(hasBudgets = false): void {
+  /** Resets the offer state for a new connection, with the features of its leader. */
+  restart({ hasBudgets = false, hasRequests = false } = {}): void {
+    this.#leaderHasRequests = hasRequests;
+    this.#requester = undefined;
     this.#pass = undefined;
     this.#held.clear();
     this.#fresh.clear();
@@ -132,7 +134,7 @@ export class OfferManager implements OfferHandler {
       limitHomeWait(context, appEntry, listLaunchableConfigIds(context.state, appEntry));
     const roleDemand =
       appEntry === undefined ? NO_DEMAND : buildAppOfferDemand(context.state, appEntry, context.now.monotonicMs);
-    if (roleDemand.roles.length === 0) this.#appSpreads.reset(context, appId);
+    if (roleDemand.roles.length === 0) this.#spreads.reset(context, appId);
     this.plans.loads.appChanged(appId);
     this.plans.invalidate();
     this.#changed(appId, roleDemand);
@@ -145,7 +147,19 @@ export class OfferManager implements OfferHandler {
   /** Re-evaluates held offers and revives declined ones, because the reason for declining them may no longer apply. */
   reconsiderOffers(roles: Iterable<string> = this.#demand.roles): void {
     this.#hasNewDemand = true;
-    this.#demand.requestRevive(roles);
+    this.#askAgain(roles);
+  }
+
+  #askAgain(roles: Iterable<string>): void {
+    for (const role of roles) {
+      this.#demand.requestRevive([role]);
+      this.#requester?.reconsider(role);
+    }
+  }
+
+  /** Returns false for a group of runs that only waits for its turn, and so needs neither a plan nor a claim. */
+  mayLackResources(role: string, runGroupKey: string): boolean {
+    return this.#requester?.lacksResources(role, runGroupKey) ?? true;
   }
 
   /** Like `reconsiderOffers`, for an agent that has announced support for secrets or scopes. It does nothing in a cluster that uses none. */
@@ -158,43 +172,91 @@ export class OfferManager implements OfferHandler {
   jobsChanged(context: ServicesContext): void {
     const queue = context.options.jobs?.queue;
     if (queue === undefined) return;
-    this.#runSpreads.retain(context, (id) => queue.isReady(id));
+    this.#spreads.retain(context, (id) => queue.isReady(id) || context.state.apps.has(id));
     this.plans.invalidate();
     if (this.#changed(JOBS, { roles: queue.roles, key: String(queue.demandVersion) })) this.#demand.hurry(queue.roles);
   }
 
-  /** Requests offers for the roles of reservations that must be freed, resized or located. */
-  volumesChanged(roles: readonly string[]): void {
-    this.#changed(VOLUMES, { roles, key: String(++this.#demandSequence) });
+  volumesChanged(searches: readonly VolumeSearch[]): void {
+    this.#volumeSearches = searches;
+    const roles = [...new Set(searches.map(({ role }) => role))];
+    this.#changed(VOLUMES, { roles, key: String(++this.#sequence) });
   }
 
   /** Records a requester's demand for offers. Returns whether the demand is new. */
   #changed(requester: string, roleDemand: OfferDemand): boolean {
     if (!this.#demand.isEmpty || roleDemand.roles.length > 0) this.claims.requestReview();
+    if (roleDemand.roles.length + this.#demand.rolesOf(requester).length === 0) return false;
     const isNew = this.#demand.setDemand(requester, roleDemand);
     this.#hasNewDemand ||= isNew;
+    this.#requester?.changed(requester, isNew);
     return isNew;
   }
 
   /** Runs one slice of a placement pass. Returns whether more work remains. */
   run(context: ServicesContext): boolean {
     if (!context.state.framework.isConnected) return false;
-    this.#updateThrottle(context);
-    if (this.#hasNewDemand) this.#fresh = new Set(this.#held.keys());
-    this.#hasNewDemand = false;
+    this.#requester ??= this.#createRequester(context);
+    if (this.#requester === undefined) this.#selectHeldOffers(context);
+    else this.#selectRequestedOffers(context, this.#requester);
     if (this.#pass === undefined && !this.#isFull) this.#plan(context);
     this.claims.run(context);
     const changedApps = context.changed.size;
+    const hasPass = this.#pass !== undefined || this.#isPassDue;
     if (this.#pass === undefined && this.#demand.isEmpty) this.#spareOrDecline(context, [...this.#held.keys()]);
-    else if (this.#pass !== undefined || (this.#fresh.size > 0 && !this.#isFull)) this.#compare(context);
+    else if (hasPass) this.#compare(context);
     if (this.#pass === undefined && !this.#isFull) this.plans.settle(context);
-    if (this.#pass !== undefined || this.#hasNewDemand || (this.#fresh.size > 0 && !this.#isFull)) return true;
+    if (this.#pass !== undefined || this.#hasNewDemand || this.#isPassDue) return true;
+    const held = this.#held.size;
     this.#declineOld(context);
+    if (this.#requester !== undefined) return hasPass || this.#held.size < held;
+    const agentListMs = this.#leaderHasRequests && !context.state.hasAgentList ? AGENT_LIST_MS : 0;
+    if (context.connectedForMs < agentListMs) context.stepAt(context.connectedAtMs + agentListMs);
     // If apps have just launched, postpone REVIVE and SUPPRESS until the next step has reconciled them and their demand
     // is known.
-    if (!this.#isFull && context.changed.size === changedApps)
-      this.#demand.reviveAndSuppress(context, context.state.roles);
+    else if (!this.#isFull && context.changed.size === changedApps) this.#demand.reviveAndSuppress(context, false);
     return false;
+  }
+
+  get #isPassDue(): boolean {
+    return (this.#fresh.size > 0 && !this.#isFull) || (this.#requester?.readyRoles.size ?? 0) > 0;
+  }
+
+  /** Roles begin to request offers once the cluster has more agents than a pass should hold. */
+  #createRequester(context: ServicesContext): OfferRequester | undefined {
+    const isLarge = context.state.agents.size >= (context.options.minAgentsForRequests ?? MAX_OFFERS);
+    if (!this.#leaderHasRequests || !isLarge || this.#pass !== undefined) return undefined;
+    this.#throttle(context, 0);
+    this.#decline(context, [...this.#held.keys()], 0);
+    return new OfferRequester(context, {
+      demand: this.#demand,
+      spreads: this.#spreads,
+      nextId: () => ++this.#sequence,
+      listVolumeSearches: () => this.#volumeSearches,
+      listClaimants: (role) => this.claims.claimantsOf(role),
+    });
+  }
+
+  /** Each offer is matched against all waiting work once, and again only when new demand appears. */
+  #selectHeldOffers(context: ServicesContext): void {
+    this.#updateThrottle(context);
+    if (this.#hasNewDemand) this.#fresh = new Set(this.#held.keys());
+    this.#hasNewDemand = false;
+  }
+
+  /** A role's offers are matched together, once the leader has answered all of its requests. */
+  #selectRequestedOffers(context: ServicesContext, requester: OfferRequester): void {
+    this.#hasNewDemand = false;
+    requester.update();
+    this.#demand.reviveAndSuppress(context, true);
+    if (this.#pass !== undefined) return;
+    const { readyRoles } = requester;
+    const unwanted: string[] = [];
+    for (const [id, { offer }] of this.#held) {
+      if (readyRoles.has(roleOf(offer))) this.#fresh.add(id);
+      else if (!requester.hasRole(roleOf(offer))) unwanted.push(id);
+    }
+    this.#decline(context, unwanted);
   }
 
   #plan(context: ServicesContext): void {
@@ -206,7 +268,8 @@ export class OfferManager implements OfferHandler {
   }
 
   #nextOffers(): MergedOffers {
-    const ids = this.#fresh.size === 0 ? [] : new Set([...this.#fresh, ...this.#forSlots.keys()]);
+    const isComplete = this.#fresh.size === 0 || this.#requester !== undefined;
+    const ids = isComplete ? this.#fresh : new Set([...this.#fresh, ...this.#forSlots.keys()]);
     return mergeOffers(
       [...ids].flatMap((id) => this.#held.get(id)?.offer ?? []),
       (role) => this.plans.byRole.has(role),
@@ -219,7 +282,7 @@ export class OfferManager implements OfferHandler {
 
   /** Resumes throttled matching once many launches have completed, rather than after each one. */
   #updateThrottle(context: ServicesContext): void {
-    const launching = countLaunching(context);
+    const { launching } = context;
     if (launching >= context.maxLaunching) this.#throttle(context, launching);
     if (this.#throttledAt === 0 || launching > this.#throttledAt * RESUME_FRACTION) return;
     this.#throttle(context, 0);
@@ -259,30 +322,29 @@ export class OfferManager implements OfferHandler {
       const readOffered = () => amountsByAgent(offers, role);
       plans.set(role, plan.createGuard(pinsOf, readOffered));
     }
-    const tasksPerOffer = new Map(
-      Array.from(offeredRoles, (role) => [role, this.#demand.tasksPerOffer(context, role)]),
-    );
     const input = {
       offers,
       claims,
       plans,
       allowsGangs: this.claims.isSupported,
       agents: state.agents,
+      agentsVersion: context.capacity,
       random: options.random,
       at: now.unixMs,
       isPortCoolingDown: (agentId: string, port: number) => portCooldown.has(agentId, port),
       fixedPorts: state.fixedHostPorts.all,
-      launching: countLaunching(context),
+      launching: context.launching,
       maxLaunching: context.maxLaunching,
-      tasksPerOffer,
       region: state.region,
       mountableVolumes: state.mountableVolumes,
       isUnfilled: (volume: string) => isVolumeUnfilled(state.projects, volume),
       reserver: { frameworkId: state.framework.id ?? '', principal: state.principal },
     };
     const dueIn = (role: string) => this.plans.byRole.get(role)?.countDue();
-    const runs = options.jobs?.queue.demands((options.measureOffers ?? measureOffers)(input), claims, dueIn) ?? [];
-    const demands = this.#demands(context, offers, runs);
+    const apps = this.#requester?.beginPass(offers) ?? this.#demandsOfAllApps(context, offers);
+    const admits = (role: string, key: string) => this.#requester?.admitsRuns(role, key, claims.get(role)) ?? true;
+    const runs = options.jobs?.queue.demands((options.measureOffers ?? measureOffers)(input), claims, dueIn, admits);
+    const demands = [...apps, ...(runs ?? [])].map((demand) => this.#spreads.narrow(demand));
     for (const { spec } of demands)
       if (resourceProfileOf(spec).needsSecretSupport || spec.scope !== undefined)
         this.#rolesNeedingCapabilities.add(spec.role);
@@ -305,6 +367,7 @@ export class OfferManager implements OfferHandler {
     for (const demand of placedDemands) this.claims.launched(context, demand);
     const byOffer = groupBy(result.placed, ({ offerId }) => offerId);
     this.#acceptGangs(context, placedDemands, byOffer);
+    pass.result = result;
     pass.accepting = [...byOffer];
     pass.isHeldBack = new Set(result.placed.map(({ offerId }) => offerId)).size + result.unused.length < pass.compared;
     const unused = this.#keepForSlots(context, pass, new Set(result.unused));
@@ -315,21 +378,14 @@ export class OfferManager implements OfferHandler {
       this.#demand.requestRevive(pass.demands.map(({ spec }) => spec.role));
     }
     countOffers(context, pass, result);
-    for (const [role, demands] of groupBy(pass.demands, ({ spec }) => spec.role)) {
-      const outcomes = demands.map(({ id }) => ({
-        requester: id,
-        hasLaunched: placedIds.has(id),
-        hasRoom: hasSuitableOffer(result.rejects.get(id)),
-      }));
-      if (pass.offeredRoles.has(role)) this.#demand.notePass(role, pass.compared, outcomes);
-    }
-    for (const { id, spec } of pass.demands) {
-      const agents = result.skippedForSpread?.get(id);
-      // Do not record a skip while the role is sampling, because a sample does not show that the preferred agents are
-      // full.
-      if (agents === undefined || this.#demand.isSampling(spec.role)) continue;
-      const waits = context.state.appEntry(id) === undefined ? this.#runSpreads : this.#appSpreads;
-      waits.skipped(context, id, agents, () => this.reconsiderOffers([spec.role]));
+    // Requested offers do not show that the preferred agents are full, so the requester starts those waits itself.
+    for (const { id, spec } of this.#requester === undefined ? pass.demands : []) {
+      const skipped = result.skippedForSpread?.get(id);
+      const retry = <Candidates>(candidates: Candidates) => {
+        this.reconsiderOffers([spec.role]);
+        return candidates;
+      };
+      if (skipped !== undefined) this.#spreads.wait(context, id, retry, skipped);
     }
   }
 
@@ -374,7 +430,7 @@ export class OfferManager implements OfferHandler {
 
   #launchable(context: ServicesContext, offerId: string, placed: readonly PlacedTask[]): readonly PlacedTask[] {
     const isHeld = this.#partsOf(offerId).every((id) => this.#held.has(id));
-    return isHeld ? fitIntoAccept(placed.filter((task) => isStillWanted(context, task))) : [];
+    return isHeld ? selectLaunchable(context, placed) : [];
   }
 
   /**
@@ -391,58 +447,32 @@ export class OfferManager implements OfferHandler {
     }
     pass.accepting = accepting.slice(offers);
     if (pass.accepting.length > 0) return;
+    if (this.#requester !== undefined && pass.result !== undefined) {
+      // No work has rejected the offers that remain, so requests may get them again.
+      const left = pass.offers.flatMap(({ id }) => this.#partsOf(id.value)).filter((id) => !this.#forSlots.has(id));
+      this.#decline(context, left, 0);
+      this.#requester.endPass(pass.demands, pass.result, (id) => this.#partsOf(id));
+    } else if (pass.isHeldBack === true) this.#throttle(context, context.launching);
     this.#pass = undefined;
-    if (pass.isHeldBack === true) this.#throttle(context, countLaunching(context));
   }
 
-  #demands(
-    context: ServicesContext,
-    offers: readonly mesos.Offer[],
-    runs: readonly PlacementDemand[],
-  ): readonly PlacementDemand[] {
-    const demands: PlacementDemand[] = [];
-    const { now, state } = context;
-    const wanted = {
-      state,
-      monotonicMs: now.monotonicMs,
-      spreadOver: undefined,
-      limit: this.instancesPerPass(context),
-      agentIds: offers.map(({ agent_id }) => agent_id.value),
-    };
-    const waiting = Array.from(this.#demand.waiting, (id) => state.appEntry(id)).filter((one) => one !== undefined);
-    const slots = context.maxLaunching - countLaunching(context);
-    // While a role requests only a sample of offers, consider only the first apps in placement order. This cannot
-    // starve later apps: if the first ones do not fit, the role requests all offers.
-    for (const [role, apps] of groupBy(waiting, ({ app }) => app.spec.role))
-      for (const appEntry of this.#demand.isSampling(role) ? firstAppsFor(slots, apps, wanted.limit) : apps) {
-        const spreadOver = this.#appSpreads.candidatesOf(appEntry.app.spec.id);
-        demands.push(...buildAppPlacementDemands(appEntry, { ...wanted, spreadOver }));
-      }
-    for (const demand of runs) {
-      const spreadOver = this.#runSpreads.candidatesOf(demand.id);
-      demands.push(spreadOver === undefined ? demand : { ...demand, spreadOver });
-    }
-    return demands;
+  #demandsOfAllApps(context: ServicesContext, offers: readonly mesos.Offer[]): readonly PlacementDemand[] {
+    const { state } = context;
+    const agentIds = offers.map(({ agent_id }) => agent_id.value);
+    const options = { state, agentIds, limit: this.instancesPerPass(context) };
+    return [...this.#demand.waiting]
+      .flatMap((id) => state.appEntry(id) ?? [])
+      .flatMap((appEntry) => buildAppPlacementDemands(appEntry, options));
   }
 
   #accept(context: ServicesContext, tasks: readonly PlacedTask[]): void {
-    const { state, options, outbox } = context;
-    const ofJobs: PlacedTask[] = [];
-    for (const placed of tasks) {
-      const appEntry = state.appEntry(appIdFromInstanceId(placed.instanceId));
-      const instance = appEntry?.instances.get(placed.instanceId);
-      if (appEntry === undefined || instance === undefined) ofJobs.push(placed);
-      else markInstancePlaced(context, appEntry, instance, placed.place);
-      if (instance !== undefined && placed.place.volumes !== undefined)
-        recordReservation(context, instance, placed.place);
-      if (state.mountableVolumes.size > 0) recordSharedWrites(context, placed.task);
-    }
-    if (ofJobs.length > 0) options.jobs?.placed(ofJobs, context.jobsHost);
+    recordPlacements(context, tasks);
     for (const [offerId, own] of groupBy(tasks, (task) => task.offerId)) {
       const offerIds = this.#partsOf(offerId);
       for (const id of offerIds) this.#held.delete(id);
       const taskIds = own.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
-      outbox.push({ type: 'afterPersist', kind: 'accept', offerIds, operations: launchesOf(own), taskIds });
+      const operations = launchesOf(own);
+      context.outbox.push({ type: 'afterPersist', kind: 'accept', offerIds, operations, taskIds });
     }
   }
 
@@ -452,12 +482,12 @@ export class OfferManager implements OfferHandler {
    */
   #spareOrDecline(context: ServicesContext, offerIds: readonly string[]): void {
     const others: string[] = [];
-    let spare = 0;
+    let spare = this.#requester === undefined ? MAX_SPARE_OFFERS : 0;
     for (const id of offerIds) {
       const held = this.#held.get(id);
       if (held === undefined) continue;
-      const until = Math.min(held.until, this.#demand.holdsOffersUntilMs(context, roleOf(held.offer)));
-      if (until <= context.now.monotonicMs || spare++ >= MAX_SPARE_OFFERS) others.push(id);
+      const until = Math.min(held.until, this.#demand.nextReviveMs(context, roleOf(held.offer)));
+      if (until <= context.now.monotonicMs || spare-- <= 0) others.push(id);
       else {
         this.#held.set(id, { ...held, until });
         this.#fresh.delete(id);
@@ -481,65 +511,19 @@ export class OfferManager implements OfferHandler {
       old.push(id);
     }
     this.#decline(context, old);
-    if (old.length > 0) this.#demand.requestRevive(this.#demand.roles);
+    if (old.length > 0) this.#askAgain(this.#demand.roles);
   }
 
-  #decline(context: ServicesContext, offerIds: readonly string[]): void {
+  #decline(context: ServicesContext, offerIds: readonly string[], refuseSeconds = REFUSE_SECONDS): void {
     const left = offerIds.filter((id) => this.#held.delete(id));
     for (const id of left) this.#fresh.delete(id);
-    if (left.length > 0)
-      context.outbox.push({ type: 'now', kind: 'decline', offerIds: left, refuseSeconds: REFUSE_SECONDS });
+    if (left.length > 0) context.outbox.push({ type: 'now', kind: 'decline', offerIds: left, refuseSeconds });
   }
 }
 
 function amountsByAgent(offers: readonly mesos.Offer[], role: string): Offered {
   return new Map(
     offers.filter((offer) => roleOf(offer) === role).map((offer) => [offer.agent_id.value, offeredAmountsOf(offer)]),
-  );
-}
-
-/**
- * Builds the operations of an ACCEPT: volume operations first, then one LAUNCH for all app and job tasks, and one
- * LAUNCH_GROUP per pod instance.
- */
-function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
-  const task_infos = tasks.flatMap(({ group, task }) => (group === undefined ? [task] : []));
-  const groups = tasks.flatMap(({ group }) => group ?? []);
-  return [
-    ...tasks.flatMap(({ operations = [] }) => operations),
-    ...(task_infos.length === 0 ? [] : [{ type: 'LAUNCH', launch: { task_infos } } as const]),
-    ...groups.map((launch_group) => ({ type: 'LAUNCH_GROUP', launch_group }) as const),
-  ];
-}
-
-/**
- * Whether any offer still passes all filters after the pass. Also true for a fully placed demand, which has no
- * rejections.
- */
-function hasSuitableOffer(rejects: readonly OfferRejectionCount[] | undefined): boolean {
-  const last = rejects?.at(-1);
-  return last === undefined || last.declined < last.processed;
-}
-
-function countLaunching({ state, options }: ServicesContext): number {
-  return state.launching + (options.jobs?.launching ?? 0);
-}
-
-function isStillWanted(
-  { state, options }: ServicesContext,
-  { instanceId, place, task, taskId, configId }: PlacedTask,
-): boolean {
-  // A volume may have been moved, deleted or marked for a restore during the pass.
-  const own = place.volumes && state.reservations.get(instanceId);
-  if (own !== undefined && !state.mayLaunchOn(own)) return false;
-  if (task.resources?.some(({ disk, shared }) => shared && !state.mountableVolumes.has(disk?.persistence?.id ?? '')))
-    return false;
-  if (parseTaskId(taskId) === undefined) return options.jobs?.isWaiting(taskId) === true;
-  const instance = state.instance(instanceId);
-  return (
-    instance?.phase === 'waiting' &&
-    taskIdOf(instance) === taskId &&
-    (configId ?? instance.configId) === instance.configId
   );
 }
 
@@ -564,34 +548,4 @@ function countOffers(
       for (const { offer, reason } of counts.lastUnused) slots.rejections.set(offer.agent_id.value, reason);
   }
   options.jobs?.queue.rejected(rejects);
-}
-
-/**
- * Returns the longest prefix of `tasks` that fits into one ACCEPT, at least one task. The rest wait until the remaining
- * resources are offered again.
- */
-function fitIntoAccept(tasks: readonly PlacedTask[]): readonly PlacedTask[] {
-  if (tasks.length <= 1) return tasks;
-  let chars = 0;
-  const end = tasks.findIndex((task) => {
-    const own = charsBySpec.get(task.spec ?? task) ?? launchChars(task);
-    if (task.spec !== undefined) charsBySpec.set(task.spec, own);
-    chars += own;
-    return chars > MAX_ACCEPT_CHARS;
-  });
-  return end === -1 ? tasks : tasks.slice(0, Math.max(1, end));
-}
-
-/** Returns the size of a launch in JSON. File contents count as base64, whereas `JSON.stringify` would write one property for each byte. */
-function launchChars({ group, operations, task }: PlacedTask): number {
-  const containers = (group?.task_group.tasks ?? [task]).map(
-    ({ container, executor }) => container ?? executor?.container,
-  );
-  const bytes = containers
-    .flatMap((container) => container?.volumes ?? [])
-    .reduce((sum, { source }) => sum + (source?.secret?.value?.data.length ?? 0), 0);
-  const omitBytes = (_key: string, value: unknown) => (value instanceof Uint8Array ? '' : value);
-  return (
-    JSON.stringify([group ?? task, operations], bytes > 0 ? omitBytes : undefined).length + Math.ceil(bytes / 3) * 4
-  );
 }

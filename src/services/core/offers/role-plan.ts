@@ -200,7 +200,8 @@ export class RolePlan {
     queue?.visit(role, (candidate) => {
       addApps(candidate.priority);
       if (list.length >= DEPTH.slots * scale || this.ranks.size >= DEPTH.groups * scale) return 'stop';
-      return add(candidate) ? 'next' : 'skip-group';
+      const isPlanned = candidate.nodes !== undefined || context.offerManager.mayLackResources(role, candidate.key);
+      return isPlanned && add(candidate) ? 'next' : 'skip-group';
     });
     addApps(0);
     return list;

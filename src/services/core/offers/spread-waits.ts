@@ -1,13 +1,16 @@
 /**
- * Limits how long GROUP_BY without a number waits for the agents with the fewest instances. A full agent sends no offer, so only a timeout can
- * show that it has no capacity. After the timeout, the app spreads over the agents that made a sufficient offer in the meantime.
+ * Limits how long GROUP_BY without a number waits for the agents with the fewest instances. Their resources may only be
+ * on offer to another framework. After the timeout, the work spreads over the other agents.
  */
 import type { TimerHandle } from '../../../base/timers.js';
+import type { PlacementDemand } from '../../placement/placement.js';
 import type { ConstraintValues } from '../../placement/spread.js';
 import type { ServicesContext } from '../step/context.js';
 
 /** Timeout for offers from the least loaded agents. Covers a rate-limited REVIVE and the following allocation. */
 const SPREAD_WAIT_MS = 3_000;
+
+type Candidates = readonly ConstraintValues[];
 
 interface OpenWait {
   readonly timer: TimerHandle;
@@ -18,30 +21,34 @@ interface OpenWait {
 export class SpreadWaits {
   /** Waits in progress. This map and `#narrowed` are keyed by demand id (an app id or a job run id). */
   readonly #open = new Map<string, OpenWait>();
-  readonly #narrowed = new Map<string, readonly ConstraintValues[]>();
+  readonly #narrowed = new Map<string, Candidates>();
 
-  /** Returns the constraint values of the agents to spread over, or undefined for all usable agents. */
-  candidatesOf(id: string): readonly ConstraintValues[] | undefined {
-    return this.#narrowed.get(id);
+  /** Adds the agents to spread over, if a wait of the demand has expired. */
+  narrow(demand: PlacementDemand): PlacementDemand {
+    const spreadOver = this.#narrowed.get(demand.id);
+    return spreadOver === undefined ? demand : { ...demand, spreadOver };
   }
 
-  /** Records agents that a pass skipped, and starts the timeout unless it is running. `retry` is called when it expires. */
-  skipped(
+  /**
+   * Starts the timeout unless it is running, and records the agents that a pass has skipped. `onExpiry` receives all of
+   * those, and returns the agents to spread over, or undefined to change nothing.
+   */
+  wait(
     context: ServicesContext,
     id: string,
-    agents: ReadonlyMap<string, ConstraintValues>,
-    retry: () => void,
+    onExpiry: (skipped: Candidates) => Candidates | undefined,
+    skipped?: ReadonlyMap<string, ConstraintValues>,
   ): void {
     const wait: OpenWait = this.#open.get(id) ?? {
       skipped: new Map(),
       timer: context.after(SPREAD_WAIT_MS, () => {
         this.#open.delete(id);
-        this.#narrowed.set(id, [...wait.skipped.values()]);
-        retry();
+        const candidates = onExpiry([...wait.skipped.values()]);
+        if (candidates !== undefined) this.#narrowed.set(id, candidates);
       }),
     };
     this.#open.set(id, wait);
-    for (const [agentId, values] of agents) wait.skipped.set(agentId, values);
+    for (const [agentId, values] of skipped ?? []) wait.skipped.set(agentId, values);
   }
 
   /** Clears the wait once the app has no waiting instances, so that its next instance considers all agents again. */

@@ -143,12 +143,13 @@ export interface JobQueueHooks {
   listTaskPriorities(role: string): readonly TaskPriority[];
   /**
    * Returns the placement demands of waiting runs, in order. `dueIn` returns the number of planned task starts that are
-   * due in a role, by run id.
+   * due in a role, by run id. `admits` selects the groups of runs by their keys.
    */
   demands(
     offersOf: OffersByRole,
     claims: ReadonlyMap<string, RoleClaim>,
     dueIn: (role: string) => ReadonlyMap<string, number> | undefined,
+    admits?: (role: string, key: string) => boolean,
   ): readonly PlacementDemand[];
   /** Records why offers did not match, by demand id. */
   rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void;

@@ -38,6 +38,9 @@ export const LIVE_STATUSES: readonly InstanceStatus[] = [
   'unreachable',
 ];
 
+/** The statuses of instances that have an agent and are not about to stop. */
+export const PLACED_STATUSES: readonly InstanceStatus[] = LIVE_STATUSES.filter((status) => status !== 'waiting');
+
 export function instanceStatusOf(instance: Instance): InstanceStatus {
   const isLeaving = instance.leavingAt !== undefined || instance.isEvacuating === true;
   switch (instance.phase) {
@@ -77,15 +80,38 @@ const NO_INSTANCES: InstancesByStatus = noGroups();
 
 export class InstanceIndex {
   readonly #byConfigId = new Map<string, Groups>();
+  /** The results of `countsOf`, by configuration and field. */
+  readonly #counts = new Map<string, Map<string, Map<string, number>>>();
 
   /** Updates the index for one instance. `before` is undefined for an addition, `after` for a removal. */
   replace(before: Instance | undefined, after: Instance | undefined): void {
+    // Adding first spares the maps a deletion when only the status changes.
+    if (after !== undefined) this.#count(after, 1);
+    if (before !== undefined) this.#count(before, -1);
     if (before !== undefined && !isSameBucket(before, after)) this.#remove(before);
     if (after !== undefined) this.#groupsOf(after.configId)[instanceStatusOf(after)].set(after.id, after);
   }
 
   of(configId: string): InstancesByStatus {
     return this.#byConfigId.get(configId) ?? NO_INSTANCES;
+  }
+
+  /** Returns the number of placed instances for each value of a constraint field. Only the first call counts them. */
+  countsOf(configId: string, field: string): ReadonlyMap<string, number> {
+    const byField = this.#counts.get(configId) ?? new Map<string, Map<string, number>>();
+    const known = byField.get(field);
+    if (known !== undefined) return known;
+    const counts = new Map<string, number>();
+    for (const status of PLACED_STATUSES)
+      for (const { place } of this.of(configId)[status].values()) addTo(counts, place?.values[field], 1);
+    if (this.#byConfigId.has(configId)) this.#counts.set(configId, byField.set(field, counts));
+    return counts;
+  }
+
+  #count(instance: Instance, change: 1 | -1): void {
+    const byField = this.#counts.get(instance.configId);
+    if (byField === undefined || !PLACED_STATUSES.includes(instanceStatusOf(instance))) return;
+    for (const [field, counts] of byField) addTo(counts, instance.place?.values[field], change);
   }
 
   /** Returns the configurations that have at least one instance. */
@@ -109,9 +135,17 @@ export class InstanceIndex {
     const groups = this.#groupsOf(instance.configId);
     const group = groups[instanceStatusOf(instance)];
     group.delete(instance.id);
-    if (group.size === 0 && Object.values(groups).every(({ size }) => size === 0))
-      this.#byConfigId.delete(instance.configId);
+    if (group.size > 0 || Object.values(groups).some(({ size }) => size > 0)) return;
+    this.#byConfigId.delete(instance.configId);
+    this.#counts.delete(instance.configId);
   }
+}
+
+function addTo(counts: Map<string, number>, value: string | undefined, change: 1 | -1): void {
+  if (value === undefined) return;
+  const count = (counts.get(value) ?? 0) + change;
+  if (count === 0) counts.delete(value);
+  else counts.set(value, count);
 }
 
 function isSameBucket(before: Instance, after: Instance | undefined): boolean {

@@ -40,6 +40,16 @@ export class ReservationInventory {
     return this.#byAgent.get(place.agentId)?.get(keyOf(role, instanceId));
   }
 
+  /** Returns the ids of the agents that could offer the reservation. A machine can return under a new id. */
+  locate({ instanceId, place, role }: Reservation, agents: ReadonlyMap<string, SchedulerAgent>): readonly string[] {
+    const agent = agents.get(place.agentId);
+    if (agent !== undefined && agent.isAway !== true) return [agent.id];
+    const key = keyOf(role, instanceId);
+    const ids = [place.agentId];
+    for (const [id, entries] of this.#byAgent) if (id !== place.agentId && entries.has(key)) ids.push(id);
+    return ids;
+  }
+
   onAgent(agentId: string): readonly InventoryEntry[] {
     return [...(this.#byAgent.get(agentId)?.values() ?? [])];
   }

@@ -11,6 +11,7 @@ import { type TimerHandle, Timers } from '../../../base/timers.js';
 import { isSandboxFault } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { QuotaConfig } from '../../../wire/gen/quota.js';
+import type { OfferRequestReport } from '../../../wire/offer-requests.js';
 import type { App, Rollout } from '../../api/records/apps.js';
 import type { InstancePlacement } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
@@ -68,6 +69,8 @@ export interface ServicesCoreOptions {
   readonly uuid: () => string;
   /** The placement function, `matchOffersInTimeSlices`. Each `next()` does a small amount of work. */
   readonly match: (input: PlacementInput) => Iterator<undefined, PlacementResult>;
+  /** The number of agents from which roles request particular offers. Tests lower it to model large clusters. */
+  readonly minAgentsForRequests?: number | undefined;
   /** Estimates what `match` can place. A different placement function needs its own. */
   readonly measureOffers?: typeof measureOffers | undefined;
   /**
@@ -110,14 +113,23 @@ export interface OfferHandler {
   };
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): void;
   rescinded(offerId: string): void;
-  restart(hasBudgets?: boolean): void;
+  reported(report: OfferRequestReport): void;
+  restart(leader?: { readonly hasBudgets: boolean; readonly hasRequests: boolean }): void;
+  mayLackResources(role: string, runGroupKey: string): boolean;
   instancesPerPass(context: ServicesContext): number;
   appChanged(context: ServicesContext, appId: string): void;
   reconsiderOffersForCapabilities(): void;
   reconsiderOffers(roles?: Iterable<string>): void;
   jobsChanged(context: ServicesContext): void;
-  volumesChanged(roles: readonly string[]): void;
+  volumesChanged(searches: readonly VolumeSearch[]): void;
   run(context: ServicesContext): boolean;
+}
+
+/** A reservation that needs an offer to be created, resized, freed or found. */
+export interface VolumeSearch {
+  readonly role: string;
+  /** Returns the agents of which one must make that offer. */
+  listAgentIds(): readonly string[];
 }
 
 /** Keeps the scheduler's claims. `ClaimManager` implements it. */
@@ -291,6 +303,10 @@ export class ServicesContext {
   /** The maximum number of concurrent launches (between ACCEPT and TASK_RUNNING). */
   get maxLaunching(): number {
     return Math.max(CONCURRENT_LAUNCHES.min, Math.min(CONCURRENT_LAUNCHES.max, this.state.agents.size));
+  }
+
+  get launching(): number {
+    return this.state.launching + (this.options.jobs?.launching ?? 0);
   }
 
   get launchTimeoutMs(): number {

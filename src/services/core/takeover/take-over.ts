@@ -175,7 +175,12 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
 /** Handles SUBSCRIBED: stores the framework id, and restarts placement, kills and reconciliation. */
 export function handleConnected(
   context: ServicesContext,
-  { frameworkId, hasDigests = false, region }: Extract<ServicesEvent, { readonly kind: 'connected' }>,
+  {
+    frameworkId,
+    hasDigests = false,
+    hasRequests = false,
+    region,
+  }: Extract<ServicesEvent, { readonly kind: 'connected' }>,
 ): void {
   const { state } = context;
   const isFirst = state.framework.id !== frameworkId;
@@ -185,7 +190,7 @@ export function handleConnected(
   publishEvent(context, isFirst ? 'scheduler_registered_event' : 'scheduler_reregistered_event', { frameworkId });
   reviewRollouts(context);
   // `hasDigests` also indicates support for offer budgets, because masters have both since 0.3.0.
-  context.offerManager.restart(hasDigests);
+  context.offerManager.restart({ hasBudgets: hasDigests, hasRequests });
   context.kills.restart(context);
   beginReconciliation(context, hasDigests);
 }

@@ -9,7 +9,6 @@
 import type { TimerHandle } from '../../../base/timers.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
 import { outlivesApp, type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import { isSameForPlacement } from '../../placement/agent-groups.js';
 import {
@@ -97,10 +96,12 @@ export class ReservationReconciler implements ReservationHandler {
     const sought = [
       ...imports,
       ...all.filter((one) => needsUnreserve(one) || isOutOfReach(context, one) || needsTrim(context, one)),
+      ...all.filter((one) => this.resizer.needsOffer(one) || (this.#search !== undefined && one.state === 'lost')),
     ];
-    const roles = new Set([...sought.map(({ role }) => role), ...this.resizer.roles, ...this.#shared.review(context)]);
-    if (this.#search !== undefined) for (const role of state.roles) if (role !== DEFAULT_ROLE) roles.add(role);
-    offerManager.volumesChanged([...roles]);
+    offerManager.volumesChanged([
+      ...sought.map((one) => ({ role: one.role, listAgentIds: () => state.inventory.locate(one, state.agents) })),
+      ...this.#shared.review(context),
+    ]);
     for (const reservation of all) this.#freeWithoutOffer(context, reservation);
   }
 

@@ -66,9 +66,8 @@ export class ReservationResizer implements ResizeHandler {
   /** Progress by instance id, only for reservations that differ from their app. */
   readonly #progress = new Map<string, Progress>();
 
-  /** The roles in which offers are needed. */
-  get roles(): readonly string[] {
-    return [...this.#progress.values()].flatMap(({ demand }) => demand?.role ?? []);
+  needsOffer({ instanceId }: Reservation): boolean {
+    return this.#progress.get(instanceId)?.demand !== undefined;
   }
 
   /** Whether the reservation's inventory entry is confirmed and reflects every operation sent so far. */

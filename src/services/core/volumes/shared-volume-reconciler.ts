@@ -11,7 +11,7 @@ import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { declaredSpecOf, declaringPlanOf, type VolumeSet, volumeSetsOf, wantedSetsOf } from '../state/volume-sets.js';
-import type { ServicesContext } from '../step/context.js';
+import type { ServicesContext, VolumeSearch } from '../step/context.js';
 import { anchorsOf } from '../validation/shared-volume-changes.js';
 import { findHomeOf } from './host-paths.js';
 import { OperationAttempts, retryDelayMs } from './operation-attempts.js';
@@ -28,8 +28,8 @@ export class SharedVolumeReconciler {
   #seen = new Map<string, string>();
   readonly #attempts = new OperationAttempts();
 
-  /** Updates the state of all volumes, and returns the roles that need offers. */
-  review(context: ServicesContext): readonly string[] {
+  /** Updates the state of all volumes, and returns those that need offers. */
+  review(context: ServicesContext): readonly VolumeSearch[] {
     const { state } = context;
     const seen = new Map<string, string>();
     const mountable = new Map<string, string>();
@@ -62,7 +62,17 @@ export class SharedVolumeReconciler {
     for (const { role } of before) state.countRole(role, -1);
     for (const volume of state.volumeShortages.keys())
       if (!this.#pending.some(({ set }) => set.volumes.has(volume))) state.volumeShortages.delete(volume);
-    return this.#pending.map(({ role }) => role);
+    return this.#pending.map(({ role, set }) => ({
+      role,
+      listAgentIds: () => {
+        const requiredId = findRequiredAgent(context, set);
+        if (requiredId !== undefined) return [requiredId];
+        const all = [...state.agents.values()];
+        const suitable = all.filter((agent) => findAgentMismatch(state, agent, set) === undefined);
+        // The offer of an unsuitable agent gives the reason for the wait.
+        return (suitable.length > 0 ? suitable : all.slice(0, 1)).map(({ id }) => id);
+      },
+    }));
   }
 
   #notify(context: ServicesContext, seen: Map<string, string>): void {
@@ -114,6 +124,13 @@ function smallVolumesOf({ state }: ServicesContext, { volumes }: VolumeSet) {
   });
 }
 
+/** Returns the id of the agent that has the set's other volumes or host paths, if one has. */
+function findRequiredAgent({ state }: ServicesContext, set: VolumeSet): string | undefined {
+  const [anchor] = anchorsOf(state, set.volumes.keys(), set.apps);
+  const home = findHomeOf(state, set.apps);
+  return anchor?.place.agentId ?? (home && !findAgentMismatch(state, home, set) ? home.id : undefined);
+}
+
 /**
  * Returns the operations that create the set's missing volumes from the offer. The first volumes determine the set's
  * agent, which must have capacity for all of its instances.
@@ -123,8 +140,7 @@ function createMissingVolumes(context: ServicesContext, offer: mesos.Offer, set:
   const missing = missingVolumesOf(context, set);
   const agent = state.agents.get(offer.agent_id.value);
   const [anchor] = anchorsOf(state, set.volumes.keys(), set.apps);
-  const home = findHomeOf(state, set.apps);
-  const wantedId = anchor?.place.agentId ?? (home && !findAgentMismatch(state, home, set) ? home : agent)?.id;
+  const wantedId = findRequiredAgent(context, set) ?? agent?.id;
   if (missing.length === 0 || agent === undefined || wantedId !== agent.id) return [];
   const failed = missing.map(([volume]) => awaitRetry(context, volume, agent.id)).find(Boolean);
   const diskMb = missing.reduce((sum, [, size]) => sum + size, 0);

@@ -69,6 +69,11 @@ export class SlotGuard implements PlanGuard {
     return this.#dueSlotOf(id, agentId) !== undefined;
   }
 
+  listDueAgents({ id }: PlacementDemand): readonly string[] {
+    const due = this.#byWork.get(id)?.filter((slot) => slot.isDue && !this.launched.has(slot)) ?? [];
+    return [...new Set(due.flatMap(({ agents }) => agents.map((agent) => agent.id)))];
+  }
+
   allows(demand: PlacementDemand, agentId: string): boolean {
     // Work always starts where tasks were preempted for it. Otherwise the victims would restart and be preempted again.
     if ((this.input.pinsOf(demand.traits?.claimKey)?.get(agentId) ?? 0) > 0) return true;

@@ -17,11 +17,11 @@ import type { ConstraintValues } from '../spread.js';
 import { buildTaskOrTaskGroup } from '../task/task-group.js';
 import type { TaskBuildInput } from '../task/task-info.js';
 import { withProjectVolumes } from '../task/task-volumes.js';
-import type { PendingApp } from './pending-app.js';
+import type { QueueItem } from './queue-item.js';
 
 const NO_PORTS: InstancePlacement['ports'] = [];
 
-interface TaskToPlace extends Pick<PendingApp, 'demand' | 'next'> {
+interface TaskToPlace extends Pick<QueueItem, 'demand' | 'next'> {
   /** Returns additional environment variables, which may depend on the assigned ports. */
   readonly envOf?: (place: InstancePlacement) => Readonly<Record<string, string>>;
 }

@@ -6,9 +6,9 @@ import type { OfferRejectionCount, OfferRejectionReason } from '../../api/record
 import { constraintValuesOf } from '../field-value.js';
 import type { OpenOffer } from '../open-offer.js';
 import type { PlacementInput, UnusedOffer } from '../placement.js';
-import { offerRejectionReasonOf, type ResourceProfile, resourceProfileOf } from '../resource-profile.js';
+import { offerRejectionReasonOf, type ResourceProfile } from '../resource-profile.js';
 import type { ConstraintValues } from '../spread.js';
-import type { PendingApp } from './pending-app.js';
+import type { QueueItem } from './queue-item.js';
 
 /** The filters in order of application. Each sees only the offers that passed the previous ones. */
 const REASONS: readonly OfferRejectionReason[] = [
@@ -48,17 +48,17 @@ export class RejectionAnalyzer {
     this.#pass = pass;
   }
 
-  of(pendingApp: PendingApp): RejectionSummary {
-    const { analysis, reasons } = this.#analyzeProfile(resourceProfileOf(pendingApp.demand.spec));
-    if (!pendingApp.isCounting) return analysis;
+  of({ counted, fields, profile }: QueueItem): RejectionSummary {
+    const { analysis, reasons } = this.#analyzeProfile(profile);
+    if (counted === undefined) return analysis;
     const skipped = new Map<string, ConstraintValues>();
     const ownReasons = this.#offers.map(({ agentId, agentProperties }, i) => {
       const reason = reasons[i];
       if (reason === 'UnfulfilledRole' || reason === 'UnfulfilledConstraint') return reason;
-      const values = constraintValuesOf(agentProperties, pendingApp.fields);
-      if (!pendingApp.allows(values)) return 'UnfulfilledConstraint';
+      const values = constraintValuesOf(agentProperties, fields);
+      if (!counted.allow(values)) return 'UnfulfilledConstraint';
       // Spreading only delays a launch, so any other reason matters more to the operator.
-      if (reason !== undefined || pendingApp.accepts(values)) return reason;
+      if (reason !== undefined || counted.accept(values)) return reason;
       skipped.set(agentId, values);
       return 'UnfulfilledConstraint';
     });

@@ -1,6 +1,6 @@
 /**
- * Places resident instances on the agents that offer their existing volumes. This runs first in a pass, because no
- * other instance can use those reservations. Constraints are ignored, because data cannot move.
+ * Places resident instances on the agents that offer their existing volumes. Constraints are ignored,
+ * because data cannot move.
  */
 
 import type { Random } from '../../../base/random.js';

@@ -1,49 +1,58 @@
 /** Collects the constraint values of usable agents, which are the candidates for GROUP_BY without a group count. */
-import type { AgentDockerSupport } from '../../spec/images/docker-requirements.js';
-import { type AgentProperties, constraintValuesOf } from '../field-value.js';
+import { constraintFieldsOf } from '../counted-constraints.js';
+import { constraintValuesOf } from '../field-value.js';
 import { isAgentLeaving, type OpenOffer } from '../open-offer.js';
-import type { PlacementInput } from '../placement.js';
-import { agentSuitsProfile, type ResourceProfile } from '../resource-profile.js';
+import type { PlacementDemand, PlacementInput } from '../placement.js';
+import { agentSuitsProfile, resourceProfileOf, suitabilityKeyOf } from '../resource-profile.js';
+import type { SchedulerAgent } from '../scheduler-agent.js';
 import type { ConstraintValues } from '../spread.js';
 
-export class SpreadCandidates {
-  readonly #input: PlacementInput;
-  readonly #offers: readonly OpenOffer[];
-  readonly #found = new Map<string, readonly ConstraintValues[]>();
+const MAX_CACHED_LISTS = 64;
 
-  constructor(input: PlacementInput, offers: readonly OpenOffer[]) {
-    this.#input = input;
-    this.#offers = offers;
-  }
+interface Candidates {
+  readonly values: readonly ConstraintValues[];
+  /** The candidate whose maintenance begins first, which outdates the list. */
+  readonly firstToLeave: SchedulerAgent | undefined;
+}
 
-  /**
-   * Returns the distinct constraint values of the agents currently eligible for the profile, regardless of their free
-   * resources.
-   */
-  of(profile: ResourceProfile, fields: readonly string[]): readonly ConstraintValues[] {
-    const key = [...fields, profile.key].join('\n');
-    const known = this.#found.get(key);
-    if (known !== undefined) return known;
-    const distinct = new Map<string, ConstraintValues>();
-    for (const { agentProperties, support } of this.#usableAgents()) {
-      if (!agentSuitsProfile(profile, agentProperties, support, this.#input.region)) continue;
-      const values = constraintValuesOf(agentProperties, fields);
-      distinct.set(fields.map((field) => values[field]).join('\0'), values);
-    }
-    const found = [...distinct.values()];
-    this.#found.set(key, found);
-    return found;
-  }
+const cache = new WeakMap<object, Map<string, Candidates>>();
 
-  /**
-   * Yields the usable agents from both the agent list and the offers, because an offer can arrive before the master
-   * reports its agent.
-   */
-  *#usableAgents(): Iterable<{ readonly agentProperties: AgentProperties; readonly support: AgentDockerSupport }> {
-    const { agents, at } = this.#input;
-    for (const agent of agents.values())
-      if (agent.isAway !== true && !isAgentLeaving(agent, at)) yield { agentProperties: agent, support: agent };
-    for (const offer of this.#offers)
-      if (!offer.isLeaving) yield { agentProperties: offer.agentProperties, support: offer };
+/**
+ * Returns the distinct constraint values of the agents that are eligible for the demand, regardless of their free
+ * resources. `offers` count too, because an offer can arrive before the master reports its agent.
+ */
+export function listSpreadCandidates(
+  { spec, spreadOver }: PlacementDemand,
+  input: Pick<PlacementInput, 'agents' | 'agentsVersion' | 'at' | 'region'>,
+  offers: readonly OpenOffer[] = [],
+): readonly ConstraintValues[] {
+  if (spreadOver !== undefined) return spreadOver;
+  const { agents, agentsVersion = input, at, region } = input;
+  const [profile, fields] = [resourceProfileOf(spec), constraintFieldsOf(spec.constraints)];
+  const lists = cache.get(agentsVersion) ?? new Map<string, Candidates>();
+  const key = [...fields, suitabilityKeyOf(profile)].join('\n');
+  let known = lists.get(key);
+  if (known === undefined || (known.firstToLeave !== undefined && isAgentLeaving(known.firstToLeave, at))) {
+    const isUsable = (agent: SchedulerAgent) =>
+      agent.isAway !== true && !isAgentLeaving(agent, at) && agentSuitsProfile(profile, agent, agent, region);
+    known = collect([...agents.values()].filter(isUsable), fields);
+    if (lists.size >= MAX_CACHED_LISTS) lists.clear();
+    cache.set(agentsVersion, lists.set(key, known));
   }
+  const unlisted = offers
+    .filter(({ agentId, isLeaving }) => !isLeaving && (!agents.has(agentId) || agents.get(agentId)?.isAway === true))
+    .filter((offer) => agentSuitsProfile(profile, offer.agentProperties, offer, region))
+    .map(({ agentProperties }) => constraintValuesOf(agentProperties, fields));
+  return unlisted.length === 0 ? known.values : [...known.values, ...unlisted];
+}
+
+function collect(agents: readonly SchedulerAgent[], fields: readonly string[]): Candidates {
+  const distinct = new Map<string, ConstraintValues>();
+  let firstToLeave: SchedulerAgent | undefined;
+  for (const agent of agents) {
+    const values = constraintValuesOf(agent, fields);
+    distinct.set(fields.map((field) => values[field]).join('\0'), values);
+    if ((agent.unavailableAt ?? Infinity) < (firstToLeave?.unavailableAt ?? Infinity)) firstToLeave = agent;
+  }
+  return { values: [...distinct.values()], firstToLeave };
 }

@@ -66,6 +66,9 @@ const CAPABILITIES = ['PARTITION_AWARE', 'MULTI_ROLE', 'GPU_RESOURCES'] as const
 const LAUNCH_FAILED = { reason: 'REASON_CONTAINER_LAUNCH_FAILED' } as const;
 const MAX_STEPS_PER_SECOND = 300;
 
+/** With MESOCTL_TEST_REQUESTS=1, the scheduler requests its offers as it does in a large cluster. */
+const minAgentsForRequests = process.env.MESOCTL_TEST_REQUESTS === '1' ? 1 : undefined;
+
 export class Lab {
   readonly machines: readonly Machine[];
   readonly tasks = new Map<string, Task>();
@@ -101,8 +104,9 @@ export class Lab {
     this.world = new ServicesSimulation({
       cluster: new UnusedCluster(),
       hasDigests: true,
+      hasRequests: true,
       Core: product.ServicesCore,
-      core: { match: product.matchOffersInTimeSlices, measureOffers: product.measureOffers },
+      core: { match: product.matchOffersInTimeSlices, measureOffers: product.measureOffers, minAgentsForRequests },
       jobs: () => new product.JobScheduler({ random: seededRandom(1), nextDue }),
       onEffect: (effect) => {
         if (effect.kind === 'roles') this.#link.setRoles(effect.roles);

@@ -1,7 +1,7 @@
-/** In a large cluster, the scheduler asks the real master core for samples of the least allocated agents. */
+/** In a large cluster, the scheduler asks the real master core for only the offers that it needs. */
 import { expect, it } from 'vitest';
-import { MasterSimulation } from './master-simulation.js';
-import { appSpec } from './specs.js';
+import { MasterSimulation } from '../master-simulation.js';
+import { appSpec } from '../specs.js';
 
 const AGENTS = 300;
 const SMALL = { cpus: 0.1, mem: 32 };
@@ -31,32 +31,32 @@ it('a large deployment puts several tasks on an offer, and loads the agents even
   for (const tasks of tasksPerAgent(site)) expect(Math.abs(tasks - 6)).toBeLessThanOrEqual(1);
 });
 
-it('an app that fits only the most allocated agent starts there, and sampling then resumes', () => {
+it('an app that fits only the most allocated agent starts there, and the next app takes one offer', () => {
   const site = cluster(64);
   for (const id of ['/first', '/second']) site.deploy(id, { cpus: 20 });
   expect(site.started).toHaveLength(2);
   site.offerCount = 0;
   site.deploy('/web', SMALL);
-  expect([site.started.length, site.offerCount]).toEqual([3, 32]);
+  expect([site.started.length, site.offerCount]).toEqual([3, 1]);
 });
 
-it('an app that fits nowhere is compared with every agent, and causes no further offers', () => {
+it('an app that fits nowhere is compared with one offer, and causes no further offers', () => {
   const site = cluster();
   site.deploy('/huge', { cpus: 5 });
-  expect(site.world.core.view.waitOf('/huge')?.offers.processed).toBeGreaterThanOrEqual(AGENTS);
+  expect(site.world.core.view.waitOf('/huge')?.offers.processed).toBe(1);
   site.offerCount = 0;
   site.advance(30_000);
   expect(site.offerCount).toBe(0);
 });
 
-it('a job run does not wait for the budget of an earlier sample to expire', () => {
+it('a job run does not wait for an earlier request to expire', () => {
   const site = cluster();
   site.deploy('/web', SMALL);
   site.submit('report');
   expect(site.started).toHaveLength(2);
 });
 
-it('an app claims resources when a full cluster sends no sample', () => {
+it('an app claims resources when a full cluster sends no offer', () => {
   const site = cluster();
   site.deploy('/filler', { cpus: 4, mem: 4096, instances: AGENTS - 1 });
   site.submit('batch', { cpus: 4, mem: 4096, preemptible: true, priority: 10 });
@@ -75,13 +75,13 @@ it('a stream of small apps does not keep a large one from claiming', () => {
   expect(site.tasksOf('large')).toHaveLength(1);
 });
 
-it('GROUP_BY on a field other than that of the default spread gets an offer from every agent', () => {
+it('GROUP_BY on a field other than that of the default spread takes one offer for one instance', () => {
   const site = cluster();
   site.deploy('/web', { ...SMALL, constraints: [['@hostname', 'GROUP_BY']] });
-  expect([site.started.length, site.offerCount]).toEqual([1, AGENTS]);
+  expect([site.started.length, site.offerCount]).toEqual([1, 1]);
 });
 
-it('a leader before 0.3.0 is not asked for samples', () => {
+it('a leader without offer requests offers every agent', () => {
   const site = cluster();
   site.world.post({ kind: 'disconnected' }, { kind: 'connected', frameworkId: 'services', hasDigests: false });
   site.deploy('/web', SMALL);
