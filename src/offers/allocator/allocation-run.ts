@@ -52,14 +52,10 @@ const OFFER_COST = 200;
 /** Number of offer requests that an offer is compared with at the cost of one agent-client pair. */
 const REQUESTS_PER_COST_UNIT = 16;
 
-/** The resolution at which the loads of agents are compared. */
-const LOAD_STEPS = 2 ** 20;
-
 export class AllocationRun {
   readonly #agentSlots: Int32Array;
   #stage: 1 | 2;
   #position = 0;
-  #isSorted = false;
   #cost = 0;
   /** Whether the agent that is being visited may match an offer request. */
   #servesRequests = false;
@@ -98,7 +94,6 @@ export class AllocationRun {
   step(budget: number): { readonly offers: readonly OfferDecision[]; readonly done: boolean } {
     this.#cost = 0;
     this.#offers = [];
-    this.#orderForBudgets();
     while (!this.#isDone && this.#cost < budget) this.#visitNext();
     return { offers: this.#offers, done: this.#isDone };
   }
@@ -159,23 +154,11 @@ export class AllocationRun {
     return this.#stage === 2 && this.#position >= this.#agentSlots.length;
   }
 
-  /**
-   * Sorts the unvisited agents, least allocated first, if a client with an offer budget can still receive offers. The
-   * budget limits that client to the first few agents, so the order matters. Sorts at most once.
-   */
-  #orderForBudgets(): void {
-    if (this.#isSorted || !this.context.ledger.hasOpenBudget) return;
-    this.#isSorted = true;
-    sortByLoad(this.#agentSlots.subarray(this.#position), this.context.ledger);
-  }
-
   #visitNext(): void {
     if (this.#position >= this.#agentSlots.length) {
       this.#stage = 2;
       this.#position = 0;
       shuffleSlots(this.#agentSlots, this.context.random);
-      this.#isSorted = false;
-      this.#orderForBudgets();
       return;
     }
     const agent = this.context.ledger.agents[this.#agentSlots[this.#position++] ?? -1];
@@ -190,8 +173,6 @@ export class AllocationRun {
       else this.#serveFairShare(agent);
     }
     if (this.#stage === 2 && this.#held.size > 0) this.#flush(agent);
-    if (this.#isSorted && this.#held.size === 0 && this.context.ledger.openClients.every((word) => word === 0))
-      this.#position = this.#agentSlots.length;
   }
 
   #flush(agent: AgentState): void {
@@ -352,8 +333,8 @@ export class AllocationRun {
     const ordinary = client.borrows ? within(offer, false) : offer;
     if (ordinary !== offer) this.#lent.set(client, offer.subtract(ordinary).allocatedTo(client.role.path));
     ledger.charge(agent, client, offer);
-    ledger.countNewOffer(client);
-    this.#emit(agent, client, offer.allocatedTo(client.role.path), request.id);
+    ledger.countOffer(client.frameworkId, 1);
+    this.#emit(agent, client, offer.allocatedTo(client.role.path), requests.isBudget ? undefined : request.id);
     quota?.onOffered(this.#offerAmounts.take(offer).quotaScalars, 1);
   }
 
@@ -396,14 +377,14 @@ export class AllocationRun {
     ledger.charge(agent, client, offer);
     const tagged = offer.allocatedTo(client.role.path);
     if (!hold) {
-      ledger.countNewOffer(client);
+      ledger.countOffer(client.frameworkId, 1);
       this.#emit(agent, client, tagged);
       return;
     }
     const ofAgent = this.#held.get(agent.slot) ?? new Map<number, Resources>();
     this.#held.set(agent.slot, ofAgent);
     const before = ofAgent.get(client.slot);
-    if (before === undefined) ledger.countNewOffer(client);
+    if (before === undefined) ledger.countOffer(client.frameworkId, 1);
     ofAgent.set(client.slot, before === undefined ? tagged : before.add(tagged));
   }
 
@@ -420,19 +401,6 @@ function shuffleSlots(slots: Int32Array, random: Random): void {
     slots[i] = slots[j] ?? 0;
     slots[j] = held;
   }
-}
-
-/**
- * Stably sorts agent slots by ascending load. Load and position are packed into one number, so that the sort needs no
- * comparison function.
- */
-function sortByLoad(slots: Int32Array, { agents }: Ledger): void {
-  const before = slots.slice();
-  const keys = new Float64Array(slots.length);
-  for (let i = 0; i < keys.length; i++)
-    keys[i] = Math.round((agents[before[i] ?? 0]?.load ?? 1) * LOAD_STEPS) * keys.length + i;
-  keys.sort();
-  for (let i = 0; i < keys.length; i++) slots[i] = before[(keys[i] ?? 0) % keys.length] ?? 0;
 }
 
 /** Returns the slots of agents with free resources, sorted so that the order of `agentIds` has no effect. */

@@ -133,8 +133,17 @@ export class RoleNode {
 /** The offer requests of a client. */
 export interface RequestMatcher {
   readonly size: number;
+  /** An offer budget is one request for any agent. Its offers have no tag, and the client's filters apply to them. */
+  readonly isBudget: boolean;
   /** Returns the request that an offer of these untagged resources would count against, if any. */
-  match(agent: AgentState, offer: Resources): { readonly id: number; count: number } | undefined;
+  match(agent: AgentState, offer: Resources): MatchedRequest | undefined;
+}
+
+interface MatchedRequest {
+  readonly id: number;
+  /** The minimum, in natural units. */
+  readonly amounts: Readonly<Record<string, number>>;
+  count: number;
 }
 
 const NO_OUTCOMES = new Uint8Array(0);
@@ -162,7 +171,7 @@ export class FrameworkRoleClient {
   reclaims = false;
   /** The framework's minimum offer size for this role. Undefined selects the cluster default. */
   minAllocatable: MinAllocatable | undefined;
-  /** While this is set, runs offer the client only what matches a request, and ignore its filters and skip bits. */
+  /** While this is set, runs offer the client only what matches a request, and set no skip bits for it. */
   requests: RequestMatcher | undefined;
   #constraints: AgentPredicate | undefined;
   /** Cached constraint results by agent slot: 0 unknown, 1 match, 2 no match. */
@@ -271,8 +280,6 @@ export class AgentState {
   // client or the agent changes.
   #skipBits = NO_SKIP_BITS;
   #skipBitsFor: Resources | undefined;
-  #loadFor: Resources | undefined;
-  #load = 0;
   #traitsFor: Resources | undefined;
   #traits: FreeResourceTraits | undefined;
 
@@ -285,15 +292,6 @@ export class AgentState {
   /** The resources that a claim cannot get now. */
   get occupied(): Resources {
     return this.allocated.add(this.kept);
-  }
-
-  /** The larger of the fractions of CPUs and of memory that are not free. */
-  get load(): number {
-    if (this.#loadFor === this.available) return this.#load;
-    this.#loadFor = this.available;
-    const freeOf = (name: string) => this.available.quantityMilli(name) / (this.total.quantityMilli(name) || 1);
-    this.#load = 1 - Math.min(freeOf('cpus'), freeOf('mem'));
-    return this.#load;
   }
 
   /** Whether `traits` is cached for the current free resources. */

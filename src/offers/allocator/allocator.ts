@@ -222,7 +222,7 @@ export interface Allocator {
   /** Resumes offers for `roles` and clears their filters. An empty list means all of the framework's roles. */
   reviveRoles(frameworkId: string, roles: readonly string[]): void;
   /**
-   * Limits the framework's offers in a role until `untilMs`. Meanwhile, runs visit the least allocated agents first.
+   * Limits the framework's offers in a role until `untilMs`. Meanwhile, it gets the least allocated agents first.
    * Returns whether that has begun, changed or ended a limit.
    */
   setOfferBudget(frameworkId: string, budget: OfferBudget, untilMs: number): boolean;

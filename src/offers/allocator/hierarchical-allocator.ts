@@ -167,7 +167,7 @@ export class HierarchicalAllocator implements Allocator {
     const framework = this.#getFramework(frameworkId);
     framework.active = true;
     this.claims.revalidate(frameworkId);
-    for (const client of this.#ledger.clientsOf(framework)) this.#ledger.updateActivity(client);
+    this.#updateActivity(framework);
   }
 
   updateFramework(framework: AllocatorFramework): void {
@@ -205,23 +205,24 @@ export class HierarchicalAllocator implements Allocator {
   suppressRoles(frameworkId: string, roles: readonly string[]): void {
     const framework = this.#getFramework(frameworkId);
     this.#dropHeld({ frameworkId });
-    for (const role of roles.length === 0 ? framework.roles : roles) {
-      framework.suppressedRoles.add(role);
-      const client = this.#ledger.findClient(frameworkId, role);
-      if (client !== undefined) this.requests.clear(client);
+    const suppressed = roles.length === 0 ? framework.roles : new Set(roles);
+    for (const role of suppressed) framework.suppressedRoles.add(role);
+    const clients = [...this.#ledger.clientsOf(framework)].filter(({ role }) => suppressed.has(role.path));
+    for (const client of clients) {
+      if (client.requests?.isBudget === false) this.requests.clear(client);
+      this.#ledger.updateActivity(client);
     }
-    for (const client of this.#ledger.clientsOf(framework)) this.#ledger.updateActivity(client);
-    this.claims.revalidate(frameworkId);
+    this.claims.onSuppressedOrRevived(frameworkId, clients);
   }
 
   reviveRoles(frameworkId: string, roles: readonly string[]): void {
     const framework = this.#getFramework(frameworkId);
     const revived = roles.length === 0 ? framework.roles : new Set(roles);
     for (const role of revived) framework.suppressedRoles.delete(role);
-    this.claims.revalidate(frameworkId);
+    const clients = [...this.#ledger.clientsOf(framework)].filter(({ role }) => revived.has(role.path));
+    this.claims.onSuppressedOrRevived(frameworkId, clients);
     this.#inverseOffers.dropFilters(frameworkId);
-    for (const client of this.#ledger.clientsOf(framework)) {
-      if (!revived.has(client.role.path)) continue;
+    for (const client of clients) {
       this.sharing.onRevived(client);
       this.#ledger.filters.removeClient(client.slot);
       this.#ledger.clearSkipBits(client);
@@ -231,7 +232,7 @@ export class HierarchicalAllocator implements Allocator {
 
   setOfferBudget(frameworkId: string, { offers, role }: OfferBudget, untilMs: number): boolean {
     const client = this.#ledger.findClient(frameworkId, role);
-    return client !== undefined && this.#ledger.setBudget(client, offers > 0 ? { offers, untilMs } : undefined);
+    return client !== undefined && this.requests.setBudget(client, offers, untilMs);
   }
 
   setBackPressure(frameworkId: string, on: boolean): void {
@@ -239,7 +240,7 @@ export class HierarchicalAllocator implements Allocator {
     if (framework === undefined) return;
     this.#dropHeld({ frameworkId });
     framework.backPressure = on;
-    for (const client of this.#ledger.clientsOf(framework)) this.#ledger.updateActivity(client);
+    this.#updateActivity(framework);
   }
 
   offerEnded(frameworkId: string, offer?: { readonly agentId: string; readonly resources: Resources }): boolean {
@@ -468,7 +469,6 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   #runSlice(nowMs: number, limit: number): AllocationResult {
-    this.#ledger.expireBudgets(nowMs);
     this.requests.expire(nowMs);
     this.#run ??= this.#startRun();
     const found = this.#search(limit);
@@ -583,8 +583,16 @@ export class HierarchicalAllocator implements Allocator {
     return isDone && this.requests.expireFilters(nowMs, maxFilters);
   }
 
+  #updateActivity(framework: FrameworkState): void {
+    for (const client of this.#ledger.clientsOf(framework)) {
+      this.#ledger.updateActivity(client);
+      if (client.active) this.sharing.keeps.onRevived(client);
+    }
+  }
+
   #admitRole(framework: FrameworkState, role: string) {
     const client = this.#ledger.getOrCreateClient(framework.id, role);
+    if (client.requests?.isBudget === true) this.requests.close(client);
     this.#ledger.updateClient(client, framework);
     this.#ledger.updateActivity(client);
     return client;

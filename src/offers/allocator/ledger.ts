@@ -45,11 +45,6 @@ export interface LedgerOptions {
   readonly maxOffersPerFramework?: number | undefined;
 }
 
-interface Budget {
-  offers: number;
-  readonly untilMs: number;
-}
-
 export class Ledger {
   readonly names: ScalarNameIndex;
   readonly totals = new ClusterTotals();
@@ -75,8 +70,6 @@ export class Ledger {
   /** Maximum number of outstanding offers per framework. */
   readonly maxOffers: number;
 
-  /** The offer budget of each client that has one: the number of offers left, and the expiry time. */
-  readonly #budgets = new Map<FrameworkRoleClient, Budget>();
   readonly #open = new SlotSet();
   readonly #shares: ShareTable;
   readonly #measure: CategorizedQuantitiesBuffer;
@@ -163,7 +156,6 @@ export class Ledger {
     const hadOwnMinimum = client.minAllocatable !== undefined;
     client.describe(framework, this.teams);
     this.tree.quota.observer?.onClientsChanged(client.role);
-    this.setBudget(client, undefined);
     this.#countOwnMinimum(client, hadOwnMinimum, client.minAllocatable !== undefined);
     if (client.isConstrained) this.#constrained.add(client);
     else this.#constrained.delete(client);
@@ -212,32 +204,7 @@ export class Ledger {
     this.#updateOpenState(client, this.frameworks.get(client.frameworkId)?.offers ?? 0);
   }
 
-  /** Returns whether the client has or had a budget. */
-  setBudget(client: FrameworkRoleClient, budget: Budget | undefined): boolean {
-    const isLimited = budget !== undefined || this.#budgets.has(client);
-    if (budget === undefined) this.#budgets.delete(client);
-    else this.#budgets.set(client, budget);
-    this.#updateOpenState(client, this.frameworks.get(client.frameworkId)?.offers ?? 0);
-    return isLimited;
-  }
-
-  /** Counts a new offer against the client's budget and its framework's limit. */
-  countNewOffer(client: FrameworkRoleClient): void {
-    this.countOffer(client.frameworkId, 1);
-    const budget = this.#budgets.get(client);
-    if (budget !== undefined && --budget.offers <= 0) this.setBudget(client, budget);
-  }
-
-  expireBudgets(nowMs: number): void {
-    for (const [client, { untilMs }] of this.#budgets) if (untilMs <= nowMs) this.setBudget(client, undefined);
-  }
-
-  /** Whether any client with an offer budget can still receive offers. */
-  get hasOpenBudget(): boolean {
-    return this.#budgets.size > 0 && [...this.#budgets.keys()].some(({ slot }) => this.isOpen(slot));
-  }
-
-  /** Whether the client is active and within its budget, and its framework is below the offer limit. */
+  /** Whether the client is active, and its framework is below the offer limit. */
   isOpen(clientSlot: number): boolean {
     return this.#open.has(clientSlot);
   }
@@ -250,7 +217,6 @@ export class Ledger {
     this.filters.removeClient(client.slot);
     this.clearSkipBits(client);
     this.clients[client.slot] = undefined;
-    this.#budgets.delete(client);
     this.#constrained.delete(client);
     this.#countOwnMinimum(client, client.minAllocatable !== undefined, false);
     this.#shares.remove(client.slot);
@@ -564,10 +530,9 @@ export class Ledger {
 
   /** Updates `openClients` and `waitingClients`, given the framework's number of outstanding `offers`. */
   #updateOpenState(client: FrameworkRoleClient, offers: number): void {
-    const wantsOffers = client.active && (this.#budgets.get(client)?.offers ?? 1) > 0;
-    this.#open.set(client.slot, wantsOffers && offers < this.maxOffers);
+    this.#open.set(client.slot, client.active && offers < this.maxOffers);
     this.#setOpenBit(client.slot, this.isOpen(client.slot) && client.requests === undefined);
-    if (wantsOffers && offers === 0) this.waitingClients.add(client);
+    if (client.active && offers === 0) this.waitingClients.add(client);
     else this.waitingClients.delete(client);
   }
 

@@ -53,6 +53,7 @@ export class ClaimTable implements AllocatorClaims {
   /** The claims that need a search for agents, and those that need to be served. */
   readonly #toReview = new Set<Claim>();
   readonly #toServe = new Set<Claim>();
+  readonly #revived = new WeakSet<Claim>();
   readonly #toFill = new Set<Hold>();
   /** The agents on which tasks have released resources since the last pass. */
   readonly #grown = new Set<AgentState>();
@@ -187,6 +188,22 @@ export class ClaimTable implements AllocatorClaims {
       if (frameworkId === undefined || claim.client.frameworkId === frameworkId) this.#revalidate(claim);
   }
 
+  /**
+   * Checks claims after a SUPPRESS or REVIVE. A review searches all agents, so clients with offer requests cause one only
+   * for their claims that become active. No run over all agents follows their REVIVE, so backfill is offered without one.
+   */
+  onSuppressedOrRevived(frameworkId: string, clients: readonly FrameworkRoleClient[]): void {
+    if (clients.some(({ requests }) => requests?.isBudget !== false)) {
+      this.revalidate(frameworkId);
+      return;
+    }
+    for (const claim of clients.flatMap((client) => [...(this.#byClient.get(client)?.values() ?? [])])) {
+      if (claim.blocker === 'INACTIVE' || !this.#wantsOffers(claim)) this.#revalidate(claim);
+      this.#toServe.add(claim);
+      this.#revived.add(claim);
+    }
+  }
+
   /** Checks the hold on an agent that has changed. */
   revalidateAgent(agent: AgentState): void {
     const hold = this.#holds.get(agent);
@@ -304,7 +321,7 @@ export class ClaimTable implements AllocatorClaims {
       updatePauses(this.ledger, claim, this.#nowMs);
       for (const hold of claim.holds.values()) this.#fill(hold);
       this.#takeQuotaOfLaterClaims(claim);
-      this.#holding.serve(claim, agentIds, this.#nowMs);
+      this.#holding.serve(claim, this.#revived.delete(claim) ? undefined : agentIds, this.#nowMs);
       yield claim.holds.size * HOLD_COST;
     }
   }

@@ -102,9 +102,30 @@ function addAmountReasons(
   if (held !== undefined || byQuota !== undefined) return;
   const offer = offerableResources(context, pair, visible);
   if (!isAllocatable(offer, client.minAllocatable ?? context.minimum)) codes.push('BELOW_MINIMUM');
-  const { filters } = context.ledger;
-  if (filters.findBlocking(client.slot, agent.slot, offer, context.now.monotonicMs) !== undefined)
-    codes.push('FILTERED');
+  const unwanted = unwantedReason(context, pair, visible, offer);
+  if (unwanted !== undefined) codes.push(unwanted);
+}
+
+function unwantedReason(
+  context: ExplainQueryContext,
+  pair: AgentClientPair,
+  visible: Resources,
+  offer: Resources,
+): 'FILTERED' | 'NOT_REQUESTED' | 'QUOTA_LIMIT' | 'HEADROOM' | undefined {
+  const { keeps, ledger, now, query, quota } = context;
+  const { agent, client } = pair;
+  const { requests } = client;
+  const isKept = keeps.get(agent)?.some((keep) => keep.client === client && !keep.held.isEmpty) === true;
+  if (requests === undefined || requests.isBudget || isKept)
+    return ledger.filters.findBlocking(client.slot, agent.slot, offer, now.monotonicMs) && 'FILTERED';
+  // A query for a task of any framework assumes that its framework requests the resources.
+  if (query.frameworkId === undefined && !query.wanted.isEmpty) return undefined;
+  const part = applyOfferFraction(context, pair, visible);
+  const matchesWithin = (allowance: Float64Array | undefined) =>
+    requests.match(agent, allowance ? shrinkQuotaResources(part, allowance, ledger.names) : part) !== undefined;
+  if (matchesWithin(quota?.allowance(client.role, client.borrows))) return undefined;
+  if (quota === undefined || !matchesWithin(undefined)) return 'NOT_REQUESTED';
+  return matchesWithin(quota.remainingLimits(client.role)) ? 'HEADROOM' : 'QUOTA_LIMIT';
 }
 
 /** Returns the agent's free resources that are visible to the client, and those that are kept for it. */

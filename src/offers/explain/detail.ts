@@ -316,7 +316,17 @@ function quotaShortfalls(
 ): readonly ResourceShortfall[] {
   const whole = agent.total.filter((entry) => isResourceVisible(client, entry));
   const fitting = resourceRequestForClient(context, client).filter((needs) => isRequestMet([needs], whole));
-  return findResourceShortfalls(fitting, shrinkQuotaResources(whole, allowance, context.ledger.names));
+  const allowed = shrinkQuotaResources(whole, allowance, context.ledger.names);
+  // If quota allows what the query asks for, it blocks one of the client's offer requests.
+  const blocked =
+    isRequestMet(fitting, allowed) && client.requests?.match(agent, visibleFreeResources(context, { agent, client }));
+  const wanted =
+    blocked &&
+    Resources.of(Object.entries(blocked.amounts).map(([name, value]) => ({ name, type: 'SCALAR', scalar: { value } })));
+  return findResourceShortfalls(
+    wanted ? resourceRequestForClient({ ...context, query: { wanted } }, client) : fitting,
+    allowed,
+  );
 }
 
 function filterDetail(context: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {

@@ -42,6 +42,7 @@ export const REASON_LABELS: Readonly<Partial<Record<ExplainReasonCode, string>>>
   AVAILABLE: 'free',
   DRF_ORDER: 'free, others first',
   FILTERED: 'recently declined',
+  NOT_REQUESTED: 'not requested',
   OFFERED: 'offered to others',
   CLAIMED: 'held for a claim',
   IN_USE: 'in use',
@@ -125,6 +126,8 @@ export function formatReason(context: ReasonMessageContext): string {
       return `${agents} ${context.isSingle ? 'has' : 'have'} less free than the minimum offer: ${best} has ${formatShortfalls(detail.shortages)}`;
     case 'FILTERED':
       return filteredSentence(context, agents);
+    case 'NOT_REQUESTED':
+      return `${agents} ${context.isSingle ? 'has' : 'have'} free resources${named(context)}, but ${subjectName} has not requested them or has declined them`;
     case 'DRF_ORDER':
       return orderSentence(context, agents, is);
     case 'AVAILABLE':
@@ -259,6 +262,11 @@ export function recommendedStepFor(
     case 'FILTERED':
       return step(
         `Wait${untilText(detail, context)}, or have the framework send REVIVE.${detail.getsTurns ? TURNS_ADVICE : ''}`,
+      );
+    case 'NOT_REQUESTED':
+      return step(
+        `${subjectOf(context)} gets only the offers that it requests. If its work waits, check what that work requires.`,
+        showFramework(context.frameworkId),
       );
     case 'DRF_ORDER':
       return detail.isDrawn === true

@@ -42,6 +42,7 @@ const DISTANCE: Readonly<Record<ExplainReasonCode, number>> = {
   AVAILABLE: 0,
   DRF_ORDER: 1,
   FILTERED: 2,
+  NOT_REQUESTED: 2,
   OFFERED: 3,
   PAUSED: 3,
   OFFER_LIMIT: 3,

@@ -47,6 +47,7 @@ export type ExplainReasonCode =
   // The offer that would be made.
   | 'BELOW_MINIMUM'
   | 'FILTERED'
+  | 'NOT_REQUESTED'
   | 'DRF_ORDER'
   /** Nothing blocks the resources; the next run offers them. */
   | 'AVAILABLE';

@@ -53,6 +53,8 @@ export class Keeps {
   readonly freedAgentIds = new Set<string>();
   readonly #toFill = new Set<AgentState>();
   readonly #toOffer = new Set<Keep>();
+  /** Each client's keeps that a pass could not offer. */
+  readonly #unoffered = new WeakMap<FrameworkRoleClient, Set<Keep>>();
   #decisions: ClaimDecisions = { offers: [], rescinds: [] };
   #isEnforced = false;
 
@@ -81,6 +83,7 @@ export class Keeps {
     else this.byAgent.set(keep.agent, others);
     this.#release(keep, keep.held);
     this.#toOffer.delete(keep);
+    this.#unoffered.get(keep.client)?.delete(keep);
     this.#publish(keep.agent);
   }
 
@@ -89,10 +92,10 @@ export class Keeps {
     if (this.#isEnforced && this.byAgent.has(agent)) this.#toFill.add(agent);
   }
 
-  /** Makes the next pass offer what the client's filters have blocked. */
+  /** Makes the next pass offer what the client's filters or its inactivity have blocked. */
   onRevived(client: FrameworkRoleClient): void {
-    for (const keeps of this.byAgent.values())
-      for (const keep of keeps) if (keep.client === client && !keep.held.isEmpty) this.#toOffer.add(keep);
+    for (const keep of this.#unoffered.get(client) ?? []) if (!keep.held.isEmpty) this.#toOffer.add(keep);
+    this.#unoffered.delete(client);
   }
 
   /** Frees the agent's kept resources until the next slice, so that the ledger can change them. */
@@ -132,6 +135,8 @@ export class Keeps {
       if (left-- === 0) break;
       this.#toOffer.delete(keep);
       if (!keep.held.isEmpty) this.#offer(keep, nowMs);
+      if (!keep.held.isEmpty)
+        this.#unoffered.set(keep.client, (this.#unoffered.get(keep.client) ?? new Set<Keep>()).add(keep));
     }
     const decisions = this.#decisions;
     this.#decisions = { offers: [], rescinds: [] };
@@ -186,7 +191,7 @@ export class Keeps {
     }
     if (!ledger.isOpen(client.slot)) {
       // The keep stays in line, so that ordinary offers cannot use up the framework's offer limit again before it.
-      this.#toOffer.add(keep);
+      if (client.active) this.#toOffer.add(keep);
       return;
     }
     const held = Resources.sum(own.map((one) => one.held));
@@ -198,7 +203,7 @@ export class Keeps {
     const { frameworkId, role } = client;
     const resources = offer.allocatedTo(role.path);
     ledger.charge(agent, client, extras);
-    ledger.countNewOffer(client);
+    ledger.countOffer(frameworkId, 1);
     countHeld(ledger, role, held, -1);
     const rescindAtMs = nowMs + OWN_OFFER_GRACE_MS;
     for (const one of own)

@@ -21,6 +21,7 @@ export class ClientRequests implements RequestMatcher {
   constructor(
     private readonly context: SearchContext,
     readonly client: FrameworkRoleClient,
+    readonly isBudget: boolean,
   ) {
     this.queue = new SearchQueue(context, client);
   }

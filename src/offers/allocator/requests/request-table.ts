@@ -59,14 +59,15 @@ export class RequestTable implements AllocatorRequests {
     return this.#find(frameworkId, role) !== undefined;
   }
 
-  findRequest(client: FrameworkRoleClient, id: number): RequestState | undefined {
-    return this.#ofClient.get(client)?.byId.get(id);
+  findRequest({ frameworkId, role }: FrameworkRoleClient, id: number): RequestState | undefined {
+    return this.#find(frameworkId, role.path)?.byId.get(id);
   }
 
   check(frameworkId: string, updates: readonly OfferRequestUpdate[]): Rejection | undefined {
     const { ledger } = this.#context;
     let total = 0;
-    for (const { client, size } of this.#ofClient.values()) if (client.frameworkId === frameworkId) total += size;
+    for (const { client, isBudget, size } of this.#ofClient.values())
+      if (!isBudget && client.frameworkId === frameworkId) total += size;
     for (const update of updates) {
       const { role } = update;
       if (ledger.frameworks.get(frameworkId)?.roles.has(role) !== true)
@@ -89,7 +90,7 @@ export class RequestTable implements AllocatorRequests {
 
   update(frameworkId: string, update: OfferRequestUpdate, untilMs: number): void {
     const client = this.#context.ledger.findClient(frameworkId, update.role);
-    const requests = this.#open(assertPresent(client, 'the role of an update must be subscribed'));
+    const requests = this.#open(assertPresent(client, 'the role of an update must be subscribed'), false);
     requests.untilMs = untilMs;
     for (const request of droppedBy(update, requests)) this.#drop(requests, request);
     const report = requests.queue.beginReport(update.sequence);
@@ -100,6 +101,19 @@ export class RequestTable implements AllocatorRequests {
       requests.queue.add(request, report);
     }
     this.#busy.add(requests);
+  }
+
+  /** Sets or ends the client's offer budget, unless it has requests. Returns whether it has or had a budget. */
+  setBudget(client: FrameworkRoleClient, offers: number, untilMs: number): boolean {
+    const hadBudget = client.requests?.isBudget;
+    if (hadBudget === false) return false;
+    this.close(client);
+    if (!(offers > 0)) return hadBudget === true;
+    const requests = this.#open(client, true);
+    const anyAgent: OfferRequest = { id: 0, count: Math.ceil(offers), priority: 0, prefers: 'empty' };
+    requests.untilMs = untilMs;
+    requests.add(new RequestState(anyAgent, undefined, this.#context.ledger.filters, client.slot));
+    return true;
   }
 
   /** Returns the framework's roles to ordinary offers, and discards its pending reports. */
@@ -145,8 +159,7 @@ export class RequestTable implements AllocatorRequests {
   onEligibilityChanged(frameworkId?: string): void {
     for (const { byId, client, queue } of this.#ofClient.values()) {
       if (frameworkId !== undefined && client.frameworkId !== frameworkId) continue;
-      for (const request of byId.values()) request.testedUpTo = 0;
-      queue.restartAll();
+      for (const request of byId.values()) queue.reset(request);
     }
   }
 
@@ -166,6 +179,8 @@ export class RequestTable implements AllocatorRequests {
     this.#sweepStartedAt = latest;
     for (const requests of this.#ofClient.values())
       for (const request of requests.byId.values()) {
+        // The end of an ordinary filter is not recorded as a change of its agent.
+        if (requests.isBudget) requests.queue.reset(request);
         if (request.count === 0 || (request.testedUpTo === latest && !request.hasSkippedGpus)) continue;
         requests.queue.add(request);
         this.#busy.add(requests);
@@ -233,14 +248,16 @@ export class RequestTable implements AllocatorRequests {
 
   #find(frameworkId: string, role: string): ClientRequests | undefined {
     const client = this.#context.ledger.findClient(frameworkId, role);
-    return client && this.#ofClient.get(client);
+    const requests = client && this.#ofClient.get(client);
+    return requests?.isBudget === false ? requests : undefined;
   }
 
-  #open(client: FrameworkRoleClient): ClientRequests {
+  #open(client: FrameworkRoleClient, isBudget: boolean): ClientRequests {
     const known = this.#ofClient.get(client);
-    if (known !== undefined) return known;
+    if (known?.isBudget === isBudget) return known;
+    this.close(client);
     this.onFirstUpdate(client.frameworkId);
-    const requests = new ClientRequests(this.#context, client);
+    const requests = new ClientRequests(this.#context, client, isBudget);
     this.#ofClient.set(client, requests);
     this.#noteSweepEnd();
     this.#context.ledger.setRequests(client, requests);
@@ -256,6 +273,7 @@ export class RequestTable implements AllocatorRequests {
 
   #drop(requests: ClientRequests, request: RequestState): void {
     requests.delete(request);
+    if (requests.isBudget) return;
     this.filters.removeClient(request.slot);
     this.#freeSlots.push(request.slot);
   }

@@ -14,10 +14,11 @@ const STANDARD_SCALARS: readonly string[] = STANDARD_RESOURCE_NAMES.slice(0, STA
 export class RequestState {
   readonly id: number;
   /** The number of offers that are still wanted. */
-  count = 0;
-  priority = 0;
+  count: number;
+  priority: number;
   readonly direction: 1 | -1;
   readonly withoutGpus: boolean;
+  readonly amounts: Readonly<Record<string, number>>;
   readonly minimum: Amounts;
   /** The minimum of the other resources, in thousandths. */
   readonly otherMinimum: readonly (readonly [name: string, milli: number])[];
@@ -44,8 +45,11 @@ export class RequestState {
     const { agentIds, constraints, excludedAgentIds, minimum = {} } = request;
     const milliOf = (name: string) => toMilli(minimum[name] ?? 0);
     this.id = request.id;
+    this.count = request.count;
+    this.priority = request.priority;
     this.direction = request.prefers === 'empty' ? 1 : -1;
     this.withoutGpus = request.withoutGpus === true;
+    this.amounts = minimum;
     this.minimum = { cpus: milliOf('cpus'), mem: milliOf('mem'), disk: milliOf('disk'), gpus: milliOf('gpus') };
     this.otherMinimum = Object.keys(minimum)
       .filter((name) => !STANDARD_SCALARS.includes(name) && milliOf(name) > 0)

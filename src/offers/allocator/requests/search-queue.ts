@@ -78,8 +78,10 @@ export class SearchQueue {
     this.#heap.update(entry.heapIndex);
   }
 
-  restartAll(): void {
-    for (const { search } of this.#entries.values()) search.restart();
+  /** Forgets which agents the request's searches have ruled out. */
+  reset(request: RequestState): void {
+    request.testedUpTo = 0;
+    this.#entries.get(request)?.search.restart();
   }
 
   /** Takes one step of the first search. */
