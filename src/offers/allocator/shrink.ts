@@ -42,6 +42,7 @@ export function shrinkQuotaResources(
   names: ScalarNameIndex,
   random: Random = CONSTANT_RANDOM,
 ): Resources {
+  if (resources.standardMilli?.every((milli, index) => milli <= (target[index] ?? 0)) === true) return resources;
   const quotaResources = resources.filter(isQuotaResource);
   const shrunk = shrinkScalars(quotaResources, target, names, random);
   return shrunk === quotaResources ? resources : resources.filter((entry) => !isQuotaResource(entry)).add(shrunk);

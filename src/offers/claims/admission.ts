@@ -179,7 +179,6 @@ function findHeadroomBlocker(
   demand: AmountOf,
   others: readonly Claim[],
 ): ClaimBlocker | undefined {
-  const longRunning = amountsOf(ledger, claim.longRunning);
   const claimed = demandOf(
     ledger,
     others.filter((other) => !other.rank.isGuaranteed && other.request.borrows === claim.request.borrows),
@@ -187,7 +186,7 @@ function findHeadroomBlocker(
   let blocker: ClaimBlocker | undefined;
   for (const [index, headroom] of headroomAgainst(ledger, claim).entries()) {
     if (headroom === 0 || demand(index) === 0) continue;
-    const left = unreservedTotal(ledger, index) - headroom - longRunning(index);
+    const left = unreservedTotal(ledger, index) - headroom - claim.longRunning.get(index);
     if (demand(index) > left) return 'HEADROOM';
     if (demand(index) + claimed(index) > left) blocker = 'OTHER_CLAIMS';
   }

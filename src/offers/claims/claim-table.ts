@@ -6,10 +6,10 @@
  */
 import { assert } from '../../base/assert.js';
 import type { AgentState, FrameworkRoleClient, RoleNode } from '../allocator/allocator-state.js';
-import { isQuotaResource } from '../allocator/eligibility.js';
 import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { compileConstraintGroups } from '../allocator/offer-constraints.js';
+import { CategorizedQuantitiesBuffer, Quantities } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
 import type { Tenants } from '../sharing/tenant.js';
 import {
@@ -590,9 +590,10 @@ export class ClaimTable implements AllocatorClaims {
 }
 
 function* sumLongRunning(ledger: Ledger, claim: Claim): Work {
-  let sum = Resources.empty;
+  const sum = new Quantities();
+  const amounts = new CategorizedQuantitiesBuffer(ledger.names);
   for (const id of ledger.agentOfId.keys()) {
-    sum = sum.add(claim.request.longRunningOn(id).unallocated().filter(isQuotaResource));
+    sum.addAll(amounts.take(claim.request.longRunningOn(id)).quotaScalars, 1);
     yield AGENT_COST;
   }
   claim.longRunning = sum;

@@ -2,6 +2,7 @@
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { findAgentClientMismatch, isQuotaResource } from '../allocator/eligibility.js';
 import type { AgentPredicate } from '../allocator/offer-constraints.js';
+import { Quantities } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
 import { Piece } from './piece.js';
 import type { ClaimBlocker, ClaimRequest, ClaimStatus } from './types.js';
@@ -34,7 +35,7 @@ export class Claim {
   /** The quota that the pieces on the chosen agents will consume. */
   quotaDemand = Resources.empty;
   /** The quota resources of all long-running tasks. They are summed only while other roles have unused guarantees. */
-  longRunning = Resources.empty;
+  longRunning = new Quantities();
   /** The number of pieces that were launched and that `request.count` still includes. */
   launched = 0;
   launchedAtMs = 0;

@@ -73,6 +73,9 @@ export class Piece {
   }
 
   #amount(wanted: ResourceEntry, resources: Resources): number {
+    // A review measures every agent, and the cached sums spare it from reading their entries.
+    const sum = wanted.kind.standard < 0 ? undefined : resources.standardMilli?.[wanted.kind.standard];
+    if (sum !== undefined) return sum;
     let milli = 0;
     for (const entry of resources.entries) {
       const usable = this.#usablePart(wanted, entry);

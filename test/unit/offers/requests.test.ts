@@ -92,6 +92,13 @@ describe('on 2,000 agents', () => {
     expect(cluster.workOf(() => cluster.ask({ id: 1, minimum: { cpus: 2 } })).agents).toBe(1);
   });
 
+  it('a request does not examine again the agents that it has declined', () => {
+    const cluster = new Cluster(2000);
+    const decline = () => [cluster.ask({ count: 8 }), cluster.declineAll(undefined, 60_000)];
+    for (let i = 0; i < 30; i++) decline();
+    expect(cluster.workOf(decline).agents).toBe(16);
+  });
+
   it('a thousand standing requests add no work to the offers of another', () => {
     const [alone, beside] = [0, 1000].map((length) => {
       const cluster = new Cluster(2000);
@@ -159,6 +166,16 @@ it('does not wait for an offer that it has not requested', () => {
   const cluster = new Cluster(1);
   cluster.addOther();
   expect(cluster.run().map((offer) => cluster.allocator.isAwaited(offer, 0))).toEqual([false]);
+});
+
+it("serves a guarantee first, with a minimum beyond it, and leaves the headroom of another role's", () => {
+  const cluster = new Cluster(1);
+  cluster.start(OWN, 'n0', 'cpus:1');
+  cluster.addOther();
+  for (const role of ['a', 'absent']) cluster.setQuota(role, 'guarantees', 2);
+  expect(lines(cluster.ask({ minimum: { cpus: 4 } }))).toEqual([
+    `${OWN.frameworkId} <- n0 (a): ${res('cpus:5;mem:800')}`,
+  ]);
 });
 
 it('counts lent resources towards the minimum', () => {

@@ -1,13 +1,18 @@
-/** The offer requests of one client, indexed by term so that an offer is compared only with those that it may match. */
+/** The offer requests of one client, grouped so that an offer is compared only with those that it may match. */
 import type { Resources } from '../../resources/resources.js';
 import type { AgentState, FrameworkRoleClient, RequestMatcher } from '../allocator-state.js';
-import { amountsOf } from './load-tree.js';
+import { type Amounts, amountsOf, covers } from './load-tree.js';
 import type { RequestState } from './request.js';
 import type { SearchContext } from './request-search.js';
 import { SearchQueue } from './search-queue.js';
 
-/** The term of the requests that require none. */
-const ANY_AGENT = [''];
+interface RequestGroup {
+  readonly requests: RequestState[];
+  /** A lower bound on their minimums. */
+  readonly least: Amounts;
+}
+
+const SCALARS = ['cpus', 'mem', 'disk', 'gpus'] as const;
 
 export class ClientRequests implements RequestMatcher {
   readonly byId = new Map<number, RequestState>();
@@ -16,7 +21,9 @@ export class ClientRequests implements RequestMatcher {
   untilMs = 0;
   /** The cost of the current slice's search steps that made no offer. */
   fruitlessCost = 0;
-  readonly #byTerm = new Map<string, RequestState[]>();
+  readonly #byTerm = new Map<string, RequestGroup>();
+  /** The requests that require no term, by the magnitudes of their minimums. */
+  readonly #bySize = new Map<string, RequestGroup>();
 
   constructor(
     private readonly context: SearchContext,
@@ -32,10 +39,12 @@ export class ClientRequests implements RequestMatcher {
 
   add(request: RequestState): void {
     this.byId.set(request.id, request);
-    for (const term of request.terms ?? ANY_AGENT) {
-      const requests = this.#byTerm.get(term);
-      if (requests === undefined) this.#byTerm.set(term, [request]);
-      else requests.push(request);
+    const [groups, keys] = this.#groupsOf(request);
+    for (const key of keys) {
+      const group = groups.get(key) ?? { requests: [], least: { ...request.minimum } };
+      groups.set(key, group);
+      group.requests.push(request);
+      for (const name of SCALARS) group.least[name] = Math.min(group.least[name], request.minimum[name]);
     }
   }
 
@@ -43,20 +52,30 @@ export class ClientRequests implements RequestMatcher {
     request.count = 0;
     this.queue.finish(request);
     this.byId.delete(request.id);
-    for (const term of request.terms ?? ANY_AGENT) {
-      const requests = this.#byTerm.get(term) ?? [];
+    const [groups, keys] = this.#groupsOf(request);
+    for (const key of keys) {
+      const requests = groups.get(key)?.requests ?? [];
       requests.splice(requests.lastIndexOf(request), 1);
-      if (requests.length === 0) this.#byTerm.delete(term);
+      if (requests.length === 0) groups.delete(key);
     }
   }
 
   match(agent: AgentState, offer: Resources): RequestState | undefined {
     const amounts = amountsOf(offer);
     let first: RequestState | undefined;
-    for (const term of ANY_AGENT.concat(this.context.index.termsOf(agent)))
-      for (const request of this.#byTerm.get(term) ?? [])
+    const compare = (group: RequestGroup | undefined) => {
+      if (group === undefined || !covers(amounts, group.least)) return;
+      for (const request of group.requests)
         if (request.count > 0 && first?.precedes(request) !== true && request.matches(agent, offer, amounts))
           first = request;
+    };
+    for (const group of this.#bySize.values()) compare(group);
+    if (this.#byTerm.size > 0) for (const term of this.context.index.termsOf(agent)) compare(this.#byTerm.get(term));
     return first;
+  }
+
+  #groupsOf({ minimum, terms }: RequestState): readonly [Map<string, RequestGroup>, keys: readonly string[]] {
+    if (terms !== undefined) return [this.#byTerm, terms];
+    return [this.#bySize, [SCALARS.map((name) => Math.floor(Math.log2(minimum[name]))).join()]];
   }
 }

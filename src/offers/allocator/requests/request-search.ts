@@ -58,9 +58,9 @@ export class RequestSearch {
     this.#pass ??= this.#startPass(request.testedUpTo, flags);
     const pass = this.#pass;
     pass.flags = flags;
-    const agent = pass.listed === undefined ? context.index.byLoad.next(pass, request.rejected) : pass.listed.pop();
+    const agent = pass.listed === undefined ? this.#nextByLoad(pass) : pass.listed.pop();
     if (agent === undefined) {
-      if (!this.isBlockedByQuota) request.testedUpTo = pass.startedAt;
+      if (!this.isBlockedByQuota) [request.testedUpTo, request.testedPrefix] = [pass.startedAt, undefined];
       this.isFinished = pass.startedAt === context.ledger.changes.latest;
       if (!this.isFinished) this.#pass = this.#startPass(pass.startedAt, flags);
       return;
@@ -71,6 +71,21 @@ export class RequestSearch {
     const outcome = this.#test(agent, allowance);
     if (outcome === 'match') run.visit(agent);
     else if (outcome === 'quota') this.isBlockedByQuota = true;
+    if (!this.isBlockedByQuota && pass.position >= (request.testedPrefix?.position ?? -Number.MAX_VALUE))
+      request.testedPrefix = { position: pass.position, upTo: pass.startedAt };
+  }
+
+  #nextByLoad(pass: Pass): AgentState | undefined {
+    const { byLoad } = this.context.index;
+    const { rejected, testedPrefix } = this.request;
+    if (testedPrefix !== undefined && pass.position < testedPrefix.position) {
+      const cursor = { ...pass, changedAfter: Math.max(pass.changedAfter, testedPrefix.upTo) };
+      const agent = byLoad.next(cursor, rejected);
+      const isWithin = agent !== undefined && cursor.position <= testedPrefix.position;
+      pass.position = isWithin ? cursor.position : testedPrefix.position;
+      if (isWithin) return agent;
+    }
+    return byLoad.next(pass, rejected);
   }
 
   #startPass(changedAfter: number, flags: number): Pass {
@@ -90,7 +105,7 @@ export class RequestSearch {
     const { request } = this;
     const skipsGpus = request.withoutGpus && allowance?.[this.context.ledger.names.indexOf('gpus')] !== 0;
     if (request.hasSkippedGpus && !skipsGpus) {
-      request.testedUpTo = 0;
+      request.forgetTests();
       this.restart();
     }
     request.hasSkippedGpus = skipsGpus;

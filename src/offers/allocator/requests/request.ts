@@ -24,6 +24,8 @@ export class RequestState {
   readonly otherMinimum: readonly (readonly [name: string, milli: number])[];
   /** Invariant: no agent matches whose last change has at most this number. */
   testedUpTo = 0;
+  /** The same for the agents up to a position in the order by load, which searches have passed since then. */
+  testedPrefix: { readonly position: number; readonly upTo: number } | undefined;
   /** Whether `testedUpTo` relies on quota leaving the GPUs in an offer. */
   hasSkippedGpus = false;
   /** The slots of the agents that are known to fail the constraints or the lists of agents. */
@@ -61,6 +63,11 @@ export class RequestState {
 
   get namesAgents(): boolean {
     return this.#agentIds !== undefined;
+  }
+
+  forgetTests(): void {
+    this.testedUpTo = 0;
+    this.testedPrefix = undefined;
   }
 
   precedes(other: RequestState): boolean {

@@ -80,7 +80,7 @@ export class SearchQueue {
 
   /** Forgets which agents the request's searches have ruled out. */
   reset(request: RequestState): void {
-    request.testedUpTo = 0;
+    request.forgetTests();
     this.#entries.get(request)?.search.restart();
   }
 
