@@ -28,7 +28,7 @@ import { toMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
 import { Sharing } from '../sharing/sharing.js';
 import { Tenants } from '../sharing/tenant.js';
-import { AllocationRun, candidateSlots, type RunContext } from './allocation-run.js';
+import { AllocationRunner } from './allocation-runner.js';
 import type {
   AllocationResult,
   Allocator,
@@ -45,7 +45,6 @@ import { agentCapabilityBits, agentDemands } from './eligibility.js';
 import { InverseOffers } from './inverse-offers.js';
 import { Ledger } from './ledger.js';
 import { type MinAllocatable, toMinAllocatable } from './min-allocatable.js';
-import { AllocationRunQuotaState } from './quota-run.js';
 import { RequestTable } from './requests/request-table.js';
 import { DrfRoleOrder, RandomRoleOrder } from './role-order.js';
 import { describeRoles, totalScalarsByName, unusedScalarsByName } from './role-usage.js';
@@ -56,14 +55,6 @@ export function createAllocator(options: AllocatorOptions): Allocator {
   return new HierarchicalAllocator(options);
 }
 
-/** Approximate cost of removing an expired filter from its heap, list and bucket, in agent-client pairs. */
-const FILTER_EXPIRY_COST = 8;
-
-/** Of this many slices that the searches of offer requests fill, one also continues the run. */
-const MAX_SEARCH_SLICES = 16;
-
-const NOTHING: AllocationResult = { offers: [], inverseOffers: [], more: false };
-
 /** The `Allocator` implementation, exported so that subclasses can observe its calls. */
 export class HierarchicalAllocator implements Allocator {
   readonly claims: ClaimTable;
@@ -72,19 +63,10 @@ export class HierarchicalAllocator implements Allocator {
   readonly requests: RequestTable;
   readonly #ledger: Ledger;
   readonly #minimum: MinAllocatable;
-  readonly #runContext: RunContext;
+  readonly #runner: AllocationRunner;
   readonly #inverseOffers = new InverseOffers();
   #whitelist: ReadonlySet<string> | null = null;
   #paused = false;
-  #run: AllocationRun | undefined;
-  /** True from a run's first call, including the slices that expire filters and serve claims before `#run` exists. */
-  #isRunOpen = false;
-  /** Agents covered by the current run. Undefined means all. */
-  #runAgentIds: ReadonlySet<string> | undefined;
-  /** Whether the run's quota state must be recomputed before the next slice. */
-  #isQuotaOfRunStale = false;
-  #runs = 0;
-  #searchSlices = 0;
 
   constructor(private readonly options: AllocatorOptions) {
     const sorterRandom = new SorterRandom(options.seed);
@@ -101,7 +83,7 @@ export class HierarchicalAllocator implements Allocator {
         ? new DrfRoleOrder(this.#ledger.tree)
         : new RandomRoleOrder(this.#ledger.tree, sorterRandom);
     const random = seededRandom(options.seed);
-    this.#runContext = {
+    const context = {
       ledger,
       roleOrder,
       minimum,
@@ -109,7 +91,8 @@ export class HierarchicalAllocator implements Allocator {
       sorterRandom: isRandom ? sorterRandom : undefined,
       maxOfferFraction,
     };
-    this.requests = new RequestTable(this.#runContext, (frameworkId) => this.#dropHeld({ frameworkId }));
+    this.requests = new RequestTable(context, (frameworkId) => this.#runner.dropHeld({ frameworkId }));
+    this.#runner = new AllocationRunner(context, this.claims, this.sharing, this.requests, this.#inverseOffers);
   }
 
   // Frameworks.
@@ -135,7 +118,7 @@ export class HierarchicalAllocator implements Allocator {
   removeFramework(frameworkId: string): void {
     const framework = this.#ledger.frameworks.get(frameworkId);
     if (framework === undefined) return;
-    this.#dropHeld({ frameworkId });
+    this.#runner.dropHeld({ frameworkId });
     for (const role of framework.roles) this.claims.releaseRole(frameworkId, role);
     this.sharing.onRolesChanged(frameworkId, undefined);
     this.requests.removeFramework(frameworkId);
@@ -151,7 +134,7 @@ export class HierarchicalAllocator implements Allocator {
 
   deactivateFramework(frameworkId: string): void {
     const framework = this.#getFramework(frameworkId);
-    this.#dropHeld({ frameworkId });
+    this.#runner.dropHeld({ frameworkId });
     framework.active = false;
     this.requests.removeFramework(frameworkId);
     this.claims.revalidate(frameworkId);
@@ -172,7 +155,7 @@ export class HierarchicalAllocator implements Allocator {
 
   updateFramework(framework: AllocatorFramework): void {
     const state = this.#getFramework(framework.id);
-    this.#dropHeld({ frameworkId: framework.id });
+    this.#runner.dropHeld({ frameworkId: framework.id });
     const former = [...this.#ledger.clientsOf(state)];
     const formerlySuppressed = new Set(state.suppressedRoles);
     state.info = framework.info;
@@ -204,7 +187,7 @@ export class HierarchicalAllocator implements Allocator {
 
   suppressRoles(frameworkId: string, roles: readonly string[]): void {
     const framework = this.#getFramework(frameworkId);
-    this.#dropHeld({ frameworkId });
+    this.#runner.dropHeld({ frameworkId });
     const suppressed = roles.length === 0 ? framework.roles : new Set(roles);
     for (const role of suppressed) framework.suppressedRoles.add(role);
     const clients = [...this.#ledger.clientsOf(framework)].filter(({ role }) => suppressed.has(role.path));
@@ -238,7 +221,7 @@ export class HierarchicalAllocator implements Allocator {
   setBackPressure(frameworkId: string, on: boolean): void {
     const framework = this.#ledger.frameworks.get(frameworkId);
     if (framework === undefined) return;
-    this.#dropHeld({ frameworkId });
+    this.#runner.dropHeld({ frameworkId });
     framework.backPressure = on;
     this.#updateActivity(framework);
   }
@@ -258,7 +241,7 @@ export class HierarchicalAllocator implements Allocator {
   // Agents.
 
   addAgent(agent: AllocatorAgent): void {
-    if (agent.used.size > 0 || !agent.total.reserved().isEmpty) this.#dropHeld({});
+    if (agent.used.size > 0 || !agent.total.reserved().isEmpty) this.#runner.dropHeld({});
     const state = this.#ledger.addAgent(agent.id, agent.info, agent.total);
     this.#applyAgentInfo(state, agent.info, agent.capabilities);
     for (const [frameworkId, resources] of agent.used) this.#chargeUsed(state, frameworkId, resources);
@@ -268,20 +251,20 @@ export class HierarchicalAllocator implements Allocator {
   removeAgent(agentId: string): void {
     const agent = this.#ledger.agentOfId.get(agentId);
     if (agent === undefined) return;
-    this.#dropHeld({ agentSlot: agent.slot });
+    this.#runner.dropHeld({ agentSlot: agent.slot });
     this.sharing.onAgentRemoved(agent);
     this.claims.onAgentLost(agent);
     this.#ledger.removeAgent(agent);
     this.requests.removeFiltersOn(agent);
-    this.#isQuotaOfRunStale = true;
+    this.#runner.isQuotaStale = true;
     this.#inverseOffers.update(agentId, undefined);
   }
 
   updateAgent(agentId: string, change: Parameters<Allocator['updateAgent']>[1]): void {
     const agent = this.#getAgent(agentId);
     const ledger = this.#ledger;
-    this.#dropHeld(change.total === undefined ? { agentSlot: agent.slot } : {});
-    this.#isQuotaOfRunStale = true;
+    this.#runner.dropHeld(change.total === undefined ? { agentSlot: agent.slot } : {});
+    this.#runner.isQuotaStale = true;
     if (change.info !== undefined && !sameAttributes(agent.info.attributes ?? [], change.info.attributes ?? [])) {
       ledger.filters.removeAgent(agent.slot, ledger.clients.length);
       this.requests.removeFiltersOn(agent);
@@ -300,7 +283,7 @@ export class HierarchicalAllocator implements Allocator {
 
   deactivateAgent(agentId: string): void {
     const agent = this.#getAgent(agentId);
-    this.#dropHeld({ agentSlot: agent.slot });
+    this.#runner.dropHeld({ agentSlot: agent.slot });
     this.#ledger.setAgentFlags(agent, { active: false });
     this.claims.onAgentLost(agent);
   }
@@ -322,7 +305,7 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   updateWhitelist(hostnames: ReadonlySet<string> | null): void {
-    this.#dropHeld({});
+    this.#runner.dropHeld({});
     this.#whitelist = hostnames;
     for (const agent of this.#ledger.agentOfId.values())
       this.#ledger.setAgentFlags(agent, { whitelisted: this.#isWhitelisted(agent.info) });
@@ -344,7 +327,7 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   addAllocated(frameworkId: string, agentId: string, resources: Resources): void {
-    this.#dropHeld({});
+    this.#runner.dropHeld({});
     this.#chargeUsed(this.#getAgent(agentId), frameworkId, resources);
   }
 
@@ -373,8 +356,8 @@ export class HierarchicalAllocator implements Allocator {
     this.sharing.suspend(agent);
     if (!agent.available.contains(from))
       return reject('conflict', `agent ${agentId} has ${agent.available} free, which does not contain ${from}`);
-    this.#dropHeld({});
-    this.#isQuotaOfRunStale = true;
+    this.#runner.dropHeld({});
+    this.#runner.isQuotaStale = true;
     this.#ledger.changeTotal(agent, agent.total.subtract(from).add(to));
     this.claims.revalidateAgent(agent);
     return undefined;
@@ -385,9 +368,9 @@ export class HierarchicalAllocator implements Allocator {
     const agent = this.#ledger.agentOfId.get(recovered.agentId);
     // Removing an agent has already released all its resources.
     if (agent === undefined || resources.isEmpty) return;
-    if (recovered.refuse !== undefined) this.#dropHeld({ agentSlot: agent.slot, frameworkId });
+    if (recovered.refuse !== undefined) this.#runner.dropHeld({ agentSlot: agent.slot, frameworkId });
     // These resources may have been satisfying a guarantee.
-    this.#isQuotaOfRunStale = true;
+    this.#runner.isQuotaStale = true;
     this.claims.onFreed(agent, recovered.allocated);
     this.sharing.keeps.touch(agent);
     const onlyRole = resources.allocationRole;
@@ -420,8 +403,8 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   updateQuota(role: string, quota: Parameters<Allocator['updateQuota']>[1]): void {
-    this.#dropHeld({});
-    this.#isQuotaOfRunStale = true;
+    this.#runner.dropHeld({});
+    this.#runner.isQuotaStale = true;
     const { tree } = this.#ledger;
     const node = tree.getOrCreate(role);
     this.claims.onQuotaChanged(node);
@@ -449,55 +432,8 @@ export class HierarchicalAllocator implements Allocator {
     nowMs: number,
     budget = Number.POSITIVE_INFINITY,
   ): AllocationResult {
-    if (this.#paused) return NOTHING;
-    if (!this.#isRunOpen) this.#runAgentIds = agentIds;
-    this.#isRunOpen = true;
-    const limit = Math.max(1, budget);
-    if (this.#run === undefined && !this.#dropExpiredFilters(nowMs, limit)) return { ...NOTHING, more: true };
-    if (this.sharing.fill(nowMs)) this.#isQuotaOfRunStale = true;
-    const isFirst = this.#run === undefined;
-    const pass = isFirst && !this.claims.isIdle ? this.claims.step(this.#runAgentIds, nowMs, limit) : undefined;
-    if (pass?.done === false) return { offers: pass.offers, rescinds: pass.rescinds, inverseOffers: [], more: true };
-    if (this.claims.fill()) this.#isQuotaOfRunStale = true;
-    if (!isFirst) return this.#runSlice(nowMs, limit);
-    const kept = this.sharing.serve(this.claims.takeRunAgents(this.#runAgentIds), nowMs);
-    this.#runAgentIds = kept.agentIds;
-    const result = this.#runSlice(nowMs, limit);
-    if (pass === undefined && kept.offers.length + kept.rescinds.length === 0) return result;
-    const offers = [...(pass?.offers ?? []), ...kept.offers, ...result.offers];
-    return { ...result, offers, rescinds: [...(pass?.rescinds ?? []), ...kept.rescinds] };
-  }
-
-  #runSlice(nowMs: number, limit: number): AllocationResult {
-    this.requests.expire(nowMs);
-    this.#run ??= this.#startRun();
-    const found = this.#search(limit);
-    if (this.#run === undefined) return this.#finishRun(found.offers, nowMs);
-    // The run waits for searches that are making offers, because its order ignores which agents they prefer.
-    const isSearching = found.offers.length > 0 && this.requests.hasSearches;
-    if (isSearching && ++this.#searchSlices % MAX_SEARCH_SLICES !== 0)
-      return { offers: found.offers, inverseOffers: [], more: true };
-    if (this.#isQuotaOfRunStale) this.#run.takeQuota(this.#quotaRun());
-    this.#isQuotaOfRunStale = false;
-    const slice = this.#run.step(Math.max(limit / 4, limit - found.cost));
-    const offers = found.offers.concat(slice.offers);
-    return slice.done ? this.#finishRun(offers, nowMs) : { offers, inverseOffers: [], more: true };
-  }
-
-  #search(limit: number): { readonly offers: AllocationResult['offers']; readonly cost: number } {
-    if (!this.requests.hasSearches) return { offers: [], cost: 0 };
-    const run = new AllocationRun(this.#runContext, new Int32Array(0), this.#quotaRun());
-    const cost = this.requests.search(run, limit);
-    if (run.offers.length > 0) this.#isQuotaOfRunStale = true;
-    return { offers: run.offers, cost };
-  }
-
-  #finishRun(offers: AllocationResult['offers'], nowMs: number): AllocationResult {
-    const inverseOffers = this.#inverseOffers.decide(this.#ledger, this.#runAgentIds, nowMs);
-    this.#run = undefined;
-    this.#runAgentIds = undefined;
-    this.#isRunOpen = false;
-    return { offers, inverseOffers, more: false, ...(this.requests.hasSearches && { hasSearches: true }) };
+    if (this.#paused) return { offers: [], inverseOffers: [], more: false };
+    return this.#runner.step(agentIds, nowMs, budget);
   }
 
   explain(query: ExplainQuery, now: Instant, masterState: ExplainMasterState = NO_MASTER_STATE): ExplainResult {
@@ -517,7 +453,7 @@ export class HierarchicalAllocator implements Allocator {
     return {
       ledger: this.#ledger,
       minimum: this.#minimum,
-      quota: this.#quotaRun(),
+      quota: this.#runner.quotaState(),
       holds: this.claims.holds,
       isBatchWaiting: this.sharing.keeps.isEnforced,
       keeps: this.sharing.keeps.byAgent,
@@ -532,7 +468,7 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   snapshot(): AllocatorSnapshot {
-    return takeSnapshot(this.#ledger, this.#runs);
+    return takeSnapshot(this.#ledger, this.#runner.runs);
   }
 
   roles(): readonly RoleUsage[] {
@@ -548,39 +484,7 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   get allocationRuns(): number {
-    return this.#runs;
-  }
-
-  /** Returns undefined if there is no agent to visit. Such a run still counts, and still makes inverse offers. */
-  #startRun(): AllocationRun | undefined {
-    this.#runs++;
-    if (this.#runAgentIds === undefined) this.requests.sweep();
-    this.#isQuotaOfRunStale = false;
-    if (this.#ledger.freeAgents.size === 0) return undefined;
-    // The sweep covers all agents for the clients with requests.
-    const isSwept = this.#runAgentIds === undefined && !this.requests.isEmpty;
-    if (isSwept && this.#ledger.openClients.every((word) => word === 0)) return undefined;
-    return new AllocationRun(this.#runContext, candidateSlots(this.#ledger, this.#runAgentIds), this.#quotaRun());
-  }
-
-  /**
-   * Releases the current run's held decisions that a change affects. Pass `{}` to release all of them when a role's
-   * consumption grows other than by offers, since that may use up a quota limit.
-   */
-  #dropHeld(which: { readonly agentSlot?: number; readonly frameworkId?: string }): void {
-    if (this.#run?.dropHeld(which) === true) this.#isQuotaOfRunStale = true;
-  }
-
-  #quotaRun(): AllocationRunQuotaState | undefined {
-    return this.#ledger.tree.quota.isEmpty ? undefined : new AllocationRunQuotaState(this.#ledger);
-  }
-
-  /** Removes expired filters within the work budget `limit`. Returns whether all were removed. */
-  #dropExpiredFilters(nowMs: number, limit: number): boolean {
-    const { agents, filters } = this.#ledger;
-    const maxFilters = Math.ceil(limit / FILTER_EXPIRY_COST);
-    const isDone = filters.expire(nowMs, (client, agent) => agents[agent]?.clearSkipped(client), maxFilters);
-    return isDone && this.requests.expireFilters(nowMs, maxFilters);
+    return this.#runner.runs;
   }
 
   #updateActivity(framework: FrameworkState): void {
@@ -610,7 +514,7 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   #chargeUsed(agent: AgentState, frameworkId: string, resources: Resources): void {
-    this.#isQuotaOfRunStale = true;
+    this.#runner.isQuotaStale = true;
     this.sharing.suspend(agent);
     for (const [role, part] of resources.byAllocationRole())
       this.#ledger.chargeKnown(agent, this.#ledger.getOrCreateClient(frameworkId, role), part.unallocated());

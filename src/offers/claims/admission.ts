@@ -5,7 +5,7 @@
 import { DEFAULT_WEIGHT, type FrameworkRoleClient, type RoleNode } from '../allocator/allocator-state.js';
 import { isQuotaResource } from '../allocator/eligibility.js';
 import type { Ledger } from '../allocator/ledger.js';
-import { Quantities } from '../allocator/quantities.js';
+import { CategorizedQuantitiesBuffer, Quantities } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
 import { isStrictSubroleOf } from '../resources/roles.js';
 import type { Tenants } from '../sharing/tenant.js';
@@ -313,4 +313,15 @@ function pathOf(role: RoleNode): RoleNode[] {
 
 function siblingsOf(role: RoleNode): RoleNode[] {
   return [...(role.parent?.children.values() ?? [])].filter((sibling) => sibling !== role);
+}
+
+/** Sets `claim.longRunning`. Yields `cost` after each agent. */
+export function* sumLongRunning(ledger: Ledger, claim: Claim, cost: number): Generator<number, void> {
+  const sum = new Quantities();
+  const amounts = new CategorizedQuantitiesBuffer(ledger.names);
+  for (const id of ledger.agentOfId.keys()) {
+    sum.addAll(amounts.take(claim.request.longRunningOn(id)).quotaScalars, 1);
+    yield cost;
+  }
+  claim.longRunning = sum;
 }

@@ -9,7 +9,6 @@ import type { AgentState, FrameworkRoleClient, RoleNode } from '../allocator/all
 import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { compileConstraintGroups } from '../allocator/offer-constraints.js';
-import { CategorizedQuantitiesBuffer, Quantities } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
 import type { Tenants } from '../sharing/tenant.js';
 import {
@@ -23,10 +22,11 @@ import {
   rankClaim,
   spareHeadroom,
   spareOrdinary,
+  sumLongRunning,
 } from './admission.js';
 import { AgentSearch } from './agent-search.js';
 import { updatePauses } from './awaited-tasks.js';
-import { Claim, type ClaimPlacement, compareClaims, Hold } from './claim.js';
+import { Claim, type ClaimPlacement, compareClaims, Hold, hasSamePieces } from './claim.js';
 import { type ClaimDecisions, Holding } from './holding.js';
 import type { AllocatorClaims, ClaimBlocker, ClaimKey, ClaimRequest, ClaimStatus } from './types.js';
 
@@ -360,7 +360,7 @@ export class ClaimTable implements AllocatorClaims {
   }
 
   *#review(claim: Claim): Work {
-    if (!headroomOfOthers(claim.client.role).isEmpty) yield* sumLongRunning(this.ledger, claim);
+    if (!headroomOfOthers(claim.client.role).isEmpty) yield* sumLongRunning(this.ledger, claim, AGENT_COST);
     if (!this.#toReview.delete(claim) || !this.#isMovable(claim)) return;
     claim.fairPieces = countFairPieces(this.ledger, claim);
     const result = yield* this.#search(claim, this.ledger.agents);
@@ -587,22 +587,6 @@ export class ClaimTable implements AllocatorClaims {
       ([agent, pieces]) => this.#mayUse(claim, agent) && claim.countFitting(agent, Resources.empty) >= pieces,
     );
   }
-}
-
-function* sumLongRunning(ledger: Ledger, claim: Claim): Work {
-  const sum = new Quantities();
-  const amounts = new CategorizedQuantitiesBuffer(ledger.names);
-  for (const id of ledger.agentOfId.keys()) {
-    sum.addAll(amounts.take(claim.request.longRunningOn(id)).quotaScalars, 1);
-    yield AGENT_COST;
-  }
-  claim.longRunning = sum;
-}
-
-function hasSamePieces(a: ClaimRequest, b: ClaimRequest): boolean {
-  return (
-    a.piece.equals(b.piece) && a.together === b.together && a.borrows === b.borrows && a.onePerAgent === b.onePerAgent
-  );
 }
 
 /** Empties the set and returns its former members. */

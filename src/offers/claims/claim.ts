@@ -270,3 +270,9 @@ export class Hold {
     return this.claim.piece.shortfall(this.unused, this.pieces);
   }
 }
+
+export function hasSamePieces(a: ClaimRequest, b: ClaimRequest): boolean {
+  return (
+    a.piece.equals(b.piece) && a.together === b.together && a.borrows === b.borrows && a.onePerAgent === b.onePerAgent
+  );
+}

@@ -228,7 +228,7 @@ class Model extends ClaimCluster {
   }
 
   #pick<T>(items: readonly T[]): T {
-    return items[Math.floor(this.random.next() * items.length)] as T;
+    return items[Math.floor(this.random.next() * items.length)];
   }
 
   #some<T>(items: readonly T[]): T[] {
