@@ -23,8 +23,7 @@ export class MixPhases {
   /** The ids of the runs that the scheduler has accepted. */
   readonly #runs: string[] = [];
   #smallApps = 0;
-  /** The tasks that rollouts replace. */
-  readonly #outdated: EmulatedTask[] = [];
+  readonly #updatedApps: string[] = [];
 
   constructor(
     private readonly cluster: BenchCluster,
@@ -87,11 +86,10 @@ export class MixPhases {
   async steady(seconds: number): Promise<void> {
     const apps = this.#apps.ordinary.filter(({ volumes }) => volumes === undefined);
     const rollOut = async (at: number) => {
-      const app = assertPresent(apps[at % apps.length], 'the mix must have apps');
-      const old = this.counts.tasksOf(app.name);
-      this.#outdated.push(...old);
-      await this.#apply([{ ...app, cmd: `serve ${at}` }]);
-      await this.#waitUntilReplaced(old);
+      const app = assertPresent(apps[at], 'the mix must have an app for each rollout');
+      this.#updatedApps.push(app.name);
+      await this.#apply([{ ...app, cmd: 'serve again', labels: { updated: 'true' } }]);
+      await this.#waitUntilUpdated([app.name]);
     };
     await Promise.all([this.#repeat('rollout', seconds, ROLLOUT_EVERY_MS, rollOut), this.#timeSmallApps(seconds)]);
   }
@@ -138,7 +136,7 @@ export class MixPhases {
   async takeover(): Promise<void> {
     const { cluster, counts } = this;
     // The audit cannot tell the kills and additional instances of a rollout from faults.
-    await this.#waitUntilReplaced(this.#outdated);
+    await this.#waitUntilUpdated(this.#updatedApps);
     const { registeredAgents } = cluster;
     const formerId = cluster.agents.all.at(-1)?.masterId;
     const before = counts.runningTasks();
@@ -176,9 +174,12 @@ export class MixPhases {
     if (faults > 0) throw new Error('tasks were lost or doubled');
   }
 
-  #waitUntilReplaced(tasks: readonly EmulatedTask[]): Promise<void> {
-    const countStopped = () => tasks.filter(({ state }) => state !== 'TASK_RUNNING').length;
-    return this.cluster.waitFor('replaced instances', tasks.length, countStopped, 200);
+  #waitUntilUpdated(apps: readonly string[]): Promise<void> {
+    const { cluster, counts } = this;
+    const isNew = ({ fields }: EmulatedTask) => fields.labels?.labels?.some(({ key }) => key === 'updated');
+    const isUpdated = (app: string) =>
+      counts.runningOf(app) === counts.wanted.get(app) && counts.tasksOf(app).every(isNew);
+    return cluster.waitFor('updated apps', apps.length, () => apps.filter(isUpdated).length, 200);
   }
 
   async #countAgreeingApps(): Promise<number> {

@@ -36,6 +36,8 @@ const PROFILES = 200;
 const PARENT_DISTANCE = 10;
 const UTILIZATION = 0.8;
 const MEAN_TASK_SECONDS = 30;
+/** Every app fits the smallest agent. With few instances for each agent, the cluster therefore stays emptier. */
+const MAX_APP_CPUS = 15;
 const BATCH_CPUS = 2;
 const EVERYWHERE_APPS = 3;
 const OVERSIZED_APPS = 20;
@@ -99,7 +101,7 @@ export function generateApps(size: MixSize): Record<'everywhere' | 'ordinary' | 
     everywhere: times(EVERYWHERE_APPS, (at) => ({ ...plainApp(size, 'everywhere', at, 'all', 0.05), ports })),
     oversized: times(OVERSIZED_APPS, (at) => ({ ...plainApp(size, 'oversized', at, 1, 128 + at), ports })),
     ordinary: drafts.map(({ hasVolume, instances, profile, weight }, at) => ({
-      ...plainApp(size, 'app', at, instances, unit * weight),
+      ...plainApp(size, 'app', at, instances, Math.min(unit * weight, MAX_APP_CPUS)),
       role: roleOf(size, profile),
       ports,
       ...(random.next() * 100 < size.httpPercent && { health: { http: '/health' } }),
