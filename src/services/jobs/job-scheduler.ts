@@ -92,7 +92,7 @@ export class JobScheduler implements JobSchedulerHooks {
 
   load(records: readonly JobRecord[], host: JobSchedulerContext): void {
     this.#now = host.now;
-    this.queue.load(records, { host, demandOf: this.#tracker.demandOf.bind(this.#tracker) });
+    this.queue.load(records, { host, demandOf: (run, limit) => this.#tracker.demandOf(run, limit, host.now.unixMs) });
     this.#table.load(records, host);
     this.#dependencies.load();
     for (const job of this.#table.jobs.values()) {

@@ -1,26 +1,19 @@
 /** Decides which members of an array or gang may start, and derives the run's state from theirs. Pure; times are Unix ms. */
 import { assertPresent } from '../../base/assert.js';
 import type { Run } from '../api/records/jobs.js';
-import type { RunHold } from '../api/records/queues.js';
 import { formatMemberId, taskNumberOf } from '../api/records/run-id.js';
 import { formatArrayIndexes } from '../spec/array-indexes.js';
 import type { MemberSet } from './member-set.js';
+import type { MemberTable } from './member-table.js';
 import { endTask, finishRun, hasNeverRun, isGang, placeRun, startTimesOf, withHighestUsage } from './run.js';
 import { backoffLeftMs } from './run-clock.js';
+import type { RunCounts } from './run-queue.js';
 import { countFreshMembers, stoppedIndexesOf } from './stopped-indexes.js';
 
 /** The maximum number of an array's indexes that have a task or wait for a retry. */
 const MAX_LIVE_INDEXES = 1_000;
 /** Half of the scheduler's concurrent launches, so that an array with a slow download does not stop all others. */
 const MAX_STARTING_INDEXES = 500;
-
-/** The members that may start now: `count` in total, first from `retries` and then from those without a record. */
-export interface StartableMembers {
-  readonly count: number;
-  readonly retries: readonly Run[];
-  /** Why no member may start, although some wait. */
-  readonly hold?: RunHold | undefined;
-}
 
 /** The indexes that the retry of an array runs, and the size of the original array. */
 export interface ArrayRest {
@@ -48,30 +41,29 @@ export function newMember(run: Run, index: number): Run {
   return isGang(run) ? { ...member, failedOn, isAttached, preemptions, spentMs, startedAt } : member;
 }
 
-/** `isPaused` means that the run must not create members (member-limit.ts). */
-export function findStartableMembers(run: Run, set: MemberSet, isPaused: boolean, now: number): StartableMembers {
+/** Returns how many members of an active run may start now, or why none may. */
+export function countStartableMembers(run: Run, table: MemberTable, now: number): Omit<RunCounts, 'live'> {
+  const [set, isPaused] = [table.of(run), table.limit.isPaused(run)];
   const { active, total, waiting } = set.counts;
-  if (waiting === 0 || mustStopMembers(run, set) || (isGang(run) && run.state !== 'waiting')) return held(undefined);
-  if (isGang(run)) return isPaused ? held({ type: 'task-limit' }) : { count: total, retries: [] };
+  if (waiting === 0 || mustStopMembers(run, set) || (isGang(run) && run.state !== 'waiting')) return { ready: 0 };
+  if (isGang(run)) return isPaused ? { ready: 0, hold: { type: 'task-limit' } } : { ready: total };
   const limit = Math.min(set.indexes.maxActive ?? MAX_LIVE_INDEXES, MAX_LIVE_INDEXES);
-  if (active >= limit) return held({ type: 'array-limit', limit });
-  const retries = [...set.waiting.values()].filter((member) => backoffLeftMs(member, now) === 0);
+  if (active >= limit) return { ready: 0, hold: { type: 'array-limit', limit } };
+  const delays = Array.from(set.delayed.values(), (member) => backoffLeftMs(member, now)).filter((ms) => ms > 0);
   const fresh = isPaused ? 0 : Math.min(countFreshMembers(run, set), MAX_LIVE_INDEXES - set.live.size);
-  const count = Math.min(retries.length + fresh, limit - active);
-  if (count > 0) return { count: Math.min(count, Math.max(0, MAX_STARTING_INDEXES - set.starting.size)), retries };
-  if (set.waiting.size === 0) return held({ type: 'task-limit' });
-  const until = Math.min(...Array.from(set.waiting.values(), ({ notBefore = now }) => notBefore));
-  return held({ type: 'backoff', until });
-}
-
-function held(hold: RunHold | undefined): StartableMembers {
-  return { count: 0, retries: [], hold };
+  const count = Math.min(set.waiting.size - delays.length + fresh, limit - active);
+  if (count > 0) return { ready: Math.min(count, Math.max(0, MAX_STARTING_INDEXES - set.starting.size)) };
+  const until = now + Math.min(...delays);
+  return { ready: 0, hold: delays.length === 0 ? { type: 'task-limit' } : { type: 'backoff', until } };
 }
 
 /** Returns up to `limit` of the startable members, lowest index first. */
-export function listStartableMembers(run: Run, set: MemberSet, startable: StartableMembers, limit: number): Run[] {
-  const count = isGang(run) ? startable.count : Math.min(startable.count, limit);
-  const members = startable.retries.toSorted((a, b) => (a.index ?? 0) - (b.index ?? 0)).slice(0, count);
+export function listStartableMembers(run: Run, table: MemberTable, now: number, limit: number): Run[] {
+  const set = table.find(run.id);
+  if (set === undefined) return [];
+  const count = Math.min(countStartableMembers(run, table, now).ready, limit);
+  const retries = [...set.waiting.values()].filter((member) => backoffLeftMs(member, now) === 0);
+  const members = retries.sort((a, b) => (a.index ?? 0) - (b.index ?? 0)).slice(0, count);
   const stopped = stoppedIndexesOf(run, set);
   for (let position = set.created; members.length < count; position++)
     if (!stopped.has(set.indexes.at(position))) members.push(newMember(run, set.indexes.at(position)));

@@ -18,6 +18,8 @@ export class MemberSet {
   readonly live = new Map<number, Run>();
   /** The live members that have no task, by index. */
   readonly waiting = new Map<number, Run>();
+  /** The waiting members with a backoff, which may have expired, by index. */
+  readonly delayed = new Map<number, Run>();
   /** The indexes of the members between ACCEPT and TASK_RUNNING. */
   readonly starting = new Set<number>();
   /** The ended members that are in no page yet, by index. */
@@ -46,6 +48,8 @@ export class MemberSet {
     const { index = 0, state } = member;
     if (state === 'waiting') this.waiting.set(index, member);
     else this.waiting.delete(index);
+    if (member.notBefore === undefined) this.delayed.delete(index);
+    else this.delayed.set(index, member);
     if (state === 'starting') this.starting.add(index);
     else this.starting.delete(index);
     if (isRunFinished(member)) {

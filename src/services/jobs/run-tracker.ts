@@ -22,20 +22,12 @@ import type { TaskToReconcile } from '../core/protocol/protocol.js';
 import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand } from '../placement/placement.js';
 import { INTERACTIVE_LEASE_MS } from '../spec/job-spec.js';
-import { AccountLimiter } from './account-limiter.js';
 import type { JobTable } from './job-table.js';
-import {
-  applyMemberChange,
-  concludeRun,
-  findStartableMembers,
-  listStartableMembers,
-  mustStopMembers,
-  newMember,
-  type StartableMembers,
-} from './member-rules.js';
+import { applyMemberChange, concludeRun, listStartableMembers, mustStopMembers, newMember } from './member-rules.js';
 import { endTask, isGang, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
 import { appSpecOf, buildRunPlacementDemand } from './run-demand.js';
+import { RunLimiter } from './run-limiter.js';
 import { stoppedIndexesOf } from './stopped-indexes.js';
 
 /** How long a task may be unreachable before its attempt fails. */
@@ -50,7 +42,7 @@ export function withRunLimits(run: Run, { runLimits }: JobSchedulerContext): Run
 }
 
 export class RunTracker {
-  readonly limiter: AccountLimiter;
+  readonly limiter: RunLimiter;
   readonly #table: JobTable;
   readonly #clockSteps: ClockStepDetector | undefined;
   readonly #alarms = new Timers<string>();
@@ -66,15 +58,13 @@ export class RunTracker {
    * leases.
    */
   readonly #renewed = new Map<string, number>();
-  /** The members that the queue was last told may start, by run id. */
-  readonly #startable = new Map<string, StartableMembers>();
   /** The placements of a job's tasks, cached until one of its runs or members changes. */
   readonly #placements = new Map<string, readonly InstancePlacement[]>();
 
   constructor(table: JobTable, clockSteps: ClockStepDetector | undefined) {
     this.#clockSteps = clockSteps;
     this.#table = table;
-    this.limiter = new AccountLimiter(table.queue);
+    this.limiter = new RunLimiter(table);
   }
 
   get launching(): number {
@@ -220,10 +210,9 @@ export class RunTracker {
   }
 
   /** Returns the demand of a ready run: up to `limit` indexes of an array, or all members of a gang. */
-  demandOf(run: Run, limit: number): PlacementDemand {
+  demandOf(run: Run, limit: number, now: number): PlacementDemand {
     const table = this.#table;
-    const startable = this.#startable.get(run.id);
-    const units = startable === undefined ? [run] : listStartableMembers(run, table.members.of(run), startable, limit);
+    const units = run.members === undefined ? [run] : listStartableMembers(run, table.members, now, limit);
     const placed = hasCountedConstraints(run.spec.run.constraints) ? this.#placementsOf(run.jobId) : [];
     return buildRunPlacementDemand(run, table.jobs.get(run.jobId)?.version ?? '', placed, units);
   }
@@ -445,22 +434,8 @@ export class RunTracker {
 
   /** Reports to the queue how many of the run's tasks are live, and how many may start now. */
   #updateQueue(run: Run, host: JobSchedulerContext): void {
-    const { members } = this.#table;
-    const { limiter } = this;
-    this.#startable.delete(run.id);
-    if (isRunFinished(run)) {
-      limiter.delete(run);
-      return;
-    }
-    const live = run.members?.active ?? Number(run.place !== undefined);
-    const hold = hasWaitingTask(run) ? this.#findHold(run, host) : undefined;
-    if (hold !== undefined || !hasWaitingTask(run)) limiter.update(run, { ready: 0, live, hold }, host);
-    else if (run.members === undefined) limiter.update(run, { ready: 1, live }, host);
-    else {
-      const startable = findStartableMembers(run, members.of(run), members.limit.isPaused(run), host.now.unixMs);
-      this.#startable.set(run.id, startable);
-      limiter.update(run, { ready: startable.count, live, hold: startable.hold }, host);
-    }
+    if (isRunFinished(run)) this.limiter.delete(run);
+    else this.limiter.update(run, hasWaitingTask(run) ? this.#findHold(run, host) : undefined, host);
   }
 
   #findHold(run: Run, host: JobSchedulerContext): RunHold | undefined {

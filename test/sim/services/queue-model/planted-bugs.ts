@@ -48,7 +48,7 @@ export const QUEUE_BUGS: readonly QueueBug[] = [
     },
   },
   {
-    ...bug('running tasks do not count for their account', '../jobs/account-limiter.ts', 'counts.live * milli', '0'),
+    ...bug('running tasks do not count for their account', '../jobs/run-limiter.ts', 'counts.live * milli', '0'),
     invariant: 'limits',
     scenario: { policy: { ...policy, accountLimit: { cpus: 2 } }, steps: [submit(0, { indexes: 3 })] },
   },

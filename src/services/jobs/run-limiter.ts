@@ -1,19 +1,21 @@
 /**
- * Enforces account limits between the run tracker and the queue. An account's limits are allocated to its runs by
- * priority and age, and the queue sees only the admitted tasks. No placement pass, plan or claim can therefore exceed a
- * limit, and a run that is waiting at its limit delays no other account.
+ * Decides how many of a run's waiting tasks the queue sees, by its array's `%N`, its share of the member records and its
+ * account's limits. No placement pass, plan or claim can therefore exceed one of them, and a run that waits at a limit
+ * delays no other account. An account's limits go to its runs by priority and age.
  *
  * A run that could not start even with the whole limit is *blocked*. It is admitted last, from the remaining budget.
  */
 import { toMilli } from '../../offers/resources/resource-value.js';
-import type { Run } from '../api/records/jobs.js';
+import { hasWaitingTask, type Run } from '../api/records/jobs.js';
 import type { RunHold, WaitReason } from '../api/records/queues.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import { type ClusterCapacity, SCALAR_NAMES } from '../placement/capacity.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
 import { priorityOf } from '../spec/priority.js';
+import type { JobTable } from './job-table.js';
+import { countStartableMembers } from './member-rules.js';
 import { appSpecOf } from './run-demand.js';
-import type { RunCounts, RunQueue } from './run-queue.js';
+import type { RunCounts } from './run-queue.js';
 
 /** One account's limit of one resource in one role. */
 interface Budget {
@@ -48,14 +50,14 @@ interface Account {
 /** How often obstacles are checked in an unchanged cluster, because maintenance windows come closer. */
 const RECHECK_MS = 60_000;
 
-export class AccountLimiter {
+export class RunLimiter {
   readonly #accounts = new Map<string | undefined, Account>();
   readonly #changed = new Set<Account>();
   #capacity: ClusterCapacity | undefined;
   #recheckAt = 0;
   #refusals = 0;
 
-  constructor(private readonly queue: Pick<RunQueue, 'delete' | 'update'>) {}
+  constructor(private readonly table: JobTable) {}
 
   get hasWork(): boolean {
     return this.#changed.size > 0;
@@ -67,11 +69,16 @@ export class AccountLimiter {
     this.#changed.clear();
   }
 
-  update(run: Run, counts: RunCounts, host: JobSchedulerContext): void {
+  /** Records a change of an active run. `hold` is a reason other than a limit for which its tasks cannot start. */
+  update(run: Run, hold: RunHold | undefined, host: JobSchedulerContext): void {
+    const live = run.members?.active ?? Number(run.place !== undefined);
+    const ready = Number(hold === undefined && hasWaitingTask(run));
+    const ofMembers = ready > 0 && run.members && countStartableMembers(run, this.table.members, host.now.unixMs);
+    const counts = { live, ready, hold, ...ofMembers };
     const needs = this.#needsOf(run, host);
     const account = this.#accounts.get(run.account);
     if (needs.length === 0 || account === undefined) {
-      this.queue.update(run, counts, host);
+      this.table.queue.update(run, counts, host);
       return;
     }
     const before = account.entries.get(run.id);
@@ -96,7 +103,7 @@ export class AccountLimiter {
   }
 
   delete(run: Run): void {
-    this.queue.delete(run.id);
+    this.table.queue.delete(run.id);
     const account = this.#accounts.get(run.account);
     if (account?.entries.delete(run.id) === true) this.#changed.add(account);
     if (account?.entries.size === 0) this.#accounts.delete(run.account);
@@ -148,7 +155,7 @@ export class AccountLimiter {
   }
 
   #publish({ admitted, counts, hold, run }: Entry, host: JobSchedulerContext): void {
-    this.queue.update(run, counts.ready === 0 ? counts : { ...counts, ready: admitted, hold }, host);
+    this.table.queue.update(run, counts.ready === 0 ? counts : { ...counts, ready: admitted, hold }, host);
   }
 
   #needsOf({ account: name, spec: { run } }: Run, host: JobSchedulerContext): Entry['needs'] {
