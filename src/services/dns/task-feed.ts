@@ -8,7 +8,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pause } from '../../base/system/pause.js';
 import { appIdFromInstanceId, parseTaskId } from '../api/records/instance-id.js';
 import type { Run } from '../api/records/jobs.js';
-import { formatMemberId, jobIdFromRunId, splitMemberId } from '../api/records/run-id.js';
+import { formatMemberId, splitMemberId } from '../api/records/run-id.js';
 import type { PublishedEvent } from '../core/protocol/protocol.js';
 import { unitsOf } from '../jobs/run.js';
 import type { ActiveScheduler } from '../shell/services.js';
@@ -132,10 +132,7 @@ function readInstance({ view }: ActiveScheduler, key: string, owners: NameOwners
 
 function readRun({ jobs }: ActiveScheduler, key: string, owners: NameOwners): DnsTaskChange {
   const { index, runId } = splitMemberId(key);
-  const run =
-    index === undefined
-      ? jobs.runsOf(jobIdFromRunId(key)).find(({ id }) => id === key)
-      : jobs.activeMembersOf(runId).get(index);
+  const run = index === undefined ? jobs.findRun(key) : jobs.activeMembersOf(runId).get(index);
   return run?.state === 'running' && !owners.refresh().has(run.jobId) ? dnsChangeOfRun(run) : { key };
 }
 

@@ -20,6 +20,9 @@ import type { RunCounts } from './run-queue.js';
 /** One account's limit of one resource in one role. */
 interface Budget {
   readonly hold: Extract<RunHold, { readonly type: 'account-limit' }>;
+  /** The number of runs that need it, and the amount that their live tasks use. */
+  runs: number;
+  usedMilli: number;
   leftMilli: number;
 }
 
@@ -42,9 +45,13 @@ interface Entry {
 interface Account {
   readonly entries: Map<string, Entry>;
   readonly budgets: Map<string, Budget>;
-  /** The entries in admission order. Deleted ones remain until the account's limits are next divided among its runs. */
-  line: Entry[];
+  /** The entries in admission order. */
+  readonly line: Entry[];
   isSorted?: boolean;
+  /** The entries that have admitted tasks or have changed. All others wait at a limit, or have no ready task. */
+  readonly open: Set<Entry>;
+  /** A budget that all entries need, if the last division used it up. */
+  exhausted?: Budget | undefined;
 }
 
 /** How often obstacles are checked in an unchanged cluster, because maintenance windows come closer. */
@@ -85,19 +92,17 @@ export class RunLimiter {
     const entry: Entry = before ?? { run, counts, needs, admitted: 0 };
     const launched = Math.max(0, counts.live - entry.counts.live);
     const mayMove = run.spec !== before?.run.spec || (launched > 0 && entry.refusal !== undefined);
-    Object.assign(entry, {
-      run,
-      counts,
-      needs,
-      admitted: Math.max(0, Math.min(entry.admitted - launched, counts.ready)),
-    });
+    const admitted = Math.max(0, Math.min(entry.admitted - launched, counts.ready));
+    if (before !== undefined) charge(before, -1);
+    charge(Object.assign(entry, { run, counts, needs, admitted }), 1);
     if (mayMove) {
       entry.obstacle = findObstacle(entry, host);
       entry.refusal = undefined;
-      account.isSorted = false;
+      account.isSorted &&= before === undefined && compareEntries(account.line.at(-1) ?? entry, entry) <= 0;
     }
     if (before === undefined) account.line.push(entry);
     account.entries.set(run.id, entry);
+    account.open.add(entry);
     this.#changed.add(account);
     this.#publish(entry, host);
   }
@@ -105,8 +110,14 @@ export class RunLimiter {
   delete(run: Run): void {
     this.table.queue.delete(run.id);
     const account = this.#accounts.get(run.account);
-    if (account?.entries.delete(run.id) === true) this.#changed.add(account);
-    if (account?.entries.size === 0) this.#accounts.delete(run.account);
+    const entry = account?.entries.get(run.id);
+    if (account === undefined || entry === undefined) return;
+    charge(entry, -1);
+    account.entries.delete(run.id);
+    account.open.delete(entry);
+    account.line.splice(account.line.indexOf(entry), 1);
+    this.#changed.add(account);
+    if (account.entries.size === 0) this.#accounts.delete(run.account);
   }
 
   /**
@@ -138,20 +149,30 @@ export class RunLimiter {
   }
 
   #divide(account: Account, host: JobSchedulerContext): void {
-    const { budgets, entries, line } = account;
-    if (line.length > entries.size) account.line = line.filter((entry) => entries.get(entry.run.id) === entry);
+    const { budgets, line, open } = account;
+    const wasExhausted = account.isSorted === true && account.exhausted;
     // The entries are almost sorted already, so sorting takes about linear time.
-    if (account.isSorted !== true) account.line.sort(compareEntries);
+    if (account.isSorted !== true) line.sort(compareEntries);
     account.isSorted = true;
-    for (const budget of budgets.values()) budget.leftMilli = toMilli(budget.hold.limit);
-    for (const { counts, needs } of entries.values())
-      for (const { budget, milli } of needs) budget.leftMilli -= counts.live * milli;
-    for (const entry of account.line) {
-      if (entry.counts.ready === 0) continue;
+    for (const budget of budgets.values()) budget.leftMilli = toMilli(budget.hold.limit) - budget.usedMilli;
+    const common = [...budgets.values()].filter(({ runs }) => runs === line.length);
+    const undecided = new Set(open);
+    open.clear();
+    const decide = (entry: Entry) => {
       const { admitted, hold } = entry;
+      undecided.delete(entry);
       admit(entry);
+      if (entry.admitted > 0) open.add(entry);
       if (entry.admitted !== admitted || entry.hold !== hold) this.#publish(entry, host);
+    };
+    for (const entry of line) {
+      if (entry.counts.ready === 0) continue;
+      decide(entry);
+      account.exhausted = common.find(({ leftMilli }) => leftMilli <= 0);
+      // The rest of the line keeps waiting at the same limit.
+      if (account.exhausted === wasExhausted && wasExhausted) break;
     }
+    for (const entry of undecided) if (entry.counts.ready > 0) decide(entry);
   }
 
   #publish({ admitted, counts, hold, run }: Entry, host: JobSchedulerContext): void {
@@ -163,10 +184,17 @@ export class RunLimiter {
       SCALAR_NAMES.flatMap((resource) => {
         const [limit, milli] = [account_limit?.[resource]?.value, toMilli(run[resource])];
         if (limit === undefined || milli === 0) return [];
-        const account: Account = this.#accounts.get(name) ?? { entries: new Map(), budgets: new Map(), line: [] };
+        const account: Account = this.#accounts.get(name) ?? {
+          entries: new Map(),
+          budgets: new Map(),
+          line: [],
+          open: new Set(),
+        };
         const key = `${role} ${resource}`;
         const budget = account.budgets.get(key) ?? {
           hold: { type: 'account-limit', role, resource, limit },
+          runs: 0,
+          usedMilli: 0,
           leftMilli: 0,
         };
         this.#accounts.set(name, account);
@@ -174,6 +202,13 @@ export class RunLimiter {
         return { budget, milli };
       }),
     );
+  }
+}
+
+function charge({ counts, needs }: Entry, sign: 1 | -1): void {
+  for (const { budget, milli } of needs) {
+    budget.runs += sign;
+    budget.usedMilli += sign * counts.live * milli;
   }
 }
 
