@@ -178,6 +178,14 @@ it("serves a guarantee first, with a minimum beyond it, and leaves the headroom 
   ]);
 });
 
+it('tests a standing request against a new agent in the slot of one that it has rejected', () => {
+  const cluster = new Cluster(1);
+  expect(cluster.ask({ excludedAgentIds: ['n0'] })).toEqual([]);
+  cluster.allocator.removeAgent('n0');
+  cluster.allocator.addAgent(agent('new', SIZE));
+  expect(cluster.run()).toMatchObject([{ agentId: 'new' }]);
+});
+
 it('counts lent resources towards the minimum', () => {
   const cluster = new Cluster(1);
   cluster.setQuota('c', 'guarantees', 6);
