@@ -1,5 +1,5 @@
 /** Plans examine a bounded part of a large cluster, and the loads that they read equal a recount. */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import type { App } from '../../../src/services/api/records/apps.js';
 import type { Instance } from '../../../src/services/api/records/instances.js';
@@ -78,6 +78,17 @@ it('starts a gang on the only agents of a large cluster that become free', { tim
   for (const id of sim.tasksOf('short')) sim.finish(id);
   sim.advance(3_000);
   expect(sim.tasksOf('gang')).toHaveLength(3);
+});
+
+it('does not list the agents that are too small among the exclusions of a claim', () => {
+  const sim = new MasterSimulation([1, 4, 4]);
+  const run = { cpus: 4, constraints: [['hostname', 'UNLIKE', 'n2']] } as const;
+  sim.submit('busy', run);
+  const step = vi.spyOn(sim.world.core, 'step');
+  sim.submit('next', run);
+  sim.advance(6_000);
+  const claim = step.mock.results.flatMap(({ value }) => value).find(({ kind }) => kind === 'claim');
+  expect(claim.request.excluded_agents).toEqual([{ value: sim.master.harness.agents[2]?.id }]);
 });
 
 it('keeps the load of each agent equal to a recount of instances and kept places', () => {

@@ -251,5 +251,6 @@ export function leavesReserve({ amounts }: ResourceProfile, agent: SchedulerAgen
 }
 
 function sizeOf({ total }: SchedulerAgent): ScalarMilliAmounts {
-  return buildTaskSize((name) => toMilli(total?.[name] ?? 0));
+  const { cpus = 0, disk = 0, gpus = 0, mem = 0 } = total ?? {};
+  return { cpus: toMilli(cpus), mem: toMilli(mem), disk: toMilli(disk), gpus: toMilli(gpus) };
 }

@@ -31,7 +31,7 @@ const CONFIRM_MS = 1_000;
  */
 const REVIEW_MS = 250;
 /** The cost, in the unit of `AgentLoads.cost`, after which a review pauses for `REVIEW_MS` before the next role. */
-const REVIEW_COST = 10_000;
+const REVIEW_COST = 4_000;
 /** How long work whose claim cannot be served is skipped. The longer time applies if a retry would undo progress. */
 const SKIP_MS = { min: 30_000, max: 600_000 };
 /** A claim gives up agents whose free resources it has not used for this long. */

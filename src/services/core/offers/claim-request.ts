@@ -6,7 +6,7 @@ import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
 import type { ClaimProgress, WaitReason } from '../../api/records/queues.js';
-import { positionsIn, selectFrom } from '../../placement/backfill/planner.js';
+import { selectFrom } from '../../placement/backfill/planner.js';
 import type { Pins } from '../../placement/backfill/slot-guard.js';
 import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import { constraintFieldsOf, countedConstraintsOf } from '../../placement/counted-constraints.js';
@@ -89,8 +89,10 @@ export function buildClaimRequest(
   const count = nodes ?? (isCoupled(candidate) ? 1 : Math.min(candidate.countWaiting(), slots, maxCount));
   // The master skips the other agents itself. Listing them could crowd out the exclusions that matter.
   const { cpus, gpus, mem } = buildTaskSize((name) => fromMilli(profile.amounts[name] - 1));
-  const largeEnough = capacity.agents.filter(
-    ({ total }) => total && total.gpus > gpus && total.cpus > cpus && total.mem > mem,
+  const largeEnough = filterOnce(
+    capacity.agents,
+    `holds ${cpus} ${mem} ${gpus}`,
+    ({ total }) => total !== undefined && total.gpus > gpus && total.cpus > cpus && total.mem > mem,
   );
   return {
     name: id.slice(0, CLAIM_LIMITS.nameChars),
@@ -106,7 +108,7 @@ export function buildClaimRequest(
     one_per_agent: onePerAgent,
     // The highest priorities matter most, because they protect tasks from this claim.
     task_priorities: priorities.toSorted((a, b) => b.priority - a.priority).slice(0, CLAIM_LIMITS.taskPriorities),
-    ...restrictTo(positionsIn(agents), largeEnough, [...fixed, ...home]),
+    ...excludeAgents(withoutAgents(largeEnough, agents), [...fixed, ...home]),
   };
 }
 
@@ -114,8 +116,12 @@ function allowedAgents(demand: PlacementDemand, agents: readonly SchedulerAgent[
   const { avoidedAgents, pinned, spec } = demand;
   if (pinned !== undefined) return selectFrom(agents, pinned.keys());
   const others = spec.constraints.filter((one) => !isAgentOnlyConstraint(one));
+  // Spreading only requires an agent to have the field.
   if (!avoidedAgents?.size && others.every(([, operator, value]) => operator === 'GROUP_BY' && !value))
-    return others.reduce((left, [field]) => withField(left, field), agents);
+    return others.reduce(
+      (left, [field]) => filterOnce(left, `has ${field}`, (agent) => agentConstraintValue(agent, field) !== undefined),
+      agents,
+    );
   const counted = countedConstraintsOf(demand);
   const fields = constraintFieldsOf(spec.constraints);
   return agents.filter(
@@ -123,18 +129,31 @@ function allowedAgents(demand: PlacementDemand, agents: readonly SchedulerAgent[
   );
 }
 
-const byField = new WeakMap<readonly SchedulerAgent[], Map<string, readonly SchedulerAgent[]>>();
+type Pool = readonly SchedulerAgent[];
+const MAX_CACHED_FILTERS = 50;
+const filtered = new WeakMap<Pool, Map<string, Pool>>();
 
-/** Returns the agents that have a value for the field, which is all that spreading requires of an agent. */
-function withField(pool: readonly SchedulerAgent[], field: string): readonly SchedulerAgent[] {
-  const known = getOrInsert(byField, pool, () => new Map());
-  return getOrInsert(known, field, () => filterPool(pool, (agent) => agentConstraintValue(agent, field) !== undefined));
+/** Filters a pool once for each `key`. Returns the pool itself if all agents pass, so that its caches stay in use. */
+function filterOnce(pool: Pool, key: string, passes: (agent: SchedulerAgent) => boolean): Pool {
+  const known = getOrInsert(filtered, pool, () => new Map());
+  return getOrInsert(known, key, () => {
+    if (known.size >= MAX_CACHED_FILTERS) known.clear();
+    const left = pool.filter(passes);
+    return left.length === pool.length ? pool : left;
+  });
 }
 
-/** Like `filter`, but returns the pool itself if all agents pass, so that what is cached for it stays valid. */
-export function filterPool(pool: readonly SchedulerAgent[], passes: (agent: SchedulerAgent) => boolean) {
-  const left = pool.filter(passes);
-  return left.length === pool.length ? pool : left;
+/** Removes agents from a pool. If they are in the pool's order, this only compares references, which is far faster. */
+export function withoutAgents(pool: Pool, removed: Pool): Pool {
+  if (removed.length === 0) return pool;
+  let next = 0;
+  const left: SchedulerAgent[] = [];
+  for (const agent of pool)
+    if (agent === removed[next]) next++;
+    else left.push(agent);
+  if (next === removed.length) return left;
+  const ids = new Set(removed.map(({ id }) => id));
+  return left.filter(({ id }) => !ids.has(id));
 }
 
 function pieceOf({ amounts, anyPorts, namedPorts, volumes }: ResourceProfile): mesos.Resource[] {
@@ -163,10 +182,9 @@ export function selectorOf(field: string): scheduler.AttributeConstraint_Selecto
     : { attribute_name: field };
 }
 
-/** Restricts a claim to the `allowed` agents. The agents that fail a condition other than an equality are listed. */
-function restrictTo(
-  allowed: ReadonlyMap<string, unknown>,
-  all: readonly SchedulerAgent[],
+/** Keeps a claim off the `forbidden` agents. Those that fail a condition other than an equality are listed. */
+function excludeAgents(
+  forbidden: Pool,
   fixed: readonly Constraint[],
 ): Pick<ClaimRequest, 'constraints' | 'excluded_agents'> {
   const equalities = listEqualities(fixed);
@@ -178,7 +196,7 @@ function restrictTo(
   const passes = (agent: SchedulerAgent, [field, , value]: Constraint) =>
     agentConstraintValue(agent, field) === value ||
     agent.attributes.some(({ name, type }) => name === field && type !== 'TEXT');
-  const excluded = all.filter((agent) => !allowed.has(agent.id) && equalities.every((one) => passes(agent, one)));
+  const excluded = forbidden.filter((agent) => equalities.every((one) => passes(agent, one)));
   return {
     constraints: equalities.length === 0 ? undefined : { groups: [{ attribute_constraints }] },
     excluded_agents: excluded.slice(0, CLAIM_LIMITS.excludedAgents).map(({ id }) => ({ value: id })),

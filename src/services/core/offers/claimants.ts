@@ -1,6 +1,6 @@
 /** Chooses the agents that waiting work claims, so that its claim follows the plan and the role's quota limits. */
 
-import type { Slot } from '../../placement/backfill/planner.js';
+import { hasGpus, type Slot, selectFrom } from '../../placement/backfill/planner.js';
 import type { Need, RoleLimits } from '../../placement/backfill/role-limits.js';
 import type { Pins } from '../../placement/backfill/slot-guard.js';
 import { isKnownTime } from '../../placement/backfill/timeline.js';
@@ -8,13 +8,11 @@ import { isAgentLeaving } from '../../placement/open-offer.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
-import { filterPool, narrowAgents } from './claim-request.js';
+import { narrowAgents, withoutAgents } from './claim-request.js';
 import type { PlanManager } from './plan-manager.js';
 
 /** How long a refusal may outlast its cause: two repeated calls, since each response describes the previous call. */
 const STALE_REFUSAL_MS = 12_000;
-/** How many agents are filtered in the time that reading the tasks of one takes. */
-const FILTERED_PER_READ = 8;
 
 /** Work that should have a claim, and the agents that it may claim. */
 export interface Claimant {
@@ -38,26 +36,28 @@ export function toClaimant(
   pool: readonly SchedulerAgent[],
   claim: { readonly pins?: Pins; readonly unusableAgents: ReadonlySet<string> } | undefined,
 ): Claimant {
-  const { role, uninterruptedMs } = candidate.profile;
+  const { profile } = candidate;
+  const { role, uninterruptedMs } = profile;
   const { preferred = [], taken, waitMs = 0 } = byRole.get(role)?.adviseClaim(candidate) ?? {};
   const isPinned = ({ id }: SchedulerAgent) => (claim?.pins?.get(id) ?? 0) > 0;
-  const usable = filterPool(
-    pool,
-    (agent) =>
-      !isAgentLeaving(agent, context.now.unixMs + (isPinned(agent) ? 0 : waitMs), uninterruptedMs) &&
-      claim?.unusableAgents.has(agent.id) !== true,
-  );
-  const left = filterPool(
-    usable,
-    (agent) => isPinned(agent) || (taken?.has(agent.id) !== true && !loads.isKeptForGpus(context, candidate, agent)),
-  );
-  loads.cost += pool.length / FILTERED_PER_READ;
-  return {
-    candidate,
-    preferred,
-    agents: narrowAgents(context, candidate, left),
-    isConfined: left.length < usable.length,
-  };
+  const isUsable = (agent: SchedulerAgent) =>
+    !isAgentLeaving(agent, context.now.unixMs + (isPinned(agent) ? 0 : waitMs), uninterruptedMs) &&
+    claim?.unusableAgents.has(agent.id) !== true;
+  const withGpus = profile.sparesGpus ? context.capacity.ofSizes(profile, 'with GPUs', hasGpus).connected : [];
+  const reservedIds = [
+    ...(taken ?? []),
+    ...withGpus.filter((agent) => loads.isKeptForGpus(context, candidate, agent)).map(({ id }) => id),
+  ];
+  const leaving = context.capacity.of(profile).withMaintenance.filter((agent) => !isUsable(agent));
+  const excluded = selectFrom(pool, [
+    ...reservedIds,
+    ...leaving.map(({ id }) => id),
+    ...(claim?.unusableAgents ?? []),
+  ]).filter((agent) => !isUsable(agent) || !isPinned(agent));
+  const left = withoutAgents(pool, excluded);
+  const agents = narrowAgents(context, candidate, left);
+  if (agents !== left) loads.cost += agents.length;
+  return { candidate, preferred, agents, isConfined: excluded.some(isUsable) };
 }
 
 export function listSteeringClaimants(

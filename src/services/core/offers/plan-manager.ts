@@ -8,7 +8,7 @@ import { type Offered, RolePlan } from './role-plan.js';
 /** The token bucket of all plans. The unit is the planner's examination of one agent. */
 const BUDGET = { perMs: 120, burstMs: 2_000 };
 /** The cost after which the plans of further roles wait for the next step. */
-const STEP_COST = 50_000;
+const STEP_COST = 30_000;
 /** The cost of reading one task, agent or group, in the unit of `BUDGET`. */
 const READ_COST = 8;
 

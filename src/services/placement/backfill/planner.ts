@@ -268,7 +268,7 @@ class Rivals {
 const indexes = new WeakMap<Work['agents'], ReadonlyMap<string, number>>();
 
 /** Returns the position of each agent in the pool, by id. */
-export function positionsIn(pool: Work['agents']): ReadonlyMap<string, number> {
+function positionsIn(pool: Work['agents']): ReadonlyMap<string, number> {
   return getOrInsert(indexes, pool, () => pool.reduce((all, { id }, i) => all.set(id, i), new Map<string, number>()));
 }
 
@@ -289,8 +289,8 @@ function findIn(pool: Work['agents'], ids: Iterable<string>, max = Infinity): Sc
 
 /** Returns the pool's agents that have these ids, in the pool's order, without scanning the pool. */
 export function selectFrom(pool: Work['agents'], ids: Iterable<string>): Work['agents'] {
-  const positions = positionsIn(pool);
-  return findIn(pool, ids).sort((a, b) => (positions.get(a.id) ?? 0) - (positions.get(b.id) ?? 0));
+  const positions = Array.from(new Set(ids), (id) => positionsIn(pool).get(id) ?? pool.length);
+  return positions.sort((a, b) => a - b).flatMap((position) => pool[position] ?? []);
 }
 
 export function overlaps(pool: Work['agents'], agents: Work['agents']): boolean {
