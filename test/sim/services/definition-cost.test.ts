@@ -4,6 +4,7 @@ import { seededRandom } from '../../../src/base/random.js';
 import type { App } from '../../../src/services/api/records/apps.js';
 import { AppTable } from '../../../src/services/core/model/app-table.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { createContext } from '../../unit/services/bare-context.js';
 import { JobSimulation } from './job-simulation.js';
 import { appSpec } from './specs.js';
 
@@ -13,7 +14,10 @@ it('lists no apps to accept a new one', () => {
     const spec = appSpec(id, { scope: 'shop', portDefinitions: [{ port: 0, protocol: 'tcp' }] });
     const change = { type: 'apps', apps: [{ id, spec, basedOn: null }], force: false } as const;
     // Call the core directly, because the simulation's own checks list the apps.
-    world.core.step([{ kind: 'request', id: 1, change, by: {} }], { monotonicMs: world.elapsedMs, unixMs: world.unixMs });
+    world.core.step([{ kind: 'request', id: 1, change, by: {} }], {
+      monotonicMs: world.elapsedMs,
+      unixMs: world.unixMs,
+    });
   };
   world.settle();
   define('/first');
@@ -40,4 +44,23 @@ it('keeps the indexes of definitions equal to a recount', () => {
       own.reduce((sum, app) => sum + (app.isDeleting ? 0 : app.spec.instances), 0),
     );
   }
+});
+
+it('reviews the volumes of projects only after an agent event that may concern them', () => {
+  const context = createContext();
+  const agent = { id: 'a', host: 'a', isDraining: false, attributes: [] };
+  context.state.agents.set('a', agent);
+  context.state.projects.set('shop', [] as never);
+  const review = vi.spyOn(context.volumes, 'invalidateDemand');
+  const post = (change: object) =>
+    context.volumes.agentsChanged(context, {
+      kind: 'agents',
+      changed: [{ ...agent, ...change }],
+      gone: [],
+      isWhole: false,
+    });
+  post({ hasPendingOperations: true });
+  expect(review).not.toHaveBeenCalled();
+  post({ isAway: true });
+  expect(review).toHaveBeenCalled();
 });
