@@ -15,11 +15,12 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { ClaimCandidate, ClaimsView } from '../protocol/job-hooks.js';
 import type { ClaimRequest } from '../protocol/protocol.js';
 import type { ClaimHandler, ServicesContext } from '../step/context.js';
+import { type Claim, createClaim, hasProgressToLose, relevantStatusOf, statusForPlanOf } from './claim.js';
 import { buildClaimRequest, type ClaimFacts, claimStateOf, factsOf, pinsIn, waitReasonOf } from './claim-request.js';
-import { type Claimant, LimitWait, listSteeringClaimants, toClaimant, withSteering } from './claimants.js';
+import { type Claimant, listSteeringClaimants, toClaimant, withSteering } from './claimants.js';
 import { listAppClaimCandidates, listAppTaskPriorities } from './demand.js';
 import type { PlanManager } from './plan-manager.js';
-import { countAllowedTasks, nextThrottle, type RunThrottle } from './run-throttle.js';
+import { countAllowedTasks, nextThrottle } from './run-throttle.js';
 
 /** How long work other than a gang waits before it claims. */
 const CLAIM_AFTER_MS = 5_000;
@@ -38,41 +39,6 @@ const SKIP_MS = { min: 30_000, max: 600_000 };
 const UNUSED_MS = 15_000;
 /** How long after a reconnection the runs behind a gang may be held back. It includes the time for agents to re-register. */
 const RECOVERY_MS = 15_000;
-
-interface Claim {
-  readonly id: number;
-  position: number;
-  isConfined: boolean;
-  /** The choice of agents in the last call, unless that call was early and may have reused an older choice. */
-  claimant?: Claimant | undefined;
-  candidate: ClaimCandidate;
-  /** The count of the last call; 0 before the first. */
-  count: number;
-  maxCount: number;
-  /**
-   * True if the last call lowered the count to 1. Each response describes the previous call, so a refusal then applies
-   * to the earlier, larger count.
-   */
-  hasShrunk?: boolean;
-  repeatAt: number;
-  /** When the claim was created or last led to a launch, in monotonic ms. */
-  progressAt: number;
-  /** Agents that placement rejects for a reason that a claim cannot express, such as the type of a disk. */
-  readonly unusableAgents: Set<string>;
-  /** False from the exclusion of an unusable agent until a launch, because more tasks would probably be killed in vain. */
-  preempt: boolean;
-  throttle?: RunThrottle | undefined;
-  /** See `Claimant.steersTo`. The empty string means that a launch has used up the claim. */
-  steersTo: string | undefined;
-  readonly limitWait: LimitWait;
-  /** True if a quota limit refuses the claim, and the plan knows until when. */
-  isWaitPlanned?: boolean;
-  readySince?: number | undefined;
-  status?: claims.ClaimStatus | undefined;
-  /** Derived from `status`, because placement reads it for each offer. */
-  pins?: Pins;
-  error?: string | undefined;
-}
 
 /** The waiting apps of each role, in order. */
 type AppsByRole = ReadonlyMap<string, readonly ClaimCandidate[]>;
@@ -578,38 +544,4 @@ function isWaiting({ jobs, options }: ServicesContext, candidate: ClaimCandidate
   const { id, key, spec } = candidate;
   if (candidate.countWaiting() > 0 || options.jobs?.queue.candidateOf(spec.role, key)?.id === id) return true;
   return jobs.queue.findWithoutPosition(id)?.reason.type === 'account-limit';
-}
-
-function createClaim({ candidate, preferred, steersTo }: Claimant, id: number, progressAt: number): Claim {
-  return {
-    id,
-    position: 0,
-    isConfined: false,
-    candidate,
-    count: 0,
-    maxCount: steersTo === undefined ? CLAIM_LIMITS.pieces : preferred.length,
-    preempt: steersTo === undefined,
-    steersTo,
-    limitWait: new LimitWait(),
-    repeatAt: 0,
-    progressAt,
-    unusableAgents: new Set(),
-  };
-}
-
-function hasProgressToLose({ status, throttle }: Claim): boolean {
-  return throttle !== undefined || status?.state === 'HOLDING' || status?.reason === 'ABOVE_FAIR_SHARE';
-}
-
-function statusForPlanOf(claim: Claim): claims.ClaimStatus | undefined {
-  return claim.isWaitPlanned === true ? undefined : relevantStatusOf(claim);
-}
-
-/**
- * Returns the claim's status, if it has one. Omits a refusal that the role's earlier claims or slots may have caused.
- */
-function relevantStatusOf({ isConfined, position, status }: Claim): claims.ClaimStatus | undefined {
-  if (status?.state !== 'WAITING') return status;
-  const lacksAgents = status.reason === 'TOO_LARGE' || status.reason === 'LONG_RUNNING';
-  return (isConfined && lacksAgents) || (position > 0 && status.reason === 'AGENTS_CLAIMED') ? undefined : status;
 }
