@@ -156,7 +156,8 @@ describe('gang placement', () => {
   it('finds the rack that can hold a gang with a CLUSTER constraint', () => {
     const sim = new QueueSimulation([2, 2, 1, 2]);
     sim.submit('train', { nodes: 2, cpus: 2, constraints: [['rack', 'CLUSTER']] });
-    expect(sim.calls[0]?.excluded_agents).toEqual([{ value: 'a1' }, { value: 'a3' }]);
+    // The master skips a3 itself, because it is too small.
+    expect(sim.calls[0]?.excluded_agents).toEqual([{ value: 'a1' }]);
     expect(sim.launched.map(({ agent_id }) => agent_id.value)).toEqual(['a2', 'a4']);
   });
 

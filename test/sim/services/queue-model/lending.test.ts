@@ -8,7 +8,7 @@ it("starts a run on a free agent whose offer is partly lent because of the role'
   const steps = [
     submit(310, { cpus: 8, seconds: 177, limit: 708, nodes: 2, preemptible: true }),
     submit(895, { id: 'j17', cpus: 16, gpus: 8, seconds: 40, limit: 44, indexes: 6 }),
-    submit(935, { cpus: 2, gpus: 2, seconds: 147, limit: 221 }),
+    submit(935, { cpus: 2, gpus: 2, seconds: 147, limit: 221, rack: 0 }),
     submit(939, { cpus: 16, gpus: 8, seconds: 19, limit: 16, rack: 0, preemptible: true }),
     submit(1049, { account: 'cy', cpus: 8, gpus: 4, seconds: 76, limit: 61, quirk: 'typo' }),
   ];
