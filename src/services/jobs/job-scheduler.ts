@@ -29,7 +29,15 @@ import type { JobRequestContext } from './job-requests.js';
 import { checkJobChanges, handleJobRequest } from './job-requests.js';
 import { JobTable } from './job-table.js';
 import type { NewRunOptions } from './run.js';
-import { applyRunStatus, createMissedOrSkippedRun, endTask, newRun, withLateExitStatus } from './run.js';
+import {
+  applyRunStatus,
+  createMissedOrSkippedRun,
+  endTask,
+  isGang,
+  mayRestart,
+  newRun,
+  withLateExitStatus,
+} from './run.js';
 import { RunTracker } from './run-tracker.js';
 import { hasFutureTimes, isServed, resumeSchedule, withNextDueTime, withServedTime } from './served-times.js';
 
@@ -200,6 +208,8 @@ export class JobScheduler implements JobSchedulerHooks {
       if (event.outcome === 'refused')
         this.#tracker.put(endTask(run, { state: 'TASK_DROPPED' }, host.now.unixMs), host);
       else {
+        // A gang's KILL could overtake this ACCEPT, so TASK_GONE would not prove that the member never starts.
+        if (isGang(run) && !mayRestart(run)) this.#tracker.put({ ...run, isSeen: true }, host);
         this.#unconfirmed.add(run.id);
         // The ACCEPT may still be in flight, so use the longest delay.
         this.#round = FIRST_ROUND_AT_MAX_BACKOFF;

@@ -1,11 +1,21 @@
 /** Decides which members of an array or gang may start, and derives the run's state from theirs. Pure; times are Unix ms. */
 import { assertPresent } from '../../base/assert.js';
+import { isFailedLaunch } from '../../wire/task-state.js';
 import type { Run } from '../api/records/jobs.js';
 import { formatMemberId, taskNumberOf } from '../api/records/run-id.js';
 import { formatArrayIndexes } from '../spec/array-indexes.js';
 import type { MemberSet } from './member-set.js';
 import type { MemberTable } from './member-table.js';
-import { endTask, finishRun, hasNeverRun, isGang, placeRun, startTimesOf, withHighestUsage } from './run.js';
+import {
+  endTask,
+  finishRun,
+  hasNeverRun,
+  isGang,
+  mayRestart,
+  placeRun,
+  startTimesOf,
+  withHighestUsage,
+} from './run.js';
 import { backoffLeftMs } from './run-clock.js';
 import type { RunCounts } from './run-queue.js';
 import { countFreshMembers, stoppedIndexesOf } from './stopped-indexes.js';
@@ -104,6 +114,13 @@ function concludeArray(run: Run, set: MemberSet, at: number): Run {
   return finishRun({ ...run, failedIndex: index, exitStatus, cause, message, isAgentLost }, run.ending ?? state, at);
 }
 
+function mayHaveStarted(member: Run): boolean {
+  const { taskEnd: end } = member;
+  return (
+    !end || !(hasNeverRun(member, end) || isFailedLaunch(end) || end.reason === 'REASON_TASK_KILLED_DURING_LAUNCH')
+  );
+}
+
 /** Whether the member's task did not reach its agent, or the agent was lost before it confirmed the task. */
 function isUndelivered(member: Run): boolean {
   const { isAgentLost, isSeen, taskEnd } = member;
@@ -111,12 +128,14 @@ function isUndelivered(member: Run): boolean {
 }
 
 /**
- * Ends the launch of a gang as if the run had had one task: that of the member that caused the end. Invariant: a launch
- * that the cluster did not deliver whole uses up neither an attempt nor any of the timeout, whatever the others did.
+ * Ends the launch of a gang as if the run had had one task: that of the member that caused the end. Invariant: an
+ * incomplete launch is repeated only if the job may restart or no member can have started. It then uses up neither an
+ * attempt nor any of the timeout.
  */
 function concludeGang(run: Run, set: MemberSet, at: number): Run {
   const members = [...set.ended.values()];
-  const undelivered = members.find(isUndelivered);
+  const mayRepeat = mayRestart(run) || !members.some(mayHaveStarted);
+  const undelivered = mayRepeat ? members.find(isUndelivered) : undefined;
   // Prefer an undelivered member, a timeout, a preemption or a drain as the gang's outcome. Other members may fail as a
   // consequence, and be reported first.
   const decisive =
@@ -127,10 +146,11 @@ function concludeGang(run: Run, set: MemberSet, at: number): Run {
     set.ended.get(run.failedIndex ?? -1) ??
     members.find(({ state }) => state !== 'succeeded') ??
     assertPresent(set.ended.get(0), 'a gang must have rank 0');
-  const { cause, exitStatus, index, isSeen, killedAfterGraceSeconds, place, state, taskId } = decisive;
+  const { cause, exitStatus, index, killedAfterGraceSeconds, place, state, taskId } = decisive;
   const taskEnd = assertPresent(decisive.taskEnd, 'an ended gang member must have the end of its task');
   const message = state === 'succeeded' ? decisive.message : `rank ${index}: ${decisive.message ?? taskEnd.state}`;
-  const isExcused = undelivered !== undefined || taskEnd.isExcused;
+  const isSeen = !mayRepeat || decisive.isSeen;
+  const isExcused = mayRepeat && (undelivered !== undefined || taskEnd.isExcused);
   const ending = run.ending ?? (state === 'timed-out' && undelivered === undefined ? state : undefined);
   const failedIndex = run.failedIndex === undefined ? undefined : index;
   const counted = isExcused && ending === undefined ? withoutAttemptStart(run) : run;

@@ -21,10 +21,10 @@ import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { TaskToReconcile } from '../core/protocol/protocol.js';
 import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand } from '../placement/placement.js';
-import { INTERACTIVE_LEASE_MS } from '../spec/job-spec.js';
+import { INTERACTIVE_LEASE_MS, UNLIMITED_WAIT_SECONDS } from '../spec/job-spec.js';
 import type { JobTable } from './job-table.js';
 import { applyMemberChange, concludeRun, listStartableMembers, mustStopMembers, newMember } from './member-rules.js';
-import { endTask, isGang, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
+import { endTask, isGang, mayRestart, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
 import { appSpecOf, buildRunPlacementDemand } from './run-demand.js';
 import { RunLimiter } from './run-limiter.js';
@@ -409,8 +409,10 @@ export class RunTracker {
    */
   #unreachableLeftMs(unit: Run, { connectedForMs, now }: JobSchedulerContext): number {
     const since = this.#unreachable.get(unit.id) ?? Number.POSITIVE_INFINITY;
-    // The rest of a gang must not run on without a member that probably never arrived.
-    const waitMs = isGang(unit) && unit.isSeen !== true ? 0 : UNREACHABLE_MS;
+    // The rest of a gang must not run on without a member that probably never arrived. But the member may be
+    // running, so give it up early only if the gang may start again and has no start deadline to miss.
+    const mayRequeue = mayRestart(unit) && unit.spec.run.maxLaunchDelaySeconds >= UNLIMITED_WAIT_SECONDS;
+    const waitMs = isGang(unit) && mayRequeue && unit.isSeen !== true ? 0 : UNREACHABLE_MS;
     return Math.max(since + waitMs - now.monotonicMs, RECONCILIATION_MS - connectedForMs);
   }
 

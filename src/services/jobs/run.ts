@@ -1,7 +1,7 @@
 /**
  * State transitions of a job run, array index or gang member, as pure functions of its record. Execution is at most once: a task id is stored
  * before its ACCEPT is sent, and a new task is created only if the previous command certainly never started or the job
- * retries failures. The exception is the incomplete launch of a gang (member-rules.ts).
+ * retries failures.
  */
 
 import { backoffMs } from '../../base/backoff.js';
@@ -59,6 +59,11 @@ export function newRun({ spec, ...run }: NewRunOptions): Run {
 /** Whether this is a gang or a member of one. */
 export function isGang({ spec }: Run): boolean {
   return spec.run.nodes !== undefined;
+}
+
+/** Whether the job consents to a second start of its command. */
+export function mayRestart({ spec }: Run): boolean {
+  return spec.run.retries > 0 || spec.run.preemptible === true;
 }
 
 /** Returns the history entry for a due time that was missed or skipped. */

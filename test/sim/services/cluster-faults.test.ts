@@ -49,7 +49,10 @@ describe.each(FAULTS)('an agent that %s', (_, status) => {
     expect((await sim.whyApp('/web')).summary).toContain('Agent n0 is avoided for now');
   });
 
-  it.each([1, 0])('leaves a gang with %i retries running after another rank has started', (retries) => {
+  it.each([
+    [1, 'running'],
+    [0, 'failed'],
+  ])('leaves a gang with %i retries %s after another rank has started', (retries, state) => {
     let broken: number | undefined;
     const { runOf, sim } = clusterWith([1, 1, 1], status, (agent) => {
       broken ??= agent;
@@ -57,7 +60,7 @@ describe.each(FAULTS)('an agent that %s', (_, status) => {
     });
     sim.submit('train', { nodes: 2, retries });
     sim.advance(9_000);
-    expect(runOf('train')).toMatchObject({ state: 'running', attempt: 1 });
+    expect(runOf('train')).toMatchObject({ state, attempt: 1 });
   });
 });
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RunSpec } from '../../../src/services/spec/job-spec.js';
+import { type RunSpec, UNLIMITED_WAIT_SECONDS } from '../../../src/services/spec/job-spec.js';
+import { jobSpec } from './job-simulation.js';
 import { MemberSimulation, PREEMPTED } from './member-simulation.js';
 import type { ServicesSimulationOptions } from './services-simulation.js';
 
@@ -65,7 +66,7 @@ describe('a gang', () => {
   });
 
   it.each([2, 3])('uses no attempt and leaves no task if the scheduler dies before ACCEPT %i', (number) => {
-    const world = startGang({}, crashBeforeAccept(number));
+    const world = startGang({ retries: 1 }, crashBeforeAccept(number));
     expect([world.cluster.launches.size, world.active, world.ends]).toEqual([number - 1, [], ['waiting']]);
     expect([world.wait(2).active, world.newest.attempt]).toEqual([ALL, 1]);
   });
@@ -76,36 +77,60 @@ describe('a gang', () => {
   });
 
   it.each(['refused', 'lost'] as const)('uses no attempt if one ACCEPT is %s', (fate) => {
-    const world = startGang({}, withSecondAccept(fate)).wait(120);
+    const world = startGang({ retries: 1 }, withSecondAccept(fate)).wait(120);
     expect([world.active, world.newest.attempt, world.succeed().ends]).toEqual([ALL, 1, ['succeeded']]);
   });
 
+  it.each(['refused', 'lost'] as const)('fails without retries if one ACCEPT is %s', (fate) => {
+    const world = startGang({}, withSecondAccept(fate)).wait(120);
+    expect([world.active, world.ends]).toEqual([[], ['failed']]);
+  });
+
+  it.each([
+    { retries: 0, maxLaunchDelaySeconds: UNLIMITED_WAIT_SECONDS },
+    { retries: 1, maxLaunchDelaySeconds: 60 },
+  ])('with %o waits for an unreachable agent that has not confirmed its member', (spec) => {
+    const world = new MemberSimulation();
+    world.cluster.addAgent('a2', 100);
+    world.answerTo({ type: 'put-job', spec: jobSpec([], { mem: 0, nodes: 2, cpus: 100, ...spec }) });
+    world.answerTo({ type: 'run-job', jobId: 'report' });
+    world.advance(20);
+    world.cluster.loseAgent('a2', 'unreachable');
+    world.advance(240_000);
+    world.cluster.returnAgent('a2');
+    expect([world.wait(1).succeed().ends, world.cluster.launches.size]).toEqual([['succeeded'], 2]);
+  });
+
   it('uses no attempt if a member fails because another was not delivered', () => {
-    const world = startGang({}, withSecondAccept('lost'));
+    const world = startGang({ retries: 1 }, withSecondAccept('lost'));
     const [launched = -1] = world.active;
     expect([world.exit(launched, 1).wait(120).active, world.newest.attempt]).toEqual([ALL, 1]);
   });
 
   it.each([30, 100])('has its whole timeout of %i s after an incomplete launch', (timeoutSeconds) => {
-    const world = startGang({ timeoutSeconds }, withSecondAccept('lost'));
+    const world = startGang({ timeoutSeconds, preemptible: true }, withSecondAccept('lost'));
     for (let second = 0; second < 120 && world.active.length < ALL.length; second++) world.wait(1);
     expect([world.wait(timeoutSeconds - 2).active, world.wait(3).ends]).toEqual([ALL, ['timed-out']]);
   });
 
-  it.each(['REASON_TASK_KILLED_DURING_LAUNCH', undefined] as const)(
-    'repeats an incomplete launch only after the other members are killed, with reason %s',
-    (reason) => {
+  it.each([
+    [0, 'REASON_TASK_KILLED_DURING_LAUNCH', 'running'],
+    [0, undefined, 'failed'],
+    [1, undefined, 'running'],
+  ] as const)(
+    'with %i retries and a refused ACCEPT waits for a kill with reason %s, and is then %s',
+    (retries, reason, state) => {
       const world = new MemberSimulation(withSecondAccept('refused'));
       world.cluster.addAgent('a2', 100);
       world.cluster.dying = new Set();
-      const [launched = -1] = world.start({ nodes: 2, cpus: 100 }).wait(1).active;
+      const [launched = -1] = world.start({ nodes: 2, cpus: 100, retries }).wait(1).active;
       expect(world.takeOver().wait(120).active).toEqual([launched]);
-      expect(world.end(launched, 'TASK_KILLED', { reason }).wait(120).ends).toEqual(['running']);
+      expect(world.end(launched, 'TASK_KILLED', { reason }).wait(120).ends).toEqual([state]);
     },
   );
 
   it('does not repeat an incomplete launch after a stop', () => {
-    const world = startGang({}, withSecondAccept('lost'));
+    const world = startGang({ retries: 1 }, withSecondAccept('lost'));
     world.answerTo({ type: 'stop-run', jobId: 'report', runId: world.newest.id });
     expect([world.wait(120).active, world.ends]).toEqual([[], ['stopped']]);
   });

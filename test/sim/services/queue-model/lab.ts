@@ -7,6 +7,7 @@ import { ServicesCore } from '../../../../src/services/core/services-core.js';
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
 import { measureOffers } from '../../../../src/services/placement/capacity.js';
 import { matchOffersInTimeSlices } from '../../../../src/services/placement/matching/match-offers.js';
+import { UNLIMITED_WAIT_SECONDS } from '../../../../src/services/spec/job-spec.js';
 import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
 import { failureCauseLabel } from '../../../../src/wire/failure-cause.js';
 import type * as master from '../../../../src/wire/gen/master.js';
@@ -135,7 +136,7 @@ export class Lab {
       retries: job.retries ?? 0,
       timeoutSeconds: limit,
       taskKillGracePeriodSeconds: GRACE_SECONDS,
-      maxLaunchDelaySeconds: 1e9,
+      maxLaunchDelaySeconds: UNLIMITED_WAIT_SECONDS,
     });
     this.#jobs.set(id, job);
     this.world.submitJobChange({ type: 'put-job', spec: { ...spec, id } });

@@ -220,10 +220,12 @@ export class Session {
       return;
     }
     if (first === 'preempted' && !job.preemptible) this.#fail('exactly once', `${nameOf(task)} is not preemptible`);
+    const isIncompleteGang = (first === 'refused' || first === 'undelivered') && job.nodes !== undefined;
+    const mustNotRestart = isIncompleteGang && !job.retries && !job.preemptible;
     const isCharged = (first === 'failed' && job.quirk !== 'typo') || (first === 'interrupted' && !job.preemptible);
     if (isCharged) unit.readyAt = Math.max(unit.readyAt, now + SECONDS.retry);
     if (isCharged) unit.failures++;
-    if (unit.failures > (job.retries ?? 0) || unit.ranFor >= limitOf(job, this.scenario.policy))
+    if (mustNotRestart || unit.failures > (job.retries ?? 0) || unit.ranFor >= limitOf(job, this.scenario.policy))
       unit.state = 'may-fail';
     if (first === 'preempted') unit.ranFor = 0;
     if (first !== 'killed') this.#arrive(run);
