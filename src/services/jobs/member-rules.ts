@@ -150,7 +150,7 @@ function concludeGang(run: Run, set: MemberSet, at: number): Run {
   const taskEnd = assertPresent(decisive.taskEnd, 'an ended gang member must have the end of its task');
   const message = state === 'succeeded' ? decisive.message : `rank ${index}: ${decisive.message ?? taskEnd.state}`;
   const isSeen = !mayRepeat || decisive.isSeen;
-  const isExcused = mayRepeat && (undelivered !== undefined || taskEnd.isExcused);
+  const isExcused = mayRepeat ? undelivered !== undefined || taskEnd.isExcused : undefined;
   const ending = run.ending ?? (state === 'timed-out' && undelivered === undefined ? state : undefined);
   const failedIndex = run.failedIndex === undefined ? undefined : index;
   const counted = isExcused && ending === undefined ? withoutAttemptStart(run) : run;
