@@ -22,6 +22,8 @@ export interface CoreLoopOptions<Event, Effect> {
    * one step.
    */
   readonly burstMs?: number;
+  /** If true, a deadline that has passed extends the burst, instead of waiting a millisecond for the timer. */
+  readonly continuesDueWork?: boolean | undefined;
   /**
    * Returns the time budget in ms for early steps within one tick. An early step runs between two socket reads, as soon
    * as `maxStepEvents` are queued. Its events are then still in the CPU's cache and in V8's young generation, and a
@@ -177,6 +179,7 @@ export class CoreLoop<Event, Effect> {
       do {
         this.#options.perform(core.step(this.#takeBatch(), now));
         now = clock.now();
+        this.#continueDueWork(now.monotonicMs);
       } while (this.#at < this.#burst.length && !isUnderLoad && now.monotonicMs - fromMs < burstMs);
       this.#earlyStepsMs = 0;
       if (this.#isStopped) return;
@@ -188,6 +191,14 @@ export class CoreLoop<Event, Effect> {
     } catch (error) {
       this.fail(error);
     }
+  }
+
+  #continueDueWork(nowMs: number): void {
+    const { continuesDueWork, core } = this.#options;
+    if (continuesDueWork !== true || this.#isStopped || this.#at < this.#burst.length) return;
+    if ((core.nextDeadlineMs() ?? Infinity) > nowMs) return;
+    this.#burst = [...this.#queue.splice(0), ...this.#options.ticks()];
+    this.#at = 0;
   }
 
   #takeBatch(): readonly Event[] {

@@ -61,6 +61,7 @@ export class EventLoop {
       clock: options.clock,
       maxStepEvents: MAX_STEP_EVENTS,
       burstMs: BURST_MS,
+      continuesDueWork: true,
       ticks: () => [{ kind: 'tick' }],
       perform: (effects) => this.#performAll(effects),
       onFatal: (error) => options.onFatal(error),
@@ -85,7 +86,7 @@ export class EventLoop {
   }
 
   #performAll(effects: readonly ServicesEffect[]): void {
-    const { clock, core, records, writer } = this.#options;
+    const { records, writer } = this.#options;
     const changes: RecordChange[] = [];
     const now: ShellEffect[] = [];
     const later: ShellEffect[] = [];
@@ -104,9 +105,6 @@ export class EventLoop {
       writer.write(records.encode(changes), () => this.#perform(later), receipts);
     else this.#perform(later);
     this.#perform(now);
-    // A timer would delay the core's remaining work by a millisecond after each step.
-    if (this.#loop.queueLength === 0 && (core.nextDeadlineMs() ?? Infinity) <= clock.now().monotonicMs)
-      this.#loop.tick();
   }
 
   #perform(effects: readonly ShellEffect[]): void {

@@ -23,6 +23,8 @@ export interface ProberOptions {
 
 const MAX_AT_ONCE = 256;
 const MAX_PER_SECOND = 1_000;
+/** Starting more checks in one event-loop tick would delay offers and requests, each of which needs several ticks. */
+const MAX_PER_TICK = 16;
 /** Maximum delay before a health check first runs. */
 const FIRST_AFTER_MS = 5_000;
 /** A check that starts this much too late triggers a rate-limited warning. */
@@ -102,7 +104,7 @@ export class Prober {
     const nowMs = this.#nowMs;
     this.#allowed = Math.min(MAX_PER_SECOND, this.#allowed + ((nowMs - this.#allowedAtMs) * MAX_PER_SECOND) / 1_000);
     this.#allowedAtMs = nowMs;
-    while (this.#running < MAX_AT_ONCE && this.#allowed >= 1) {
+    for (let started = 0; started < MAX_PER_TICK && this.#running < MAX_AT_ONCE && this.#allowed >= 1; started++) {
       const watch = this.#due.pop(nowMs);
       if (watch === undefined) break;
       this.#allowed -= 1;
@@ -138,7 +140,7 @@ export class Prober {
       watch.dueMs = startedMs + intervalMsOf(check);
       watch.timer = this.#due.arm(watch.dueMs, watch);
     }
-    if (!this.#shutdown.signal.aborted) this.#begin();
+    if (!this.#shutdown.signal.aborted) this.#follow();
   }
 
   /** Returns a failed result for a check whose target is unreachable, and logs the cause with rate limiting. */
