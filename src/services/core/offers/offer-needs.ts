@@ -18,6 +18,8 @@ import { listEqualities, selectorOf } from './claim-request.js';
 /** Listing the suitable agents scans the cluster, which pays once work has rejected this many offers. */
 export const LIST_AFTER_MISSES = 16;
 const MAX_AGENT_IDS = 1_024;
+/** Apps for all agents draw their next agents at random, or those of different roles would compete for the same ones. */
+const BATCHES_TO_DRAW_FROM = 12;
 
 export type AgentSelector = Omit<OfferRequest, 'count' | 'id' | 'minimum' | 'priority'>;
 
@@ -106,20 +108,29 @@ export function needOfTasks(
  * a time, before the remaining ones are awaited together. Tasks with a reservation have no `profile`.
  */
 export function needsOfBoundTasks(
+  { options: { random } }: ServicesContext,
   agentIds: Iterable<string>,
   profile: ResourceProfile | undefined,
   history: SearchHistory,
   limit: number,
 ): readonly OfferNeed[] {
-  const [asked, others]: [string[], string[]] = [[], []];
+  let [asked, others]: [string[], string[]] = [[], []];
   for (const id of agentIds) {
     (history.askedAgents?.has(id) === true ? asked : others).push(id);
-    if (others.length === limit) break;
+    if (others.length === BATCHES_TO_DRAW_FROM * limit) break;
   }
-  if (others.length === 0) return awaitAgents(asked, limit, profile && minimumOf(profile));
   history.askedAgents ??= new Set();
-  for (const id of others) history.askedAgents.add(id);
-  return awaitAgents(others, limit).map((need) => ({ ...need, isComplete: false, isPrivate: false }));
+  if (others.length === 0) {
+    // If most agents had room, the rest were probably on offer to another role, and deserve another round.
+    if (asked.length <= limit || 2 * asked.length > history.askedAgents.size)
+      return awaitAgents(asked, limit, profile && minimumOf(profile));
+    history.askedAgents.clear();
+    others = asked;
+  }
+  const first = Math.floor(random.next() * Math.max(0, others.length - limit));
+  const batch = others.slice(first, first + limit);
+  for (const id of batch) history.askedAgents.add(id);
+  return awaitAgents(batch, limit).map((need) => ({ ...need, isComplete: false, isPrivate: false }));
 }
 
 export function needsOfVolumes(

@@ -216,8 +216,8 @@ export class OfferRequester {
       .flatMap((reservation) => inventory.locate(reservation, agents));
     const named = appEntry.slots === undefined ? pinned?.keys() : listPinnedAgents(appEntry, configId, monotonicMs);
     const needs = [
-      ...needsOfBoundTasks(homes, undefined, waiter, limit),
-      ...needsOfBoundTasks(named ?? [], resourceProfileOf(spec), waiter, limit),
+      ...needsOfBoundTasks(context, homes, undefined, waiter, limit),
+      ...needsOfBoundTasks(context, named ?? [], resourceProfileOf(spec), waiter, limit),
     ];
     if (waiting.length === 0) return needs;
     const perAgent = hasCountedConstraints(spec.constraints) ? 1 : this.#tasksPerAgent(appEntry.countWaiting(configId));
