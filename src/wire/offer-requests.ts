@@ -4,7 +4,6 @@
  */
 import type * as mesos from './gen/mesos.js';
 import type * as scheduler from './gen/scheduler.js';
-import { type OfferBudget, toOfferBudgetRequest } from './offer-budget.js';
 
 /** A master that serves offer requests sets this header to 1 in its response to SUBSCRIBE. */
 export const OFFER_REQUESTS_HEADER = 'mesoctl-offer-requests';
@@ -62,11 +61,8 @@ export interface OfferRequestReport {
 }
 
 /** Returns the `requests` of a REQUEST call. */
-export function encodeOfferRequestUpdate(update: OfferRequestUpdate, budget?: OfferBudget): mesos.Request[] {
-  const request: mesos.Request = {
-    resources: [{ name: OFFER_REQUESTS_RESOURCE, type: 'SET', set: { item: [JSON.stringify(update)] } }],
-  };
-  return budget === undefined ? [request] : [toOfferBudgetRequest(budget), request];
+export function encodeOfferRequestUpdate(update: OfferRequestUpdate): mesos.Request[] {
+  return [{ resources: [{ name: OFFER_REQUESTS_RESOURCE, type: 'SET', set: { item: [JSON.stringify(update)] } }] }];
 }
 
 /** Returns the id of the request that the offer counts against, if any. */

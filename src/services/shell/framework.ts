@@ -177,15 +177,12 @@ export class FrameworkConnection {
   }
 
   /** Sends an update in order with SUPPRESS and REVIVE. It is not retried, because it could then undo a later one. */
-  async #requestOffers({
-    budget,
-    update,
-  }: Extract<FrameworkEffect, { readonly kind: 'request-offers' }>): Promise<void> {
+  async #requestOffers({ update }: Extract<FrameworkEffect, { readonly kind: 'request-offers' }>): Promise<void> {
     const { role } = update;
     while (this.#updatingRoles !== undefined) await this.#updatingRoles;
     if (this.#listed?.has(role) === false || !this.#roles.includes(role)) return;
     this.#usesRequests = this.#client?.hasOfferRequests === true;
-    await this.#client?.request(encodeOfferRequestUpdate(update, budget)).catch((error: unknown) => {
+    await this.#client?.request(encodeOfferRequestUpdate(update)).catch((error: unknown) => {
       const level = error instanceof MesoError && error.code === 'BAD_INPUT' ? 'warn' : 'debug';
       this.#options.logger[level]({ role, reason: getErrorMessage(error) }, 'failed to request offers');
     });

@@ -88,11 +88,11 @@ export class MasterLink {
     for (const effect of this.#early.splice(0)) this.perform(effect);
   }
 
-  #requestOffers({ budget, update }: Extract<ServicesEffect, { readonly kind: 'request-offers' }>): void {
+  #requestOffers({ update }: Extract<ServicesEffect, { readonly kind: 'request-offers' }>): void {
     if (this.scheduler.info.roles?.includes(update.role) === false) return;
     const outcome = this.scheduler.call({
       type: 'REQUEST',
-      request: { requests: encodeOfferRequestUpdate(update, budget) },
+      request: { requests: encodeOfferRequestUpdate(update) },
     });
     if (outcome?.status === 400) throw new Error(`REQUEST failed: ${JSON.stringify(outcome)}`);
   }

@@ -172,22 +172,19 @@ function pinnedTasksOf(
 ): ReadonlyMap<string, WaitingTask> {
   const tasks = new Map<string, WaitingTask>();
   for (const agentId of agentIds) {
-    const instance = findLaunchableOn(appEntry, agentId, monotonicMs);
-    if (instance?.configId === configId) tasks.set(agentId, waitingTaskOf(instance));
+    const [instance, other] = appEntry.slots?.instancesOn(agentId) ?? [];
+    if (instance === undefined || !isQueued(instance) || instance.configId !== configId || other !== undefined)
+      continue;
+    if (appEntry.backoffLeftMsOf(instance, monotonicMs) === 0) tasks.set(agentId, waitingTaskOf(instance));
   }
   return tasks;
 }
 
-/** Yields the ids of the agents on which an instance of an `instances: all` app could start now. */
+/** Yields the ids of the agents for whose offers an `instances: all` app waits. */
 export function* listPinnedAgents(appEntry: AppEntry, configId: string, monotonicMs: number): Iterable<string> {
-  for (const { pinnedAgentId: id } of appEntry.instanceIndex.of(configId).waiting.values())
-    if (id !== undefined && findLaunchableOn(appEntry, id, monotonicMs) !== undefined) yield id;
-}
-
-function findLaunchableOn(appEntry: AppEntry, agentId: string, monotonicMs: number): Instance | undefined {
-  const [instance, other] = appEntry.slots?.instancesOn(agentId) ?? [];
-  if (instance === undefined || !isQueued(instance) || other !== undefined) return undefined;
-  return appEntry.backoffLeftMsOf(instance, monotonicMs) === 0 ? instance : undefined;
+  for (const instance of appEntry.instanceIndex.of(configId).waiting.values())
+    if (instance.pinnedAgentId !== undefined && appEntry.backoffLeftMsOf(instance, monotonicMs) === 0)
+      yield instance.pinnedAgentId;
 }
 
 /** Pins one waiting task to each home agent. The other tasks follow once those are placed. */

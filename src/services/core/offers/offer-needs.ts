@@ -35,6 +35,8 @@ export interface OfferNeed {
   readonly isComplete: boolean;
   /** True if the need depends on more than the resource profile, so that no other work may share its request. */
   readonly isPrivate: boolean;
+  /** True if the selector names the agent of a shared volume, which can move. */
+  readonly followsVolume?: boolean;
 }
 
 /** What earlier offers have shown about an app or a group of runs. */
@@ -100,6 +102,7 @@ export function needOfTasks(
     ...(isSpreading ? { agents: 1, tasks: 1 } : count),
     isComplete: isThorough,
     isPrivate,
+    followsVolume: volume !== undefined,
   };
 }
 

@@ -152,8 +152,7 @@ export class OfferRequester {
         deps.spreads.wait(context, blocked.id, () => {
           const demand = requests.waiters.get(waiter.rank.id) === waiter ? findDemand() : undefined;
           if (demand === undefined || !waiter.isSpreading) return undefined;
-          waiter.isSpreading = false;
-          requests.set(waiter.rank, true);
+          requests.endSpreadWait(waiter);
           return listSecondChoices(context, demand);
         });
       },
@@ -209,8 +208,8 @@ export class OfferRequester {
     const { context } = this;
     const { agents, inventory, monotonicMs, reservations } = context.state;
     const { configId, pinned, returning = [], spec, waiting } = demand;
-    // Bound tasks rank first, so they leave most of the allowance to the work behind them.
-    const limit = Math.min(allowance.tasks, Math.ceil(allowance.offers / 2));
+    // Bound tasks rank first, so they leave half of the allowance to the work behind them.
+    const limit = Math.ceil(Math.min(allowance.tasks, allowance.offers) / 2);
     const homes = returning
       .flatMap(({ instanceId }) => reservations.get(instanceId) ?? [])
       .flatMap((reservation) => inventory.locate(reservation, agents));

@@ -22,9 +22,11 @@ import type { ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { ServicesContext } from '../step/context.js';
 import { LIST_AFTER_MISSES, type OfferNeed, type SearchHistory } from './offer-needs.js';
 
-/** An update without a report after this time is taken for lost. */
-const REPORT_TIMEOUT_MS = 5_000;
 const RENEW_MS = OFFER_REQUEST_LIMITS.lifetimeMs / 3;
+/** An update without a report after this time is taken for lost. The time grows while reports are slow. */
+const REPORT_TIMEOUT_MS = { min: 5_000, max: 2 * RENEW_MS };
+/** Work that has rejected this many offers lacks resources, although its search of a large cluster has not ended. */
+const LACKING_AFTER_MISSES = 256;
 /** The pause of a waiter for each offer that it rejects, and for each waiter that pauses. */
 const MS_FOR_EACH_MISS = 2;
 /** The longest pause, which also applies to the waiters of a request that has made way for another. */
@@ -136,6 +138,7 @@ export class RoleRequests {
   /** The mean size of the last offers, by the preference of their request. */
   readonly #offerSizes = new Map<string, ScalarMilliAmounts>();
   #largestOffer = largestOf([]);
+  #reportTimeoutMs = REPORT_TIMEOUT_MS.min;
   #sent: { readonly sequence: number; readonly at: number } | undefined;
 
   constructor(
@@ -175,7 +178,14 @@ export class RoleRequests {
     if (waiter !== undefined && this.#particular.has(waiter)) this.#stale.add(waiter);
   }
 
-  /** Has the searches repeated that declined an offer. */
+  /** Queues a waiter whose spread no longer waits for its preferred agents. */
+  endSpreadWait(waiter: Waiter): void {
+    waiter.isSpreading = false;
+    waiter.hasChanged = true;
+    if (waiter.state !== 'asking') this.#enqueue(waiter);
+  }
+
+  /** Has the searches repeated that declined an offer, or that follow a volume. */
   reconsider(): void {
     this.#isReconsidered = this.#particular.size > 0;
   }
@@ -187,8 +197,14 @@ export class RoleRequests {
   reported({ sequence, unmet }: OfferRequestReport): void {
     if (sequence !== this.#sent?.sequence || this.#phase !== 'awaiting-report') return;
     this.#phase = 'reported';
+    this.#adaptTimeout();
     const unmetIds = new Set(unmet.map(({ id }) => id));
     for (const request of this.#active) request.isUnmet = unmetIds.has(request.id);
+  }
+
+  #adaptTimeout(): void {
+    const waitedMs = this.context.now.monotonicMs - (this.#sent?.at ?? 0);
+    this.#reportTimeoutMs = Math.max(REPORT_TIMEOUT_MS.min, Math.min(REPORT_TIMEOUT_MS.max, 4 * waitedMs));
   }
 
   /** Whether a report or unsolicited offers wait for a pass. */
@@ -202,7 +218,7 @@ export class RoleRequests {
   update(allowance: Allowance): void {
     const { context, role } = this;
     const nowMs = context.now.monotonicMs;
-    const timeoutMs = this.#phase === 'awaiting-report' ? REPORT_TIMEOUT_MS : 2 * RENEW_MS;
+    const timeoutMs = this.#phase === 'awaiting-report' ? this.#reportTimeoutMs : 2 * RENEW_MS;
     if (this.#sent !== undefined && nowMs >= this.#sent.at + timeoutMs && this.#phase !== 'placing') this.#restart();
     if (this.#phase === 'idle' && !this.isReady) {
       this.#sweep();
@@ -217,12 +233,13 @@ export class RoleRequests {
       if (requests.length > 0) this.#phase = 'awaiting-report';
       else if (this.queue.size > 0 && allowance.tasks > 0) context.stepAt(nowMs);
     }
-    const dueMs = this.#phase === 'awaiting-report' ? REPORT_TIMEOUT_MS : RENEW_MS;
+    const dueMs = this.#phase === 'awaiting-report' ? this.#reportTimeoutMs : RENEW_MS;
     if (this.#sent !== undefined) context.stepAt(this.#sent.at + dueMs);
   }
 
   /** Starts again with no requests, because those of the leader are unknown. */
   #restart(): void {
+    this.#adaptTimeout();
     for (const waiter of this.waiters.values()) {
       waiter.requests = [];
       this.#enqueue(waiter);
@@ -242,8 +259,7 @@ export class RoleRequests {
     if (!haveAgentsChanged && !this.#isReconsidered && this.#stale.size === 0) return;
     if (context.now.monotonicMs >= this.#sweepAt) {
       for (const waiter of this.#particular)
-        if (haveAgentsChanged || (this.#isReconsidered && waiter.requests.some(({ hasDeclined }) => hasDeclined)))
-          this.#stale.add(waiter);
+        if (haveAgentsChanged || (this.#isReconsidered && waiter.requests.some(mayBeOutdated))) this.#stale.add(waiter);
       const ended = [...this.#stale].filter(({ requests }) => requests.every(({ isUnmet }) => isUnmet));
       for (const waiter of ended.slice(0, SWEEP.waiters)) {
         this.#stale.delete(waiter);
@@ -272,7 +288,8 @@ export class RoleRequests {
       waiter.hasChanged = false;
       waiter.requests = needs.map((need) => this.#join(asker, need));
       waiter.tasks = needs.reduce((sum, need) => sum + need.tasks, 0);
-      this.#setState(waiter, needs.length === 0 ? 'parked' : 'asking');
+      if (needs.length === 0) this.#park(waiter);
+      else this.#setState(waiter, 'asking');
       if (this.#particular.size === 0) this.#sweptCapacity = this.context.capacity;
       if (needs.length === 0 || needs.some(({ isPrivate }) => isPrivate)) this.#particular.add(waiter);
       else this.#particular.delete(waiter);
@@ -280,7 +297,8 @@ export class RoleRequests {
       this.askedTasks += waiter.tasks;
       tasks -= Math.max(1, waiter.tasks);
       for (const need of needs) offers -= this.#offersFor(need, allowance);
-      if (waiter.misses >= LIST_AFTER_MISSES) offers -= allowance.offers / 2;
+      // Listing the suitable agents has scanned the cluster.
+      if (waiter.misses >= LIST_AFTER_MISSES && !waiter.rank.isBound) offers -= allowance.offers / 2;
     }
   }
 
@@ -349,8 +367,9 @@ export class RoleRequests {
     this.#active.add(request);
     let [offers, agents, priority] = [0, 0, 0];
     for (const [{ misses, rank }, need] of ready) {
-      offers += this.#offersFor(need, allowance) + 3 * misses;
-      agents = Math.max(agents, need.agents);
+      offers += this.#offersFor(need, allowance);
+      // A search widens as it rejects offers. The searches of a role share one allowance.
+      agents = Math.max(agents, need.agents + Math.min(3 * misses, Math.floor(allowance.offers / (this.#paused + 1))));
       priority = Math.max(priority, requestPriorityOf(rank));
     }
     const count = Math.min(OFFER_REQUEST_LIMITS.count, Math.max(agents, Math.min(allowance.offers, Math.ceil(offers))));
@@ -471,11 +490,12 @@ export class RoleRequests {
     const hasLaunched = launched.has(id);
     if (wasSpreading && isExhausted && !hasLaunched) this.work.onSpreadBlocked(waiter);
     else if (isExhausted || hasLaunched) this.#setLacking(waiter, isExhausted);
+    else if (waiter.misses >= LACKING_AFTER_MISSES) this.#setLacking(waiter, true);
     waiter.isSpreading = wasSpreading ? !hasLaunched : spreading.has(id);
     waiter.isThorough = !hasLaunched || isExhausted || waiter.isSpreading;
     waiter.misses = hasLaunched ? 0 : waiter.misses + misses;
     if (!hasLaunched && misses > 0) this.#pause(waiter, misses * MS_FOR_EACH_MISS * (this.#paused + 1));
-    else if (!hasLaunched && isExhausted && !waiter.hasChanged) this.#setState(waiter, 'parked');
+    else if (!hasLaunched && isExhausted && !waiter.hasChanged) this.#park(waiter);
     else this.#enqueue(waiter);
     // A private request keeps its declines, and with them the progress of the search.
     if (waiter.state !== 'parked' && !requests.some(({ need }) => need.isPrivate)) this.#leaveRequests(waiter);
@@ -489,6 +509,12 @@ export class RoleRequests {
 
   #enqueue(waiter: Waiter): void {
     this.#setState(waiter, 'queued');
+  }
+
+  /** A spread only pauses, because its timeout ends with the first run of a group, which may be stopped. */
+  #park(waiter: Waiter): void {
+    if (waiter.isSpreading) this.#pause(waiter, MAX_PAUSE_MS);
+    else this.#setState(waiter, 'parked');
   }
 
   #pause(waiter: Waiter, ms: number): void {
@@ -506,6 +532,10 @@ export class RoleRequests {
     if (state === 'queued') this.queue.push(waiter);
     else if (state === 'asking') this.asking.add(waiter);
   }
+}
+
+function mayBeOutdated({ hasDeclined, need }: Request): boolean {
+  return hasDeclined || need.followsVolume === true;
 }
 
 function largestOf(sizes: readonly ScalarMilliAmounts[]): ScalarMilliAmounts {

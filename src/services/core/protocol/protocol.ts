@@ -404,8 +404,6 @@ export type ServicesEffect =
       readonly type: 'now';
       readonly kind: 'request-offers';
       readonly update: OfferRequestUpdate;
-      /** A budget of 0 offers, which carries `borrows` and `hasRuns` in the same call. */
-      readonly budget?: OfferBudget | undefined;
     }
   /** Updates the roles that the framework subscribes to. */
   | { readonly type: 'now'; readonly kind: 'roles'; readonly roles: readonly string[] }
