@@ -22,6 +22,7 @@ import type { ReconcileDecision } from '../model/records.js';
 import { findService, isHeldByRestore } from '../model/releases.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { launchKeyOf } from '../state/launch-failures.js';
+import { findOwningProject, findProject } from '../state/projects.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
@@ -40,7 +41,7 @@ const OVERLAP_WAIT_MS = 10_000;
 export function recordHomes(context: ServicesContext, appEntry: AppEntry): void {
   const { now, state } = context;
   const { isDeleting, lastConfigChangeAt, spec } = appEntry.app;
-  const release = state.projects.size === 0 ? undefined : state.projects.get(projectNameOf(spec.id) ?? '')?.[0];
+  const release = latestReleaseOf(context, spec);
   if (release?.steps[spec.id] === undefined || isDeleting || spec.allAgents) return;
   const { restoredAt = Number.POSITIVE_INFINITY } = context.origin;
   if (dataHostPathsOf(spec).length === 0 && appEntry.homes === undefined) {
@@ -85,6 +86,13 @@ export function recordHomes(context: ServicesContext, appEntry: AppEntry): void 
   if (JSON.stringify({ agents, move }) === JSON.stringify(appEntry.homes)) return;
   appEntry.homes = { agents, move };
   context.outbox.put(appEntry.toStoredRecord());
+}
+
+/** A project at release 0 counts only after a snapshot restore, which may have forgotten its adoption. */
+function latestReleaseOf({ jobs, origin, state }: ServicesContext, spec: AppSpec) {
+  if (origin.restoredAt !== undefined && dataHostPathsOf(spec).length > 0 && findOwningProject(state, spec))
+    return findProject(state, jobs, projectNameOf(spec.id) ?? '')?.[0];
+  return state.projects.size === 0 ? undefined : state.projects.get(projectNameOf(spec.id) ?? '')?.[0];
 }
 
 /**

@@ -128,6 +128,12 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     deploy(),
     'app scale shop/db 2',
   ],
+  'stays with its host path if a restored snapshot has forgotten the adoption': [
+    { do: 'app deploy', edit: { hasFiles: true } },
+    'snapshot',
+    deploy(),
+    'snapshot restore',
+  ],
   'starts no old image on upgraded data while an update is paused': [
     deploy({ isPerInstance: true }),
     'app scale shop/db 2',
