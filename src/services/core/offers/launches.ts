@@ -6,6 +6,7 @@ import { taskIdOf } from '../../api/records/instances.js';
 import type { PlacedTask } from '../../placement/placement.js';
 import { markInstancePlaced } from '../instances/instances.js';
 import type { ServicesContext } from '../step/context.js';
+import { listAwaitedHomes } from '../volumes/host-paths.js';
 import { recordReservation, recordSharedWrites } from '../volumes/reservations.js';
 
 /**
@@ -62,6 +63,10 @@ function isStillWanted(
     return false;
   if (parseTaskId(taskId) === undefined) return options.jobs?.isWaiting(taskId) === true;
   const instance = state.instance(instanceId);
+  // An earlier launch of this pass may have chosen the agent of the app's host paths.
+  const appEntry = instance && own === undefined ? state.appEntry(instance.appId) : undefined;
+  const homeIds = instance && appEntry?.homes ? listAwaitedHomes(state, appEntry, instance.configId) : [];
+  if (homeIds.length > 0 && !homeIds.includes(place.agentId)) return false;
   return (
     instance?.phase === 'waiting' &&
     taskIdOf(instance) === taskId &&

@@ -151,7 +151,14 @@ export function listAwaitedHomes(state: ServicesState, appEntry: AppEntry, confi
   if (reserved && live.every(({ id }) => state.reservations.get(id) !== undefined)) return [];
   const placed = reserved ?? placesOf(live.filter((one) => one.configId === configId));
   const total = app.spec.instances;
-  const wanted = homes.agents.slice(0, total);
+  const starting = live.filter(
+    (one) => one.configId !== configId && (one.phase === 'placed' || one.phase === 'starting'),
+  );
+  const known = homes.agents.slice(0, total);
+  // A task of another configuration that is starting elsewhere is about to make its agent a home.
+  const next = subtract(placesOf(starting.filter((one) => hasHostData(appEntry, one.configId))), known);
+  const unused = next.length === 0 ? [] : subtract(known, placesOf(live));
+  const wanted = [...subtract(known, unused), ...next, ...unused].slice(0, total);
   const counted = new CountedConstraints(spec.constraints, { placed, total, candidates: () => [] });
   const avoided = reserved ? appEntry.avoidedAgents : state.launchFailures.avoidedBy(launchKeyOf(spec.id, configId));
   const isUsable = (id: string) => {
