@@ -14,7 +14,7 @@ import { JOBS, type RoleDemandTracker, VOLUMES } from './role-demand.js';
 import { type Allowance, RoleRequests, type Waiter, type WaiterRank } from './role-requests.js';
 import type { SpreadWaits } from './spread-waits.js';
 
-/** The number of offers that all roles together ask for at a time. A gang may need more. */
+/** The number of offers that all roles together ask for at a time. Gangs and bound tasks may need more. */
 export const MAX_OFFERS = 256;
 const MIN_OFFERS_PER_ROLE = 8;
 /** An offer takes more tasks as the backlog grows, because the later launches then even out the load. */
@@ -208,8 +208,8 @@ export class OfferRequester {
     const { context } = this;
     const { agents, inventory, monotonicMs, reservations } = context.state;
     const { configId, pinned, returning = [], spec, waiting } = demand;
-    // Bound tasks rank first, so they leave half of the allowance to the work behind them.
-    const limit = Math.ceil(Math.min(allowance.tasks, allowance.offers) / 2);
+    // Bound tasks may exceed their role's share of offers, or other roles would fill their agents first.
+    const limit = Math.ceil(Math.min(allowance.tasks, MAX_OFFERS) / 2);
     const homes = returning
       .flatMap(({ instanceId }) => reservations.get(instanceId) ?? [])
       .flatMap((reservation) => inventory.locate(reservation, agents));

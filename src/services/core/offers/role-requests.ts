@@ -220,7 +220,7 @@ export class RoleRequests {
     const nowMs = context.now.monotonicMs;
     const timeoutMs = this.#phase === 'awaiting-report' ? this.#reportTimeoutMs : 2 * RENEW_MS;
     if (this.#sent !== undefined && nowMs >= this.#sent.at + timeoutMs && this.#phase !== 'placing') this.#restart();
-    if (this.#phase === 'idle' && !this.isReady) {
+    if (this.#phase === 'idle') {
       this.#sweep();
       const withdrawn: number[] = [];
       this.#ask(allowance);
@@ -296,7 +296,9 @@ export class RoleRequests {
       if (needs.length === 0 && waiter.isSpreading) this.work.onSpreadBlocked(waiter);
       this.askedTasks += waiter.tasks;
       tasks -= Math.max(1, waiter.tasks);
-      for (const need of needs) offers -= this.#offersFor(need, allowance);
+      const asked = needs.reduce((sum, need) => sum + this.#offersFor(need, allowance), 0);
+      // Bound work ranks first, and must leave some offers to the work behind it.
+      offers -= waiter.rank.isBound === true ? Math.min(asked, allowance.offers / 2) : asked;
       // Listing the suitable agents has scanned the cluster.
       if (waiter.misses >= LIST_AFTER_MISSES && !waiter.rank.isBound) offers -= allowance.offers / 2;
     }
