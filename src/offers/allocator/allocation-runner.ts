@@ -10,7 +10,7 @@ import type { RequestTable } from './requests/request-table.js';
 /** Approximate cost of removing an expired filter from its heap, list and bucket, in agent-client pairs. */
 const FILTER_EXPIRY_COST = 8;
 
-/** Of this many slices that the searches of offer requests fill, one also continues the run. */
+/** While the searches of offer requests fill every slice, the run continues once in this many slices. */
 const MAX_SEARCH_SLICES = 16;
 
 export class AllocationRunner {

@@ -11,8 +11,9 @@ import { buildAppPlacementDemands, listPinnedAgents, rankOfApp } from './demand.
 import { roleOf } from './merge-offers.js';
 import { listSecondChoices, needOfTasks, needsOfBoundTasks, needsOfVolumes, type OfferNeed } from './offer-needs.js';
 import { JOBS, type RoleDemandTracker, VOLUMES } from './role-demand.js';
-import { type Allowance, RoleRequests, type Waiter, type WaiterRank } from './role-requests.js';
+import { type Allowance, RoleRequests } from './role-requests.js';
 import type { SpreadWaits } from './spread-waits.js';
+import type { Waiter, WaiterRank } from './waiters.js';
 
 /** The number of offers that all roles together ask for at a time. Gangs and bound tasks may need more. */
 export const MAX_OFFERS = 256;
@@ -81,9 +82,9 @@ export class OfferRequester {
     const { context, deps } = this;
     if (this.#changed.size > 0) this.#applyChanges();
     let [slots, busy] = [context.maxLaunching - context.launching, 0];
-    for (const { askedTasks, queue } of this.#roles.values()) {
+    for (const { askedTasks, states } of this.#roles.values()) {
       slots -= askedTasks;
-      if (queue.size > 0 || askedTasks > 0) busy++;
+      if (states.queue.size > 0 || askedTasks > 0) busy++;
     }
     for (const [role, requests] of [...this.#roles]) {
       const before = requests.askedTasks;
@@ -246,7 +247,7 @@ export class OfferRequester {
       if (!requests.isReady) return [];
       requests.beginPass(this.deps.listClaimants(role).map(({ id, isApp, key }) => (isApp === true ? id : key)));
       const agentIds = offers.filter((offer) => roleOf(offer) === role).map(({ agent_id }) => agent_id.value);
-      const apps = [...requests.asking].filter(({ rank }) => agentIds.length > 0 && rank.position === undefined);
+      const apps = [...requests.states.asking].filter(({ rank }) => agentIds.length > 0 && rank.position === undefined);
       return apps.flatMap(({ rank, tasks }) => this.#demandsOf(role, rank.id, Math.max(1, tasks), agentIds));
     });
   }

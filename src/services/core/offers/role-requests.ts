@@ -5,8 +5,6 @@
  * Invariant: a waiter is parked only while a standing request, or a change that `#sweep` notices, wakes it for every
  * offer that it could use.
  */
-import { Heap } from '../../../base/heap.js';
-import type { TimerHandle } from '../../../base/timers.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import {
   OFFER_REQUEST_LIMITS,
@@ -17,10 +15,18 @@ import {
 import { covers } from '../../placement/backfill/timeline.js';
 import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import { offeredAmountsOf } from '../../placement/open-offer.js';
-import { compareRanks, type QueueRank } from '../../placement/queue-order.js';
 import type { ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { ServicesContext } from '../step/context.js';
-import { LIST_AFTER_MISSES, type OfferNeed, type SearchHistory } from './offer-needs.js';
+import { LIST_AFTER_MISSES, type OfferNeed } from './offer-needs.js';
+import {
+  compareWaiters,
+  MAX_PAUSE_MS,
+  requestPriorityOf,
+  type TrackedRequest,
+  Waiter,
+  type WaiterRank,
+  WaiterStates,
+} from './waiters.js';
 
 const RENEW_MS = OFFER_REQUEST_LIMITS.lifetimeMs / 3;
 /** An update without a report after this time is taken for lost. The time grows while reports are slow. */
@@ -29,49 +35,11 @@ const REPORT_TIMEOUT_MS = { min: 5_000, max: 2 * RENEW_MS };
 const LACKING_AFTER_MISSES = 256;
 /** The pause of a waiter for each offer that it rejects, and for each waiter that pauses. */
 const MS_FOR_EACH_MISS = 2;
-/** The longest pause, which also applies to the waiters of a request that has made way for another. */
-const MAX_PAUSE_MS = 5_000;
 /** The pause of a waiter that has reached its launch limit. */
 const LIMITED_MS = 50;
 const SWEEP = { intervalMs: 500, waiters: 64 };
 /** The number of parked waiters that an offer wakes. */
 const WAKE_PER_OFFER = 4;
-
-export interface WaiterRank extends QueueRank {
-  /** True if the work can use only particular agents, which it must get before other work fills them. */
-  readonly isBound?: boolean;
-}
-
-/** An app, a group of runs, or the search for volumes. */
-export class Waiter implements SearchHistory {
-  state: 'queued' | 'asking' | 'paused' | 'parked' = 'parked';
-  isThorough = false;
-  misses = 0;
-  isSpreading = false;
-  /** True if its demand has changed since it asked. */
-  hasChanged = false;
-  /** The number of tasks for which it last asked. */
-  tasks = 0;
-  requests: readonly Request[] = [];
-  heapIndex = 0;
-  timer: TimerHandle | undefined;
-
-  constructor(public rank: WaiterRank) {}
-}
-
-interface Request {
-  id: number;
-  readonly key: string;
-  readonly selectorKey: string;
-  readonly need: OfferNeed;
-  readonly waiters: Map<Waiter, OfferNeed>;
-  /** The offers since the last pass. */
-  offers: mesos.Offer[];
-  /** True if the last report found too few offers, so that the request stands. */
-  isUnmet: boolean;
-  /** True if the leader hides an agent from the request, because its offer was declined. */
-  hasDeclined: boolean;
-}
 
 /** What one update may ask for. */
 export interface Allowance {
@@ -101,32 +69,20 @@ export interface PassOutcome {
   readonly spreading: ReadonlySet<string>;
 }
 
-class WaiterHeap extends Heap<Waiter> {
-  protected isBefore(a: Waiter, b: Waiter): boolean {
-    return compareWaiters(a, b) < 0;
-  }
-
-  protected override onMove(waiter: Waiter, index: number): void {
-    waiter.heapIndex = index;
-  }
-}
-
 export class RoleRequests {
   readonly waiters = new Map<string, Waiter>();
-  readonly queue = new WaiterHeap();
-  /** The waiters of the current exchange. */
-  readonly asking = new Set<Waiter>();
+  readonly states: WaiterStates;
   /** The waiters for which the leader had too few offers. Waiting for a turn is no shortage. */
   readonly lacking = new Set<Waiter>();
   /** The number of tasks for which the current exchange has asked. */
   askedTasks = 0;
   #phase: 'idle' | 'awaiting-report' | 'reported' | 'placing' = 'idle';
-  readonly #byKey = new Map<string, Request>();
-  readonly #byId = new Map<number, Request>();
+  readonly #byKey = new Map<string, TrackedRequest>();
+  readonly #byId = new Map<number, TrackedRequest>();
   /** The requests that the last update listed, or that have had offers since. */
-  readonly #active = new Set<Request>();
+  readonly #active = new Set<TrackedRequest>();
   /** The requests that the next update renews or withdraws. */
-  readonly #changed = new Set<Request>();
+  readonly #changed = new Set<TrackedRequest>();
   #arrived: mesos.Offer[] = [];
   /** The waiters with a private request or none, and those of them whose search is out of date. */
   readonly #particular = new Set<Waiter>();
@@ -134,7 +90,6 @@ export class RoleRequests {
   #isReconsidered = false;
   #sweptCapacity: object | undefined;
   #sweepAt = 0;
-  #paused = 0;
   /** The mean size of the last offers, by the preference of their request. */
   readonly #offerSizes = new Map<string, ScalarMilliAmounts>();
   #largestOffer = largestOf([]);
@@ -145,7 +100,9 @@ export class RoleRequests {
     private readonly context: ServicesContext,
     private readonly role: string,
     private readonly work: WaitingWork,
-  ) {}
+  ) {
+    this.states = new WaiterStates(context);
+  }
 
   /** Adds or updates a waiter. `isNew` means that offers which it has rejected may suit it now. */
   set(rank: WaiterRank, isNew: boolean): void {
@@ -154,25 +111,25 @@ export class RoleRequests {
     const hasChanged = isNew || known?.rank.priority !== rank.priority;
     this.waiters.set(rank.id, waiter);
     waiter.rank = rank;
-    if (waiter.state === 'queued') this.queue.update(waiter.heapIndex);
+    if (waiter.state === 'queued') this.states.queue.update(waiter.heapIndex);
     if (!hasChanged) return;
     waiter.hasChanged = true;
     this.markStale(rank.id);
     if (waiter.state !== 'parked') return;
     waiter.isThorough = false;
-    this.#enqueue(waiter);
+    this.states.enqueue(waiter);
   }
 
   delete(id: string): void {
     const waiter = this.waiters.get(id);
     if (waiter === undefined) return;
-    this.#setState(waiter, 'parked');
+    this.states.setState(waiter, 'parked');
     this.#leaveRequests(waiter);
     for (const set of [this.#particular, this.#stale, this.lacking]) set.delete(waiter);
     this.waiters.delete(id);
   }
 
-  /** Has the waiter's search repeated once it has ended, if it depends on more than free resources. */
+  /** Schedules the waiter's search to be repeated once it has ended, if it depends on more than free resources. */
   markStale(id: string): void {
     const waiter = this.waiters.get(id);
     if (waiter !== undefined && this.#particular.has(waiter)) this.#stale.add(waiter);
@@ -182,10 +139,10 @@ export class RoleRequests {
   endSpreadWait(waiter: Waiter): void {
     waiter.isSpreading = false;
     waiter.hasChanged = true;
-    if (waiter.state !== 'asking') this.#enqueue(waiter);
+    if (waiter.state !== 'asking') this.states.enqueue(waiter);
   }
 
-  /** Has the searches repeated that declined an offer, or that follow a volume. */
+  /** Schedules a repetition of the searches that have declined an offer or follow a volume. */
   reconsider(): void {
     this.#isReconsidered = this.#particular.size > 0;
   }
@@ -231,7 +188,7 @@ export class RoleRequests {
         this.#sent = { sequence: update.sequence, at: nowMs };
       }
       if (requests.length > 0) this.#phase = 'awaiting-report';
-      else if (this.queue.size > 0 && allowance.tasks > 0) context.stepAt(nowMs);
+      else if (this.states.queue.size > 0 && allowance.tasks > 0) context.stepAt(nowMs);
     }
     const dueMs = this.#phase === 'awaiting-report' ? this.#reportTimeoutMs : RENEW_MS;
     if (this.#sent !== undefined) context.stepAt(this.#sent.at + dueMs);
@@ -242,7 +199,7 @@ export class RoleRequests {
     this.#adaptTimeout();
     for (const waiter of this.waiters.values()) {
       waiter.requests = [];
-      this.#enqueue(waiter);
+      this.states.enqueue(waiter);
     }
     for (const index of [this.#byKey, this.#byId, this.#active, this.#changed]) index.clear();
     this.#arrived = [];
@@ -265,7 +222,7 @@ export class RoleRequests {
         this.#stale.delete(waiter);
         // A request that is not listed any more is replaced instead of renewed, which clears its declines.
         for (const request of waiter.requests) if (request.need.isPrivate) this.#unlist(request);
-        this.#enqueue(waiter);
+        this.states.enqueue(waiter);
       }
       this.#sweptCapacity = context.capacity;
       this.#isReconsidered = false;
@@ -277,19 +234,23 @@ export class RoleRequests {
   /** Lets the first waiters join the requests that they need, until the allowance is used. */
   #ask(allowance: Allowance): void {
     let { offers, tasks } = allowance;
-    for (let waiter = this.queue.first; waiter !== undefined && offers > 0 && tasks > 0; waiter = this.queue.first) {
+    for (
+      let waiter = this.states.queue.first;
+      waiter !== undefined && offers > 0 && tasks > 0;
+      waiter = this.states.queue.first
+    ) {
       this.#leaveRequests(waiter);
       const needs = this.work.needsOf(waiter, { ...allowance, tasks });
       if (needs === undefined) {
-        this.#pause(waiter, LIMITED_MS);
+        this.states.pause(waiter, LIMITED_MS);
         continue;
       }
       const asker = waiter;
       waiter.hasChanged = false;
       waiter.requests = needs.map((need) => this.#join(asker, need));
       waiter.tasks = needs.reduce((sum, need) => sum + need.tasks, 0);
-      if (needs.length === 0) this.#park(waiter);
-      else this.#setState(waiter, 'asking');
+      if (needs.length === 0) this.states.park(waiter);
+      else this.states.setState(waiter, 'asking');
       if (this.#particular.size === 0) this.#sweptCapacity = this.context.capacity;
       if (needs.length === 0 || needs.some(({ isPrivate }) => isPrivate)) this.#particular.add(waiter);
       else this.#particular.delete(waiter);
@@ -304,7 +265,7 @@ export class RoleRequests {
     }
   }
 
-  #join(waiter: Waiter, need: OfferNeed): Request {
+  #join(waiter: Waiter, need: OfferNeed): TrackedRequest {
     const selectorKey = JSON.stringify([need.selector, need.isComplete, need.isPrivate && waiter.rank.id]);
     const key = selectorKey + JSON.stringify(need.minimum ?? '');
     const request = this.#byKey.get(key) ?? {
@@ -329,7 +290,7 @@ export class RoleRequests {
     waiter.requests = [];
   }
 
-  #unlist(request: Request): void {
+  #unlist(request: TrackedRequest): void {
     if (this.#byKey.get(request.key) === request) this.#byKey.delete(request.key);
   }
 
@@ -342,7 +303,7 @@ export class RoleRequests {
       this.#unlist(request);
       for (const waiter of waiters) {
         this.#leaveRequests(waiter);
-        if (waiter.state === 'parked') this.#pause(waiter, MAX_PAUSE_MS);
+        if (waiter.state === 'parked') this.states.pause(waiter, MAX_PAUSE_MS);
       }
     }
     const listed: OfferRequest[] = [];
@@ -360,7 +321,7 @@ export class RoleRequests {
     return listed;
   }
 
-  #list(request: Request, ready: readonly [Waiter, OfferNeed][], allowance: Allowance): OfferRequest {
+  #list(request: TrackedRequest, ready: readonly [Waiter, OfferNeed][], allowance: Allowance): OfferRequest {
     if (!this.#byId.has(request.id)) {
       request.id = this.work.nextId();
       request.hasDeclined = false;
@@ -371,7 +332,10 @@ export class RoleRequests {
     for (const [{ misses, rank }, need] of ready) {
       offers += this.#offersFor(need, allowance);
       // A search widens as it rejects offers. The searches of a role share one allowance.
-      agents = Math.max(agents, need.agents + Math.min(3 * misses, Math.floor(allowance.offers / (this.#paused + 1))));
+      agents = Math.max(
+        agents,
+        need.agents + Math.min(3 * misses, Math.floor(allowance.offers / (this.states.paused + 1))),
+      );
       priority = Math.max(priority, requestPriorityOf(rank));
     }
     const count = Math.min(OFFER_REQUEST_LIMITS.count, Math.max(agents, Math.min(allowance.offers, Math.ceil(offers))));
@@ -421,9 +385,9 @@ export class RoleRequests {
   /** Work that has arrived since the update gets the first choice, if it outranks work of the exchange. */
   #wakeOvertakers(offers: number): void {
     let lowest = Infinity;
-    for (const { rank } of this.asking) lowest = Math.min(lowest, requestPriorityOf(rank));
+    for (const { rank } of this.states.asking) lowest = Math.min(lowest, requestPriorityOf(rank));
     for (let left = WAKE_PER_OFFER * offers; left > 0; left--) {
-      const { first } = this.queue;
+      const { first } = this.states.queue;
       if (first === undefined || requestPriorityOf(first.rank) <= lowest) return;
       first.tasks = offers;
       this.#wake(first);
@@ -447,7 +411,7 @@ export class RoleRequests {
   #wake(waiter: Waiter): void {
     // Only a waiter that was parked may be parked again without asking.
     waiter.hasChanged ||= waiter.state === 'queued' || waiter.state === 'paused';
-    this.#setState(waiter, 'asking');
+    this.states.setState(waiter, 'asking');
   }
 
   /**
@@ -455,9 +419,9 @@ export class RoleRequests {
    * not ask take part too, unless they fit no offer or would overtake an app.
    */
   admitsRuns(key: string): boolean {
-    const [waiter, next] = [this.waiters.get(key), this.queue.first?.rank];
+    const [waiter, next] = [this.waiters.get(key), this.states.queue.first?.rank];
     if (waiter === undefined || waiter.state === 'asking') return waiter !== undefined;
-    const fits = ({ need }: Request) => need.amounts === undefined || covers(this.#largestOffer, need.amounts);
+    const fits = ({ need }: TrackedRequest) => need.amounts === undefined || covers(this.#largestOffer, need.amounts);
     if (waiter.state === 'parked' && !waiter.requests.some(fits)) return false;
     return next === undefined || next.position !== undefined || next.priority < waiter.rank.priority;
   }
@@ -465,7 +429,7 @@ export class RoleRequests {
   /** Queues, pauses or parks each waiter of the exchange. */
   endPass(outcome: PassOutcome): void {
     if (this.#phase !== 'placing') return;
-    const unused = new Map<Request, number>();
+    const unused = new Map<TrackedRequest, number>();
     for (const request of this.#active) {
       const count = request.offers.filter(({ id }) => !outcome.usedOfferIds.has(id.value)).length;
       if (request.need.isComplete) unused.set(request, count);
@@ -473,7 +437,7 @@ export class RoleRequests {
       if (request.offers.length > 0 || !request.isUnmet) this.#changed.add(request);
       request.offers = [];
     }
-    for (const waiter of [...this.asking]) {
+    for (const waiter of [...this.states.asking]) {
       const rank = this.work.rankOf(waiter);
       const misses = waiter.requests.reduce((sum, request) => sum + (unused.get(request) ?? 0), 0);
       waiter.rank = rank ?? waiter.rank;
@@ -496,9 +460,9 @@ export class RoleRequests {
     waiter.isSpreading = wasSpreading ? !hasLaunched : spreading.has(id);
     waiter.isThorough = !hasLaunched || isExhausted || waiter.isSpreading;
     waiter.misses = hasLaunched ? 0 : waiter.misses + misses;
-    if (!hasLaunched && misses > 0) this.#pause(waiter, misses * MS_FOR_EACH_MISS * (this.#paused + 1));
-    else if (!hasLaunched && isExhausted && !waiter.hasChanged) this.#park(waiter);
-    else this.#enqueue(waiter);
+    if (!hasLaunched && misses > 0) this.states.pause(waiter, misses * MS_FOR_EACH_MISS * (this.states.paused + 1));
+    else if (!hasLaunched && isExhausted && !waiter.hasChanged) this.states.park(waiter);
+    else this.states.enqueue(waiter);
     // A private request keeps its declines, and with them the progress of the search.
     if (waiter.state !== 'parked' && !requests.some(({ need }) => need.isPrivate)) this.#leaveRequests(waiter);
   }
@@ -508,47 +472,12 @@ export class RoleRequests {
     this.lacking[lacksResources ? 'add' : 'delete'](waiter);
     this.work.onShortage();
   }
-
-  #enqueue(waiter: Waiter): void {
-    this.#setState(waiter, 'queued');
-  }
-
-  /** A spread only pauses, because its timeout ends with the first run of a group, which may be stopped. */
-  #park(waiter: Waiter): void {
-    if (waiter.isSpreading) this.#pause(waiter, MAX_PAUSE_MS);
-    else this.#setState(waiter, 'parked');
-  }
-
-  #pause(waiter: Waiter, ms: number): void {
-    this.#setState(waiter, 'paused');
-    waiter.timer = this.context.after(Math.min(ms, MAX_PAUSE_MS), () => this.#enqueue(waiter));
-  }
-
-  #setState(waiter: Waiter, state: Waiter['state']): void {
-    if (waiter.state === state) return;
-    if (waiter.state === 'queued') this.queue.removeAt(waiter.heapIndex);
-    else if (waiter.state === 'asking') this.asking.delete(waiter);
-    else if (waiter.state === 'paused') this.context.timers.cancel(waiter.timer);
-    this.#paused += Number(state === 'paused') - Number(waiter.state === 'paused');
-    waiter.state = state;
-    if (state === 'queued') this.queue.push(waiter);
-    else if (state === 'asking') this.asking.add(waiter);
-  }
 }
 
-function mayBeOutdated({ hasDeclined, need }: Request): boolean {
+function mayBeOutdated({ hasDeclined, need }: TrackedRequest): boolean {
   return hasDeclined || need.followsVolume === true;
 }
 
 function largestOf(sizes: readonly ScalarMilliAmounts[]): ScalarMilliAmounts {
   return buildTaskSize((name) => sizes.reduce((max, size) => Math.max(max, size[name]), 0));
-}
-
-function compareWaiters({ rank: a }: Waiter, { rank: b }: Waiter): number {
-  return Number(b.isBound === true) - Number(a.isBound === true) || compareRanks(a, b);
-}
-
-/** Condenses the first criteria of the queue's order into one number. */
-function requestPriorityOf({ isBound, isReplacement, position, priority }: WaiterRank): number {
-  return 4 * priority + (isBound === true ? 3 : Number(position === undefined) + Number(isReplacement));
 }

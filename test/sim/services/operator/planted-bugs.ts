@@ -166,7 +166,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
     ...bug(
       'spread waits for a full agent',
       'offers/spread-waits.ts',
-      'this.#narrowed.set(id, [...wait.skipped.values()]);',
+      'if (candidates !== undefined) this.#narrowed.set(id, candidates);',
       '',
     ),
     invariant: 'convergence',

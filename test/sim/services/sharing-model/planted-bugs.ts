@@ -50,7 +50,7 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     name: 'a stream of turns postpones a gang',
     ...{ file: 'offers/sharing/turns.ts', from: 'nowMs - taker.excludedSinceMs < windowMs + LAUNCH_MS', to: 'false' },
     invariant: 'gang',
-    seed: 33,
+    seed: 37,
   },
   {
     name: "the plan counts on the end of another framework's services",
@@ -72,7 +72,7 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     name: 'a paused gang stays on an agent that is full of services',
     ...{ file: 'offers/claims/agent-search.ts', from: '!isFree && overdueAgents.has(agent)', to: 'false' },
     invariant: 'gang',
-    seed: 70_966,
+    seed: 71_088,
   },
   {
     name: 'an app waits for a distant time limit',
