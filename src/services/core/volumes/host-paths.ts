@@ -75,7 +75,11 @@ export function recordHomes(context: ServicesContext, appEntry: AppEntry): void 
     if (to === undefined) continue;
     agents.splice(agents.indexOf(to), 1);
     agents[agents.indexOf(from)] = to;
-    if (isAllowed(from)) move = { from: move?.from ?? from.host, to: to.host, at: now.unixMs };
+    // The service only returns to its newest data if a forgotten task ran there, and its old home is known to have none.
+    const old = state.agents.get(from.agentId);
+    const wasFound = state.forgottenTasksOf(spec.id).some((task) => task.agentId === to.agentId);
+    const isReturn = wasFound && isNewer(to) && old !== undefined && old.isAway !== true;
+    if (isAllowed(from) && !isReturn) move = { from: move?.from ?? from.host, to: to.host, at: now.unixMs };
   }
   const restarted = placesOf(running).find(({ launchedAt }) => launchedAt > restoredAt);
   if (restarted !== undefined) {

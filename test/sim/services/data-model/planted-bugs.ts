@@ -49,7 +49,7 @@ export const DATA_BUGS: readonly DataBug[] = [
     from: 'before.bytes < COLLAPSE.minBytes',
     to: 'true',
     invariant: 'retains good backups',
-    seed: 3,
+    seed: 41,
   },
   {
     name: 'a rollback returns to an abandoned volume',
@@ -93,9 +93,9 @@ export const DATA_BUGS: readonly DataBug[] = [
   },
   {
     name: 'an update moves a service away from its host path',
-    file: 'services/core/offers/demand.ts',
-    from: 'listAwaitedHomes(state, appEntry, configId)',
-    to: '[]',
+    file: 'services/core/volumes/host-paths.ts',
+    from: '!hasHostData(appEntry, configId)',
+    to: 'true',
     invariant: 'stays with its host path',
     seed: 3,
   },

@@ -227,14 +227,14 @@ describe('a service that ran on a2 after a restored snapshot', () => {
   }
 
   test.each([
-    ['no project', undefined, undefined],
-    ['no instance', project([db({ instances: 0 })]), undefined],
-    ['no host path', project([db(mounting('/srv/pg', 'RO'))]), undefined],
-    ['another home', project([db()]), 'has moved away from its data on a1'],
-  ])('returns there if the snapshot has %s', (_, inSnapshot, summary) => {
+    ['no project', undefined],
+    ['no instance', project([db({ instances: 0 })])],
+    ['no host path', project([db(mounting('/srv/pg', 'RO'))])],
+    ['another home', project([db()])],
+  ])('returns there without a problem if the snapshot has %s', (_, inSnapshot) => {
     const scenario = restore(inSnapshot);
     scenario.deploy(project([db()]));
-    expect([scenario.tasks, problemOf(scenario)?.summary]).toEqual([['db a2'], summary]);
+    expect([scenario.tasks, problemOf(scenario)?.summary]).toEqual([['db a2'], undefined]);
     expect(scenario.world.core.view.forgottenTasksOf('/shop/db')).toEqual([]);
   });
 
