@@ -105,6 +105,7 @@ it('packs runs, and keeps them off GPU agents until the others are full', () => 
   cluster.submit('array', { array: `1-${4 * AGENTS - 7}` });
   cluster.advanceUntil(4 * AGENTS + 1);
   expect(cluster.hostsOf('array').filter((host) => host === 'n0')).toHaveLength(1);
+  expect(cluster.work.claims).toBe(0);
 });
 
 it('asks only the agent of a volume to restart its instance, and to delete it', () => {
