@@ -32,7 +32,7 @@ it.each(SEEDS)('leaves no work waiting that has a place, with seed %i', (seed) =
   const newSize = () => ({ cpus: pick([1, 2, 4]), rack: pick(['r0', 'r1', 'r2']) });
   const cluster = new LargeCluster(Array.from({ length: 60 }, newSize));
   // All tasks have one CPU. With several sizes, a claim could rightly keep small tasks off a free agent.
-  const works: { readonly name: string; readonly rule: Rule; wanted: number }[] = [];
+  const works: { readonly name: string; readonly rule: Rule; readonly left: Machine[]; wanted: number }[] = [];
   cluster.loses = ({ kind }) => kind === 'request-offers' && random.next() < 0.01;
   for (let step = 0; step < 40; step++) {
     const action = pick([
@@ -47,7 +47,7 @@ it.each(SEEDS)('leaves no work waiting that has a place, with seed %i', (seed) =
       'join',
       pick(['exit', 'takeover']),
     ]);
-    const work = { name: `${action}${step}`, rule: pick(RULES), wanted: pick([1, 3, 12, 30]) };
+    const work = { name: `${action}${step}`, rule: pick(RULES), left: [], wanted: pick([1, 3, 12, 30]) };
     const spec = { constraints: work.rule.constraints, mem: pick([32, 64]), role: pick(['a', 'a', 'b']) };
     if (action === 'app') cluster.deploy(work.name, { ...spec, instances: work.wanted });
     if (action === 'run') cluster.submit(work.name, { ...spec, array: `1-${work.wanted}` });
@@ -58,6 +58,7 @@ it.each(SEEDS)('leaves no work waiting that has a place, with seed %i', (seed) =
     for (const task of ending === undefined ? [] : cluster.tasksOf(ending.name).slice(0, work.wanted)) {
       cluster.end(task);
       if (ending?.name.startsWith('run')) ending.wanted--;
+      else ending?.left.push(task.machine);
     }
     cluster.advance(pick([10, 30, 300, 3_000]));
   }
@@ -66,7 +67,10 @@ it.each(SEEDS)('leaves no work waiting that has a place, with seed %i', (seed) =
   cluster.advance(45_000);
   const hasRoom = (one: Machine) =>
     [...cluster.tasks.values()].filter(({ machine }) => machine === one).length < one.cpus;
+  // The place that an instance has left is kept from runs while its app waits.
+  const kept = works.flatMap(({ left, name, wanted }) => (cluster.tasksOf(name).length < wanted ? left : []));
   for (const { name, rule, wanted } of works) {
+    const open = cluster.machines.filter((one) => name.startsWith('app') || !kept.includes(one));
     const used = cluster.tasksOf(name).map(({ machine }) => machine);
     const label = `${name} has ${used.length} of ${wanted} tasks with ${JSON.stringify(rule.constraints)}`;
     expect(used.length, label).toBeLessThanOrEqual(wanted);
@@ -74,8 +78,7 @@ it.each(SEEDS)('leaves no work waiting that has a place, with seed %i', (seed) =
       used.every((machine, i) => rule.allows(machine, used.toSpliced(i, 1))),
       label,
     ).toBe(true);
-    const places =
-      used.length === wanted ? [] : cluster.machines.filter((one) => hasRoom(one) && rule.allows(one, used));
+    const places = used.length === wanted ? [] : open.filter((one) => hasRoom(one) && rule.allows(one, used));
     expect(
       places.map(({ host }) => host),
       label,
