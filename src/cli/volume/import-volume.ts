@@ -169,6 +169,11 @@ async function handOverToApp(
     messages.push(
       'Warning: another copy may have newer data than this archive, as after a snapshot restore. See: mesoctl volume list',
     );
+  // The orphan may be what an unfinished move has left, while the service continued on the old copy.
+  else if (replaced?.mayBeOutdated)
+    messages.push(
+      `Warning: ${replaced.reference} on ${replaced.host} may have been used after this data was copied, if a move was unfinished at the snapshot restore. Check the data before you delete that copy.`,
+    );
   const old = all.find(({ id }) => id === replaced?.id);
   if (old?.hasNewerWrites)
     messages.push(
