@@ -39,8 +39,8 @@ export interface SchedulerClientOptions extends Omit<LeaderRouteOptions, 'master
   /** If `id` is set, this client takes over that existing framework. */
   readonly framework: mesos.FrameworkInfo;
   readonly suppressedRoles?: readonly string[] | undefined;
-  /** Suppresses all roles in every subscription, so that no offer arrives before `revive`. */
-  readonly subscribesSuppressed?: boolean | undefined;
+  /** Called for each subscription. If it returns true, all roles are suppressed, so no offer arrives before `revive`. */
+  readonly subscribesSuppressed?: (() => boolean) | undefined;
   readonly offerConstraints?: scheduler.OfferConstraints | undefined;
   /** Wire format. Defaults to protobuf. */
   readonly format?: MessageFormat | undefined;
@@ -428,7 +428,7 @@ export class SchedulerClient {
       framework_id: this.#framework.id,
       subscribe: {
         framework_info: this.#framework,
-        suppressed_roles: [...(this.#options.subscribesSuppressed === true ? this.roles : this.#suppressed)],
+        suppressed_roles: [...(this.#options.subscribesSuppressed?.() === true ? this.roles : this.#suppressed)],
         offer_constraints: this.#constraints,
       },
     };

@@ -75,6 +75,7 @@ const RETRY_MS = 1_000;
 const MAX_ATTEMPTS = 60;
 /** Duration of the decline filter for the resources of a failed ACCEPT. */
 const REFUSE_SECONDS = 1;
+const INITIAL_ROLES: readonly string[] = ['*'];
 /**
  * Number of status updates, offers and task digest entries to read from the stream before waiting for the core to catch
  * up.
@@ -89,7 +90,7 @@ export class FrameworkConnection {
   #principal: string | undefined;
   #restoreCount = 0;
   /** The roles that apps, jobs and reservations need. */
-  #roles: readonly string[] = ['*'];
+  #roles = INITIAL_ROLES;
   #listed: ReadonlySet<string> | undefined;
   /** The roles that are not suppressed. A new role or subscription starts suppressed, or every agent would be offered. */
   readonly #revived = new Set<string>();
@@ -244,7 +245,8 @@ export class FrameworkConnection {
     this.#client = new SchedulerClient({
       ...client,
       framework: { ...this.#info(), id: { value: id } },
-      subscribesSuppressed: true,
+      // A scheduler that has never had work takes offers, so that an empty cluster has the metrics of a role.
+      subscribesSuppressed: () => this.#roles !== INITIAL_ROLES,
       waitForMaster: true,
       taskDigests: true,
       acknowledgementBatches: true,

@@ -132,7 +132,7 @@ test('keeps a role suppressed until its offer requests are sent, and passes on t
   send(offerReportToEvent(report));
   await until('the ACCEPT and the report', () => calls().length === 6 && events.length === 2);
   expect(calls()).toMatchObject([
-    { subscribe: { suppressed_roles: ['*'] } },
+    { subscribe: expect.not.objectContaining({ suppressed_roles: ['*'] }) },
     { update_framework: { suppressed_roles: ['a'] } },
     { update_framework: { suppressed_roles: ['a', 'b'] } },
     { request: { requests: encodeOfferRequestUpdate(update) } },
