@@ -38,7 +38,11 @@ interface OwnVolume extends ExistingVolume {
  */
 export function planVolumes(
   project: ProjectDocument,
-  state: { readonly current: ProjectSpec | undefined; readonly volumes: readonly ExistingVolume[] },
+  state: {
+    readonly current: ProjectSpec | undefined;
+    readonly volumes: readonly ExistingVolume[];
+    readonly strayCopies?: readonly ExistingVolume[] | undefined;
+  },
   sharesNone = false,
 ) {
   const existing: readonly OwnVolume[] = [...instanceVolumesOf(state.current), ...state.volumes];
@@ -51,8 +55,10 @@ export function planVolumes(
     const shared = existing.find((one) => one.name === name && one.service === undefined);
     const owned = shared === undefined ? existing.filter((one) => one.name === name) : [];
     const users = mounts.filter((mount) => mount.name === name);
-    const isPerInstance = keys.per_instance === true || owned.length > 0 || sharesNone;
-    if (shared !== undefined && isPerInstance) {
+    // An orphan keeps a service from starting empty only if the volume is of its kind.
+    const data = shared ?? owned[0] ?? state.strayCopies?.find((one) => one.name === name);
+    const isPerInstance = keys.per_instance === true || data?.service !== undefined || sharesNone;
+    if (data !== undefined && data.service === undefined && isPerInstance) {
       const why = `the data of ${project.name}:${name} is in a shared volume, which this would hide: remove this key, or use another name`;
       errors.push({ at: ['volumes', name, 'per_instance'], why });
     }

@@ -171,6 +171,13 @@ it.for([
   expect((await play({ seed: 1, steps })).transcript.join('\n')).toMatch(warning);
 });
 
+it.for([false, true])('does not hide an orphan when per_instance changes from %s', async (isPerInstance) => {
+  const [before, after] = [deploy({ isPerInstance }), deploy({ isPerInstance: !isPerInstance })];
+  const steps = [{ do: 'snapshot' }, before, { do: 'snapshot restore' }, after];
+  const { error, transcript } = await play({ seed: 1, steps });
+  expect(error, transcript.join('\n')).toBeUndefined();
+});
+
 it('saves a copy before the advice after a snapshot restore overwrites it', async () => {
   const steps = [deploy(), ...['snapshot', ...MOVE, 'snapshot restore'].map((one) => ({ do: one }))];
   const { transcript } = await play({ seed: 1, steps });
@@ -199,7 +206,7 @@ const FAILED_SEEDS = [
   ...[
     5_001_878, 6_000_074, 7_000_252, 7_000_894, 8_002_564, 9_000_081, 9_001_043, 9_002_508, 9_002_787, 10_001_188,
     10_001_535, 10_004_004, 10_004_990, 11_004_022, 11_006_128, 12_001_950, 13_004_829, 13_012_875, 13_017_390,
-    15_004_864, 20_004_618, 21_001_587, 23_002_470,
+    15_004_864, 20_004_618, 21_001_587, 23_002_470, 23_013_248,
   ],
 ];
 
