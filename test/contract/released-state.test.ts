@@ -14,6 +14,9 @@ import { readStoredKeys } from '../upgrade/stored-keys.js';
 import { copyFixture, fixtureDirectory, readFiles, readMaster, startStoredMaster } from '../upgrade/stored-state.js';
 import { findBreaks, type Surface } from '../upgrade/written-surface.js';
 
+/** Releases declared these keys in `AppSpec`, but set them only on the task templates of runs, which are not stored. */
+const NEVER_STORED = /\.spec\.(borrows|isRun|uninterruptedMs)\b/;
+
 let storedKeys: Surface | undefined;
 
 /** Parses the plans of backup jobs, so that they too may have new keys. Adding those gives a job a new version. */
@@ -33,7 +36,8 @@ describe.each(RELEASES.filter(({ hasServices }) => hasServices).map(({ commit })
     // To rename one, keep the stored key in a type of its own, name that type in stored-types.ts, and convert when reading.
     test('has only keys and values that the stored types still declare', () => {
       storedKeys ??= readStoredKeys();
-      expect(findBreaks(readRecorded('stored-keys.json'), storedKeys)).toEqual([]);
+      const breaks = findBreaks(readRecorded('stored-keys.json'), storedKeys);
+      expect(breaks.filter((one) => !NEVER_STORED.test(one))).toEqual([]);
     });
 
     describe('is read back as the release reported it', () => {

@@ -5,7 +5,7 @@
 import { seededRandom } from '../../base/random.js';
 import { type ContainerNeed, needsOfTask } from '../../security/rules/team-policy.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { appSpecOf } from '../jobs/run-demand.js';
+import { taskTemplateOf } from '../jobs/run-demand.js';
 import { buildTaskOrTaskGroup } from '../placement/task/task-group.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { RunSpec } from '../spec/job-spec.js';
@@ -18,7 +18,9 @@ const AMPLE_RESOURCES = ['cpus', 'mem', 'disk', 'gpus'].map(
 /** Returns what the workload's tasks need a team's policy to allow. `defaultUser` is the framework's user. */
 export function needsOfWorkload(workload: AppSpec | RunSpec, defaultUser: string): readonly ContainerNeed[] {
   const spec =
-    'id' in workload ? workload : appSpecOf({ id: 'job', description: '', labels: {}, run: workload, schedules: [] });
+    'id' in workload
+      ? workload
+      : taskTemplateOf({ id: 'job', description: '', labels: {}, run: workload, schedules: [] });
   const { group, task } = buildTaskOrTaskGroup({
     demand: { spec, configId: '' },
     waiting: { taskId: TASK_ID },

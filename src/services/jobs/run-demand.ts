@@ -1,16 +1,16 @@
-/** Presents a run to placement as an app instance, with extra environment variables that identify the run. */
+/** Presents a run to placement as a task template, with extra environment variables that identify the run. */
 import { BACKUP_PLAN_VARIABLE, BACKUP_SCHEDULED_VARIABLE } from '../../wire/backup-task.js';
 import { ATTACHED_INPUT_LABEL, ATTACHED_OUTPUT_LABEL } from '../../wire/launch-label.js';
 import type { InstancePlacement } from '../api/records/instances.js';
 import type { Run } from '../api/records/jobs.js';
 import { scheduledRunId } from '../api/records/run-id.js';
 import type { PlacementDemand, WaitingTask } from '../placement/placement.js';
-import type { AppSpec } from '../spec/app-spec.js';
+import type { TaskTemplate } from '../spec/app-spec.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import { commandOfRun } from '../spec/jobs/run-command.js';
 
-/** Converted specs are reused, because placement caches its results by spec identity. */
-const specs = new WeakMap<JobSpec, AppSpec>();
+/** Templates are reused, because placement caches its results by their identity. */
+const templates = new WeakMap<JobSpec, TaskTemplate>();
 
 /** Returns the demand for `units`: the run itself, or members of it. `placed` holds the placements of the job's other tasks. */
 export function buildRunPlacementDemand(
@@ -19,7 +19,7 @@ export function buildRunPlacementDemand(
   placed: readonly InstancePlacement[],
   units: readonly Run[] = [run],
 ): PlacementDemand {
-  const spec = appSpecOf(run.spec);
+  const spec = taskTemplateOf(run.spec);
   const waiting = units.map((unit) => buildWaitingTask(run, unit, spec.id));
   return { id: run.id, spec, configId: version, imageDigests: run.imageDigests, waiting, placed, launching: 0 };
 }
@@ -53,11 +53,11 @@ function buildWaitingTask(run: Run, unit: Run, appId: string): WaitingTask {
   return { taskId, instanceId: id, since: notBefore ?? dueAt, isReplacement: false, failedOn, extraEnv, extraLabels };
 }
 
-export function appSpecOf(job: JobSpec): AppSpec {
-  const known = specs.get(job);
+export function taskTemplateOf(job: JobSpec): TaskTemplate {
+  const known = templates.get(job);
   if (known !== undefined) return known;
   const { constraints, container, env, files, networks, pullSecret, role, secrets, user } = job.run;
-  const spec: AppSpec = {
+  const spec: TaskTemplate = {
     id: `/${job.id.replaceAll('.', '/')}`,
     isRun: true,
     // Only tasks that can be preempted may borrow resources, and the master never preempts a task with a persistent
@@ -93,17 +93,9 @@ export function appSpecOf(job: JobSpec): AppSpec {
     imageSemantics: job.run.imageSemantics,
     hostUser: job.run.hostUser,
     healthChecks: [],
-    readinessChecks: [],
-    dependencies: [],
-    backoffSeconds: 0,
-    backoffFactor: 1,
-    maxLaunchDelaySeconds: 0,
     taskKillGracePeriodSeconds: job.run.taskKillGracePeriodSeconds,
-    upgradeStrategy: { minimumHealthCapacity: 0, maximumOverCapacity: 0 },
-    killSelection: 'YOUNGEST_FIRST',
-    unreachableStrategy: 'disabled',
   };
-  specs.set(job, spec);
+  templates.set(job, spec);
   return spec;
 }
 

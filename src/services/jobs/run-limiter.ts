@@ -14,7 +14,7 @@ import { resourceProfileOf } from '../placement/resource-profile.js';
 import { priorityOf } from '../spec/priority.js';
 import type { JobTable } from './job-table.js';
 import { countStartableMembers } from './member-rules.js';
-import { appSpecOf } from './run-demand.js';
+import { taskTemplateOf } from './run-demand.js';
 import type { RunCounts } from './run-queue.js';
 
 /** One account's limit of one resource in one role. */
@@ -213,14 +213,14 @@ function charge({ counts, needs }: Entry, sign: 1 | -1): void {
 }
 
 function needsKeyOf({ spec }: Run): string {
-  return `${priorityOf(spec.run)} ${spec.run.nodes} ${resourceProfileOf(appSpecOf(spec)).key}`;
+  return `${priorityOf(spec.run)} ${spec.run.nodes} ${resourceProfileOf(taskTemplateOf(spec)).key}`;
 }
 
 function findObstacle({ needs, run: { id, spec } }: Entry, host: JobSchedulerContext): WaitReason | undefined {
   const { nodes, role } = spec.run;
   return (
     needs.find(({ budget, milli }) => milli * (nodes ?? 1) > toMilli(budget.hold.limit))?.budget.hold ??
-    host.capacity.whyTooFewAgents(resourceProfileOf(appSpecOf(spec)), host.now.unixMs, nodes) ??
+    host.capacity.whyTooFewAgents(resourceProfileOf(taskTemplateOf(spec)), host.now.unixMs, nodes) ??
     // The empty key matches no claim, so this returns a reason only if the leading master does not support claims.
     host.claims.reasonOf({ id, key: '', nodes, role })
   );

@@ -5,7 +5,7 @@ import { UNLIMITED_MS, type Use } from '../placement/backfill/timeline.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
 import { attemptStartOf } from './run.js';
 import { limitMsOf } from './run-clock.js';
-import { appSpecOf } from './run-demand.js';
+import { taskTemplateOf } from './run-demand.js';
 
 /** How much longer a task that has outlasted its limit is assumed to take. */
 const OVERDUE_MS = 1_000;
@@ -45,7 +45,7 @@ export class RunLoads {
 
 function toUses(units: readonly Run[], now: number): readonly Use[] {
   return units.map((unit, index) => {
-    const { amounts, sparesGpus } = resourceProfileOf(appSpecOf(unit.spec));
+    const { amounts, sparesGpus } = resourceProfileOf(taskTemplateOf(unit.spec));
     const limitMs = limitMsOf(unit) ?? UNLIMITED_MS;
     // Add `index` to give tasks without a time limit distinct end times, so that a planned start waits for only as many
     // of them as it needs.

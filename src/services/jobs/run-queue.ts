@@ -17,7 +17,7 @@ import { effectiveKillGraceSeconds } from '../spec/app-traits.js';
 import { priorityOf } from '../spec/priority.js';
 import { AccountUsage, dominantShareOf } from './account-usage.js';
 import { limitMsOf } from './run-clock.js';
-import { appSpecOf } from './run-demand.js';
+import { taskTemplateOf } from './run-demand.js';
 import { RunLoads } from './run-loads.js';
 import {
   isOlder,
@@ -218,7 +218,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
       priority,
       profile,
       since,
-      spec: appSpecOf(spec),
+      spec: taskTemplateOf(spec),
       nodes: spec.run.nodes,
       limitMs: limitMsOf(run),
       live: this.#entries.get(id)?.live ?? 0,
@@ -349,7 +349,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
 
 function createGroup({ avoided, run }: Entry, since: number): Group {
   const { constraints, nodes } = run.spec.run;
-  const profile = resourceProfileOf(appSpecOf(run.spec));
+  const profile = resourceProfileOf(taskTemplateOf(run.spec));
   const priority = priorityOf(run.spec.run);
   const counted = hasCountedConstraints(constraints) && [run.jobId, constraints];
   const needsKey = JSON.stringify([nodes, limitMsOf(run), profile.uninterruptedMs, counted, avoided]) + profile.key;

@@ -26,7 +26,7 @@ import type { JobTable } from './job-table.js';
 import { applyMemberChange, concludeRun, listStartableMembers, mustStopMembers, newMember } from './member-rules.js';
 import { endTask, isGang, mayRestart, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
-import { appSpecOf, buildRunPlacementDemand } from './run-demand.js';
+import { buildRunPlacementDemand, taskTemplateOf } from './run-demand.js';
 import { RunLimiter } from './run-limiter.js';
 import { stoppedIndexesOf } from './stopped-indexes.js';
 
@@ -182,7 +182,7 @@ export class RunTracker {
     const hasStarted = nodes === undefined && run.startedAt !== undefined;
     const units = nodes === undefined ? unitsOf(run, this.#table) : [];
     const isExcused = host.launches.failed(
-      { id: run.id, spec: appSpecOf(run.spec), nodes, hasStarted, units },
+      { id: run.id, spec: taskTemplateOf(run.spec), nodes, hasStarted, units },
       place,
       status,
     );

@@ -4,7 +4,7 @@ import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { InstancePlacement } from '../api/records/instances.js';
 import type { OfferRejectionCount, OfferRejectionReason, TaskSize } from '../api/records/queues.js';
-import type { AppSpec } from '../spec/app-spec.js';
+import type { TaskTemplate } from '../spec/app-spec.js';
 import type { ImageDigests } from '../spec/image-digests.js';
 import type { ReservingFramework } from './reserved-resources.js';
 import type { SchedulerAgent } from './scheduler-agent.js';
@@ -14,7 +14,7 @@ import type { ConstraintValues } from './spread.js';
 export interface PlacementDemand {
   /** The app id or run id. */
   readonly id: string;
-  readonly spec: AppSpec;
+  readonly spec: TaskTemplate;
   /** The id of the app's configuration, or the version of the run's job. Exposed in the task's environment. */
   readonly configId: string;
   /** True if the app's group enforces its role. Exposed in the task's environment. */
@@ -161,7 +161,7 @@ export interface PlacedTask {
    * The task's definition, set only if its tasks differ just in id, agent and ports. Their launch size is then
    * estimated once per definition.
    */
-  readonly spec?: AppSpec | undefined;
+  readonly spec?: TaskTemplate | undefined;
   /** RESERVE and CREATE operations that must precede the launch. */
   readonly operations?: readonly mesos.Offer_Operation[] | undefined;
   /**

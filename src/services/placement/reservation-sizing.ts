@@ -5,7 +5,7 @@ import { toMilli } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { InstancePlacement } from '../api/records/instances.js';
 import type { ReservedVolume } from '../api/records/reservations.js';
-import type { AppSpec } from '../spec/app-spec.js';
+import type { TaskTemplate } from '../spec/app-spec.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import { type HostPortRequirement, hostPortRequirements } from './host-ports.js';
 import { isVolume } from './reserved-resources.js';
@@ -29,7 +29,7 @@ export interface ReservationSizing {
   /** The host ports of the last task. */
   readonly lastPorts: InstancePlacement['ports'];
   /** The definitions that may still run on the reservation. */
-  readonly specs: readonly AppSpec[];
+  readonly specs: readonly TaskTemplate[];
 }
 
 /** The resources that must be added to a reservation. */
@@ -65,7 +65,7 @@ export function reservationContentsOf(resources: readonly mesos.Resource[]): Res
 }
 
 /** Returns what a reservation holds at least, given that a task of `spec` was launched on it with these ports. */
-export function contentsUsedBy(spec: AppSpec, ports: InstancePlacement['ports']): ReservationContents {
+export function contentsUsedBy(spec: TaskTemplate, ports: InstancePlacement['ports']): ReservationContents {
   const volumes = new Map<string, mesos.Resource>();
   for (const { containerPath, persistent } of persistentVolumesOf(spec))
     volumes.set(containerPath, { name: 'disk', type: 'SCALAR', scalar: { value: persistent.size } });
@@ -85,7 +85,7 @@ export function listReservedVolumes({ volumes }: ReservationContents): readonly 
  * if no reserved port is left. A fixed port is returned whether or not it is reserved.
  */
 export function assignReservedPorts(
-  spec: AppSpec,
+  spec: TaskTemplate,
   { contents, lastPorts }: Omit<ReservationSizing, 'specs'>,
 ): readonly HostPortRequirement[] {
   const needs = hostPortRequirements(spec);
@@ -97,7 +97,7 @@ export function assignReservedPorts(
 }
 
 /** Returns the existing volumes that are smaller than `spec` requires. */
-export function volumeGrowthOf(spec: AppSpec, { volumes }: ReservationContents): readonly VolumeGrowth[] {
+export function volumeGrowthOf(spec: TaskTemplate, { volumes }: ReservationContents): readonly VolumeGrowth[] {
   return persistentVolumesOf(spec).flatMap(({ containerPath, persistent }) => {
     const volume = volumes.get(containerPath);
     if (volume === undefined) return [];
@@ -107,7 +107,7 @@ export function volumeGrowthOf(spec: AppSpec, { volumes }: ReservationContents):
 }
 
 /** Returns what must be reserved for `spec`, including the disk space by which volumes grow. Undefined if nothing is missing. */
-export function shortfallOf(spec: AppSpec, sizing: ReservationSizing): Shortfall | undefined {
+export function shortfallOf(spec: TaskTemplate, sizing: ReservationSizing): Shortfall | undefined {
   const { contents } = sizing;
   const scalars = subtract(requiredScalarsOf(spec, sizing), contents.scalars);
   const ports = assignReservedPorts(spec, sizing)
@@ -118,7 +118,7 @@ export function shortfallOf(spec: AppSpec, sizing: ReservationSizing): Shortfall
 }
 
 /** Whether a task of `spec` can start on the reservation as it is. */
-export function fitsReservation(spec: AppSpec, sizing: ReservationSizing): boolean {
+export function fitsReservation(spec: TaskTemplate, sizing: ReservationSizing): boolean {
   return shortfallOf(spec, sizing) === undefined && volumeGrowthOf(spec, sizing.contents).length === 0;
 }
 
@@ -135,7 +135,7 @@ export function surplusOf(sizing: ReservationSizing): Surplus | undefined {
   return scalars.size + ports.length === 0 ? undefined : { scalars, ports };
 }
 
-function requiredScalarsOf(spec: AppSpec, { contents, specs }: ReservationSizing): ScalarAmounts {
+function requiredScalarsOf(spec: TaskTemplate, { contents, specs }: ReservationSizing): ScalarAmounts {
   const scalars = taskScalarsOf(spec);
   const growth = volumeGrowthOf(spec, contents);
   // Growth is permanent, so it must not consume the sandbox disk that a rollback needs.
@@ -145,7 +145,7 @@ function requiredScalarsOf(spec: AppSpec, { contents, specs }: ReservationSizing
   return scalars;
 }
 
-function taskScalarsOf(spec: AppSpec): Map<string, number> {
+function taskScalarsOf(spec: TaskTemplate): Map<string, number> {
   return new Map(Object.entries({ ...resourceProfileOf(spec).amounts }).filter(([, milli]) => milli > 0));
 }
 

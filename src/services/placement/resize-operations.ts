@@ -10,7 +10,7 @@ import {
 import { fromMilli } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ResourceShortage } from '../api/records/reservations.js';
-import type { AppSpec } from '../spec/app-spec.js';
+import type { TaskTemplate } from '../spec/app-spec.js';
 import { OfferDisks } from './offer-disks.js';
 import {
   reservationContentsOf,
@@ -86,7 +86,7 @@ export function buildTrimOperations(
  */
 export function buildGrowOperations(
   offered: readonly mesos.Resource[],
-  spec: AppSpec,
+  spec: TaskTemplate,
 ): readonly mesos.Offer_Operation[] {
   const operations: mesos.Offer_Operation[] = [];
   let available = offered;

@@ -7,7 +7,7 @@ import type { AcceptedReservationKinds } from '../../client/remaining-offer.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
 import { scopeKey } from '../../wire/scopes.js';
 import type { OfferRejectionReason } from '../api/records/queues.js';
-import type { AppSpec } from '../spec/app-spec.js';
+import type { TaskTemplate } from '../spec/app-spec.js';
 import { isResidentApp, persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
 import type { Constraint, PersistentVolume } from '../spec/common-spec.js';
 import {
@@ -49,7 +49,7 @@ export interface ResourceProfile {
   readonly namesRegion: boolean;
   readonly borrows: true | undefined;
   /** It is not part of `key`, so that runs with different time limits share the cached lists of agents. */
-  readonly uninterruptedMs: AppSpec['uninterruptedMs'];
+  readonly uninterruptedMs: TaskTemplate['uninterruptedMs'];
   readonly mayWasteGpus: boolean;
   /**
    * True for a run without GPUs, unless its `GPU_LABEL` is `unrestricted`. The run may use GPU agents, but not the CPUs
@@ -67,9 +67,9 @@ export interface ResourceProfile {
 }
 
 const GPU_LABEL = 'GPU_SCHEDULING_BEHAVIOR';
-const profiles = new WeakMap<AppSpec, ResourceProfile>();
+const profiles = new WeakMap<TaskTemplate, ResourceProfile>();
 
-export function resourceProfileOf(spec: AppSpec): ResourceProfile {
+export function resourceProfileOf(spec: TaskTemplate): ResourceProfile {
   const known = profiles.get(spec);
   if (known !== undefined) return known;
   const profile = buildProfile(spec);
@@ -77,7 +77,7 @@ export function resourceProfileOf(spec: AppSpec): ResourceProfile {
   return profile;
 }
 
-function buildProfile(spec: AppSpec): ResourceProfile {
+function buildProfile(spec: TaskTemplate): ResourceProfile {
   const ports = hostPortRequirements(spec).filter((need) => need !== null);
   const roles = spec.acceptedResourceRoles;
   const volumes = persistentVolumesOf(spec).map(({ persistent }) => persistent);
@@ -113,13 +113,13 @@ function buildProfile(spec: AppSpec): ResourceProfile {
   return { key: JSON.stringify(profile), ...profile, uninterruptedMs: spec.uninterruptedMs };
 }
 
-function olderAgentNeedsOf(spec: AppSpec): ResourceProfile['olderAgentNeeds'] {
+function olderAgentNeedsOf(spec: TaskTemplate): ResourceProfile['olderAgentNeeds'] {
   if (!needsDockerSemantics(spec)) return undefined;
   return mayUseDockerEngine(spec) ? 'engine' : 'upgrade';
 }
 
 /** Agents with GPUs are not kept free of a task that can run nowhere else. */
-export function pinnedProfileOf(spec: AppSpec): ResourceProfile {
+export function pinnedProfileOf(spec: TaskTemplate): ResourceProfile {
   const profile = resourceProfileOf(spec);
   return { ...profile, key: `pinned ${profile.key}`, mayWasteGpus: true };
 }

@@ -26,10 +26,11 @@ export interface ImageSettings {
   readonly hostUser?: string | undefined;
 }
 
-export interface AppSpec extends ImageSettings {
+/** What placement needs to choose an agent and to build a task. An app is a template, and a job run builds one. */
+export interface TaskTemplate extends ImageSettings {
   /** Absolute app id, such as "/shop/web". */
   readonly id: string;
-  /** True for a temporary spec that represents a job run during placement. Such a spec is never stored. */
+  /** True for the template of a job run. */
   readonly isRun?: true | undefined;
   /** True for a job run (`isRun`) that may borrow resources that are guaranteed to other roles but unused. */
   readonly borrows?: true | undefined;
@@ -39,10 +40,6 @@ export interface AppSpec extends ImageSettings {
   readonly args?: readonly string[] | undefined;
   /** The number of instances. With `allAgents` it is the number on each agent, which is 1. */
   readonly instances: number;
-  /** Set by `instances: all`: the app runs on every agent that meets its constraints. */
-  readonly allAgents?: true | undefined;
-  /** If set, the scheduler adjusts `instances` within this range. An app with 0 instances stays stopped. */
-  readonly autoscale?: Autoscale | undefined;
   readonly cpus: number;
   readonly mem: number;
   readonly disk: number;
@@ -57,8 +54,6 @@ export interface AppSpec extends ImageSettings {
   readonly labels: Readonly<Record<string, string>>;
   readonly acceptedResourceRoles?: readonly string[] | undefined;
   readonly role: string;
-  /** Role and user taken from a bound account's defaults. They also apply to later definitions that omit them. */
-  readonly accountDefaults?: AccountDefaults | undefined;
   readonly constraints: readonly Constraint[];
   readonly fetch: readonly FetchUri[];
   readonly networks: readonly AppNetwork[];
@@ -78,17 +73,33 @@ export interface AppSpec extends ImageSettings {
   readonly sharedVolumes?: readonly SharedVolumeMount[] | undefined;
   readonly healthChecks: readonly HealthCheck[];
   readonly check?: AppCheck | undefined;
+  readonly taskKillGracePeriodSeconds?: number | undefined;
+  readonly tty?: boolean | undefined;
+  /** Apps and jobs with the same role and scope reach each other by name. Marathon responses omit it. */
+  readonly scope?: string | undefined;
+  /**
+   * Set for a pod. Each instance then has one task per container, and the fields above hold their combined requirements
+   * (`pod-as-app.ts`).
+   */
+  readonly pod?: PodSpec | undefined;
+}
+
+export interface AppSpec extends Omit<TaskTemplate, 'borrows' | 'isRun' | 'uninterruptedMs'> {
+  /** Set by `instances: all`: the app runs on every agent that meets its constraints. */
+  readonly allAgents?: true | undefined;
+  /** If set, the scheduler adjusts `instances` within this range. An app with 0 instances stays stopped. */
+  readonly autoscale?: Autoscale | undefined;
+  /** Role and user taken from a bound account's defaults. They also apply to later definitions that omit them. */
+  readonly accountDefaults?: AccountDefaults | undefined;
   readonly readinessChecks: readonly ReadinessCheck[];
   /** Absolute ids of the apps and groups that must be ready first. */
   readonly dependencies: readonly string[];
   readonly backoffSeconds: number;
   readonly backoffFactor: number;
   readonly maxLaunchDelaySeconds: number;
-  readonly taskKillGracePeriodSeconds?: number | undefined;
   readonly upgradeStrategy: UpgradeStrategy;
   readonly killSelection: 'YOUNGEST_FIRST' | 'OLDEST_FIRST';
   readonly unreachableStrategy: 'disabled' | UnreachableStrategy;
-  readonly tty?: boolean | undefined;
   /** Rollout settings, a mesoctl extension that Marathon responses omit. */
   readonly rollout?: RolloutSpec | undefined;
   /** From 1 to 100. `priorityOf` supplies the default. Marathon responses omit it. */
@@ -97,17 +108,10 @@ export interface AppSpec extends ImageSettings {
   readonly restart?: 'on-failure' | 'never' | undefined;
   /** Backup settings for the persistent volumes. Marathon responses omit them. */
   readonly backup?: BackupSettings | undefined;
-  /** The addresses at which an ingress serves the app. Marathon responses omit this key and the next two. */
+  /** The addresses at which an ingress serves the app. Marathon responses omit this key and the next. */
   readonly routes?: readonly RouteSpec[] | undefined;
-  /** Apps and jobs with the same role and scope reach each other by name. */
-  readonly scope?: string | undefined;
   /** Further names of the app in its scope, in lower case. */
   readonly aliases?: readonly string[] | undefined;
-  /**
-   * Set for a pod. Each instance then has one task per container, and the fields above hold their combined requirements
-   * (`pod-as-app.ts`).
-   */
-  readonly pod?: PodSpec | undefined;
 }
 
 /** A stored route, which has either `url` or `listen`. `routesOf` in `network/routes.ts` resolves it. */

@@ -8,6 +8,7 @@ import type {
   PortDefinition,
   PortMapping,
   RolloutSpec,
+  TaskTemplate,
 } from './app-spec.js';
 
 const MIN_CPUS = 0.001;
@@ -60,7 +61,7 @@ export function isBridge({ mode, name = 'bridge' }: AppSpec['networks'][number])
 }
 
 /** Returns the ports of an app, or the endpoints of a pod, in the order that a `portIndex` refers to. */
-export function declaredPortsOf(spec: AppSpec): readonly (PortDefinition | PortMapping)[] {
+export function declaredPortsOf(spec: TaskTemplate): readonly (PortDefinition | PortMapping)[] {
   return isOnHostNetwork(spec) ? spec.portDefinitions : (spec.container?.portMappings ?? []);
 }
 

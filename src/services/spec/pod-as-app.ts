@@ -4,7 +4,7 @@
  * name. A single container can also be viewed as an app. Pure.
  */
 import { fromMilli, toMilli } from '../../offers/resources/resource-value.js';
-import type { AppCheck, AppContainer, AppSpec, HealthCheck, PortDefinition } from './app-spec.js';
+import type { AppCheck, AppContainer, AppSpec, HealthCheck, PortDefinition, TaskTemplate } from './app-spec.js';
 import { effectiveKillGraceSeconds, isOnHostNetwork, persistentVolumesOf, withMinimumCpus } from './app-traits.js';
 import type { PodCheck, PodContainer, PodEndpoint, PodHealthCheck, PodResources, PodSpec } from './pod-spec.js';
 
@@ -33,7 +33,10 @@ export function podAsApp(app: AppSpec, pod: PodSpec): AppSpec {
 }
 
 /** Returns one container as an app, with its files and secret volumes, but without the pod's environment, labels and other volumes. */
-export function containerAsApp({ pod, ...whole }: AppSpec, own: PodContainer): AppSpec {
+export function containerAsApp<Spec extends TaskTemplate>(
+  { pod, ...whole }: Spec,
+  own: PodContainer,
+): Omit<Spec, 'pod'> & TaskTemplate {
   const { check, endpoints, exec, healthCheck, image, linuxInfo } = own;
   const { container, ...ports } = portsOf(whole, endpoints);
   const docker = image && {

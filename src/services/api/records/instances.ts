@@ -2,7 +2,7 @@
 
 import type { FailureCause } from '../../../wire/failure-cause.js';
 import type { TaskState, TaskStatus_Reason } from '../../../wire/gen/mesos.js';
-import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
+import type { HealthCheck, TaskTemplate } from '../../spec/app-spec.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
 import type { ConfigId, TaskFailureCode } from './apps.js';
 import { formatContainerTaskId } from './instance-id.js';
@@ -239,7 +239,7 @@ export const IMAGE_HEALTHCHECK_PLACEHOLDER: HealthCheck = {
 
 /** Returns the health checks that apply to an instance, in the order of its results. */
 export function effectiveHealthChecks(
-  spec: AppSpec | undefined,
+  spec: TaskTemplate | undefined,
   place: InstancePlacement | undefined,
 ): readonly HealthCheck[] {
   const defined = spec?.healthChecks ?? [];

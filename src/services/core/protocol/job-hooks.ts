@@ -13,7 +13,7 @@ import type { Use } from '../../placement/backfill/timeline.js';
 import type { ClusterCapacity, OffersByRole } from '../../placement/capacity.js';
 import type { PlacedTask, PlacementDemand, RoleClaim } from '../../placement/placement.js';
 import type { ResourceProfile } from '../../placement/resource-profile.js';
-import type { AppSpec } from '../../spec/app-spec.js';
+import type { TaskTemplate } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import type { RunLimitTable } from '../model/run-limits.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
@@ -65,7 +65,7 @@ export interface JobSchedulerContext {
  */
 export interface LaunchedWork {
   readonly id: string;
-  readonly spec: AppSpec;
+  readonly spec: TaskTemplate;
   readonly nodes?: number | undefined;
   readonly hasStarted: boolean;
   /** The app's instances or the run's members. */
@@ -170,7 +170,7 @@ export interface ClaimCandidate {
   readonly id: string;
   /** The `claimKey` of this candidate's placement demands. */
   readonly key: string;
-  readonly spec: AppSpec;
+  readonly spec: TaskTemplate;
   readonly profile: ResourceProfile;
   readonly priority: number;
   /** The time since which the candidate has been continuously ready to launch, in Unix ms. */

@@ -34,7 +34,7 @@ export interface Work extends Load {
   readonly agents: readonly SchedulerAgent[];
   /** The agents that the master holds for this work's claim, by id. */
   readonly claimed?: ReadonlyMap<string, unknown> | undefined;
-  /** See `AppSpec.uninterruptedMs`. */
+  /** See `TaskTemplate.uninterruptedMs`. */
   readonly uninterruptedMs?: number | undefined;
   /** True for a placeholder for the work beyond the planning depth. It gets no agents or start time. */
   readonly isBeyondDepth?: boolean | undefined;

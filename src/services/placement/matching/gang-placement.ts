@@ -2,7 +2,7 @@
 import { assertPresent } from '../../../base/assert.js';
 import { groupBy } from '../../../base/group-by.js';
 import type { InstancePlacement } from '../../api/records/instances.js';
-import type { AppSpec } from '../../spec/app-spec.js';
+import type { TaskTemplate } from '../../spec/app-spec.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
 import { CountedConstraints, constraintFieldsOf } from '../counted-constraints.js';
 import { type AgentProperties, constraintValuesOf } from '../field-value.js';
@@ -19,7 +19,8 @@ export function* placeGang(
 ): Generator<undefined, readonly PlacedTask[], undefined> {
   const { spec, waiting } = demand;
   const leader = { ...demand, spec: withLeaderPort(spec) };
-  const offersFor = (own: AppSpec) => offers.filter((offer) => fitsOffer(resourceProfileOf(own), offer, input.region));
+  const offersFor = (own: TaskTemplate) =>
+    offers.filter((offer) => fitsOffer(resourceProfileOf(own), offer, input.region));
   const withPort = offersFor(leader.spec);
   const byAgent = groupBy([...withPort, ...offersFor(spec)], ({ agentId }) => agentId);
   const candidates = Array.from(byAgent.values(), ([first]) => first);
@@ -75,7 +76,7 @@ export function chooseGangAgents<Agent>(
 }
 
 /** Adds the port of MESOCTL_LEADER as the last port. In a container network, it is mapped to the same number. */
-export function withLeaderPort(spec: AppSpec): AppSpec {
+export function withLeaderPort(spec: TaskTemplate): TaskTemplate {
   if (isOnHostNetwork(spec)) return { ...spec, portDefinitions: [{ port: 0, protocol: 'tcp' }] };
   const container = spec.container ?? { type: 'MESOS', volumes: [] };
   const mapping = { containerPort: 0, hostPort: 0, servicePort: 0, protocol: 'tcp' } as const;

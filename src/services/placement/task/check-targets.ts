@@ -7,7 +7,7 @@
  */
 
 import { effectiveHealthChecks, type InstancePlacement } from '../../api/records/instances.js';
-import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
+import type { HealthCheck, TaskTemplate } from '../../spec/app-spec.js';
 import { isOnHostNetwork, isResidentApp, isSchedulerCheck } from '../../spec/app-traits.js';
 import { isOnAgentLocalNetwork } from './task-addresses.js';
 
@@ -26,7 +26,7 @@ export interface CheckTarget {
  * is used as is, because Marathon probes the agent in that mode.
  */
 export function resolveCheckTarget(
-  spec: AppSpec,
+  spec: TaskTemplate,
   hostPorts: HostPorts,
   { port, portIndex = 0 }: Pick<HealthCheck, 'port' | 'portIndex'>,
   isAgentLocal: boolean,
@@ -52,7 +52,7 @@ export function resolveCheckTarget(
 
 /** Returns the health check that a task delegates to its agent, if any. */
 export function findCheckDelegatedToAgent(
-  spec: AppSpec,
+  spec: TaskTemplate,
   { hasDelegatedCheck, ports }: Pick<InstancePlacement, 'hasDelegatedCheck' | 'ports'>,
 ): HealthCheck | undefined {
   return findUnreachableCheck(spec, ports) ?? (hasDelegatedCheck && findDelegableCheck(spec));
@@ -64,14 +64,14 @@ export function findCheckDelegatedToAgent(
  * that cannot restart). Also excludes checks with `ignoreHttp1xx`, or with an explicit port outside the host network
  * (it may be a host port).
  */
-export function findDelegableCheck(spec: AppSpec): HealthCheck | undefined {
+export function findDelegableCheck(spec: TaskTemplate): HealthCheck | undefined {
   if (spec.executor !== '' || isResidentApp(spec) || !spec.healthChecks.every(isSchedulerCheck)) return undefined;
   return spec.healthChecks.find(
     ({ ignoreHttp1xx, port }) => !ignoreHttp1xx && (port === undefined || isOnHostNetwork(spec)),
   );
 }
 
-function findUnreachableCheck(spec: AppSpec, hostPorts: HostPorts): HealthCheck | undefined {
+function findUnreachableCheck(spec: TaskTemplate, hostPorts: HostPorts): HealthCheck | undefined {
   if (isOnHostNetwork(spec) || !spec.healthChecks.every(isSchedulerCheck)) return undefined;
   const isAgentLocal = isOnAgentLocalNetwork(spec);
   return spec.healthChecks.find((check) => {
@@ -81,7 +81,7 @@ function findUnreachableCheck(spec: AppSpec, hostPorts: HostPorts): HealthCheck 
 }
 
 /** Returns the index of the health check that the task's agent runs, or -1. A task that an earlier release launched has no delegated check. */
-export function agentCheckIndexOf(spec: AppSpec, place: InstancePlacement | undefined): number {
+export function agentCheckIndexOf(spec: TaskTemplate, place: InstancePlacement | undefined): number {
   const delegated = place?.hasDelegatedCheck === true ? findCheckDelegatedToAgent(spec, place) : undefined;
   return effectiveHealthChecks(spec, place).findIndex((check) => check === delegated || !isSchedulerCheck(check));
 }

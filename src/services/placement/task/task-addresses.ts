@@ -8,11 +8,11 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { getNetworkScopeLabel, isAgentLocalNetwork, SCOPE_LABEL } from '../../../wire/network-scope.js';
 import type { Instance, TaskStatusDetails } from '../../api/records/instances.js';
 import type { TaskEndpoint } from '../../api/records/routes.js';
-import type { AppSpec } from '../../spec/app-spec.js';
+import type { TaskTemplate } from '../../spec/app-spec.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
 
 /** Whether the definition alone shows that the tasks have only agent-local addresses. */
-export function isOnAgentLocalNetwork({ networks }: Pick<AppSpec, 'networks'>): boolean {
+export function isOnAgentLocalNetwork({ networks }: Pick<TaskTemplate, 'networks'>): boolean {
   return networks.every(
     ({ labels, mode, name = 'bridge' }) => mode !== 'host' && isAgentLocalNetwork(name, labels?.[SCOPE_LABEL]),
   );
@@ -30,7 +30,10 @@ export function agentLocalAddressesIn({ container_status }: mesos.TaskStatus): r
  * Returns the task's own addresses that other machines can reach. An empty list means that the task is reached through its agent. Undefined means
  * that no status update has reported the addresses yet.
  */
-export function routableAddressesOf(spec: AppSpec, task: TaskStatusDetails | undefined): readonly string[] | undefined {
+export function routableAddressesOf(
+  spec: TaskTemplate,
+  task: TaskStatusDetails | undefined,
+): readonly string[] | undefined {
   if (isOnHostNetwork(spec) || isOnAgentLocalNetwork(spec)) return [];
   return task?.addresses.map(({ ipAddress }) => ipAddress).filter((ip) => !task.agentLocalAddresses?.includes(ip));
 }
@@ -42,7 +45,7 @@ export function preferredAddressOf(addresses: readonly string[] = []): string | 
 
 /** Returns the first host port of an instance, else its first container port on a routable network. Undefined if no other machine can reach it. */
 export function findReachableEndpoint(
-  spec: AppSpec,
+  spec: TaskTemplate,
   { place, task }: Pick<Instance, 'place' | 'task'>,
 ): TaskEndpoint | undefined {
   if (place === undefined) return undefined;

@@ -3,7 +3,7 @@
  * reports.
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { AppCheck, AppSpec, HealthCheck } from '../../spec/app-spec.js';
+import type { AppCheck, HealthCheck, TaskTemplate } from '../../spec/app-spec.js';
 import { isSchedulerCheck } from '../../spec/app-traits.js';
 import { findCheckDelegatedToAgent } from './check-targets.js';
 import type { TaskPort } from './task-ports.js';
@@ -12,7 +12,7 @@ import type { TaskPort } from './task-ports.js';
 const NEVER = 2 ** 32 - 1;
 
 export function buildMesosHealthCheck(
-  spec: AppSpec,
+  spec: TaskTemplate,
   ports: readonly TaskPort[],
   hasDelegatedCheck?: true,
 ): mesos.HealthCheck | undefined {
@@ -34,7 +34,7 @@ export function buildMesosHealthCheck(
  * not apply to scheduler protocols.
  */
 function delegatedAsAgentCheck(
-  spec: AppSpec,
+  spec: TaskTemplate,
   ports: readonly TaskPort[],
   hasDelegatedCheck?: true,
 ): HealthCheck | undefined {
@@ -52,7 +52,7 @@ function probeOf(check: HealthCheck, ports: readonly TaskPort[]): Partial<mesos.
   return { type: 'HTTP', http: { ...target, scheme, path: absolutePath(path) } };
 }
 
-export function buildMesosCheckInfo({ check }: AppSpec, ports: readonly TaskPort[]): mesos.CheckInfo | undefined {
+export function buildMesosCheckInfo({ check }: TaskTemplate, ports: readonly TaskPort[]): mesos.CheckInfo | undefined {
   if (check === undefined) return undefined;
   return {
     delay_seconds: check.delaySeconds,

@@ -5,7 +5,7 @@
 
 import { translateCapabilityParameters } from '../../../wire/docker-capabilities.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { AppNetwork, AppSpec, AppVolume, ExternalVolume, PortMapping } from '../../spec/app-spec.js';
+import type { AppNetwork, AppVolume, ExternalVolume, PortMapping, TaskTemplate } from '../../spec/app-spec.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
 import { sandboxMountOf } from '../../spec/shared-volumes.js';
 import { buildDockerRunParameters } from './task-image.js';
@@ -26,7 +26,7 @@ interface ContainerContext {
  * Docker Engine only on agents that have one; others use the built-in containerizer.
  */
 export function buildContainerInfo(
-  spec: AppSpec,
+  spec: TaskTemplate,
   { hasEngine, ports, taskId }: ContainerContext,
 ): mesos.ContainerInfo | undefined {
   const { container, tty } = spec;
@@ -46,7 +46,7 @@ export function buildContainerInfo(
     : { ...common, type: 'MESOS', ...mesosContainerOf(spec, ports) };
 }
 
-function mesosContainerOf(spec: AppSpec, ports: readonly TaskPort[]): Partial<mesos.ContainerInfo> {
+function mesosContainerOf(spec: TaskTemplate, ports: readonly TaskPort[]): Partial<mesos.ContainerInfo> {
   const { docker, linuxInfo } = spec.container ?? {};
   const { bounding } = translateCapabilityParameters(docker?.parameters);
   const linux_info = {
@@ -70,7 +70,11 @@ function mesosContainerOf(spec: AppSpec, ports: readonly TaskPort[]): Partial<me
   };
 }
 
-function dockerContainerOf(spec: AppSpec, taskId: string, ports: readonly TaskPort[]): Partial<mesos.ContainerInfo> {
+function dockerContainerOf(
+  spec: TaskTemplate,
+  taskId: string,
+  ports: readonly TaskPort[],
+): Partial<mesos.ContainerInfo> {
   const { docker } = spec.container ?? {};
   if (docker === undefined) return {};
   const [network] = spec.networks;

@@ -3,14 +3,14 @@
  * precedence. The part shared by all tasks of a version is cached.
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { AppSpec } from '../../spec/app-spec.js';
+import type { TaskTemplate } from '../../spec/app-spec.js';
 import { PORT_VARIABLES_LABEL } from '../../spec/app-traits.js';
 import { buildSecretReference } from '../../spec/secrets/secret-volumes.js';
 import type { PlacementDemand } from '../placement.js';
 import type { TaskPort } from './task-ports.js';
 
 export interface TaskEnvironmentInput extends Pick<PlacementDemand, 'secretVersions'> {
-  readonly spec: AppSpec;
+  readonly spec: TaskTemplate;
   readonly version: string;
   readonly taskId: string;
   readonly host: string;
@@ -30,7 +30,7 @@ interface Common extends Pick<PlacementDemand, 'secretVersions'> {
   readonly variables: readonly mesos.Environment_Variable[];
 }
 
-const commons = new WeakMap<AppSpec, Common>();
+const commons = new WeakMap<TaskTemplate, Common>();
 
 export function buildTaskEnvironment(task: TaskEnvironmentInput): mesos.Environment {
   const { extraEnv, host, ports, spec, taskId } = task;
@@ -71,7 +71,7 @@ function commonOf({
 }
 
 export function buildEnvVariables(
-  env: AppSpec['env'],
+  env: TaskTemplate['env'],
   { secretVersions, spec }: Pick<PlacementDemand, 'secretVersions' | 'spec'>,
 ): mesos.Environment_Variable[] {
   return Object.entries(env).map(([name, value]) =>
@@ -85,7 +85,7 @@ function variable(name: string, value: string): mesos.Environment_Variable {
   return { name, type: 'VALUE', value };
 }
 
-function aboutApp(spec: AppSpec, version: string, enforcesRole: boolean): Record<string, string> {
+function aboutApp(spec: TaskTemplate, version: string, enforcesRole: boolean): Record<string, string> {
   const { container, cpus, disk, gpus, id, mem } = spec;
   const image = container?.type === 'DOCKER' ? container.docker?.image : undefined;
   return {
@@ -101,7 +101,7 @@ function aboutApp(spec: AppSpec, version: string, enforcesRole: boolean): Record
   };
 }
 
-export function labelsToEnvVariables(all: AppSpec['labels']): Record<string, string> {
+export function labelsToEnvVariables(all: TaskTemplate['labels']): Record<string, string> {
   const labels = Object.entries(all).filter(
     ([key, value]) => key.length < MAX_LABEL_CHARS - LABEL_PREFIX.length && value.length < MAX_LABEL_CHARS,
   );
@@ -125,7 +125,7 @@ function labelName(key: string): string {
  * `PORT_VARIABLES_LABEL` it holds the listening port instead, except in `PORT_<number>`. Each name is set once, even if
  * two ports share a number.
  */
-function portVariables(spec: AppSpec, ports: readonly TaskPort[]): ReadonlyMap<string, string> {
+function portVariables(spec: TaskTemplate, ports: readonly TaskPort[]): ReadonlyMap<string, string> {
   const variables = new Map<string, string>();
   if (ports.length === 0) return variables;
   const numbers = ports.map(portValueOf);

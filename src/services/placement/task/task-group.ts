@@ -13,7 +13,7 @@ import {
   type ParsedTaskId,
   parseTaskId,
 } from '../../api/records/instance-id.js';
-import type { AppSpec } from '../../spec/app-spec.js';
+import type { TaskTemplate } from '../../spec/app-spec.js';
 import { isOnHostNetwork, withMinimumCpus } from '../../spec/app-traits.js';
 import { containerAsApp, selectContainerHostPorts, toTcpOrUdp } from '../../spec/pod-as-app.js';
 import type { PodContainer, PodResources, PodSpec, VolumeMount } from '../../spec/pod-spec.js';
@@ -135,7 +135,7 @@ function volumeOf({ mountPath, name, readOnly }: VolumeMount, { volumes }: PodSp
  * Returns a container's environment in Marathon's order, where later entries win. Unlike an app, a pod cannot override
  * the identity variables.
  */
-function variablesOf({ name, order, ports }: Group, own: PodContainer, taskId: string): AppSpec['env'] {
+function variablesOf({ name, order, ports }: Group, own: PodContainer, taskId: string): TaskTemplate['env'] {
   const { enforcesRole, spec, configId } = order.demand;
   const { cpus, disk, gpus, mem } = own.resources;
   return {

@@ -4,7 +4,7 @@ import { translateCapabilityParameters } from '../../../wire/docker-capabilities
 import { dockerSemanticsLabels } from '../../../wire/docker-semantics.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { parseTaskId, uuidOf } from '../../api/records/instance-id.js';
-import type { AppSpec } from '../../spec/app-spec.js';
+import type { TaskTemplate } from '../../spec/app-spec.js';
 import { hasDockerSemantics } from '../../spec/app-traits.js';
 import { type ImageDigests, pinnedName } from '../../spec/image-digests.js';
 import { type AgentDockerSupport, prefersDockerEngine } from '../../spec/images/docker-requirements.js';
@@ -22,7 +22,7 @@ interface ImageLaunch {
  * Returns `spec` with its image pinned to its digest, if it has one. A digest cannot move, so a pinned image may come
  * from the agent's cache even if its tag is always pulled.
  */
-export function withPinnedImage(spec: AppSpec, digests: ImageDigests | undefined): AppSpec {
+export function withPinnedImage(spec: TaskTemplate, digests: ImageDigests | undefined): TaskTemplate {
   const { container } = spec;
   if (container?.docker === undefined) return spec;
   const image = pinnedName(digests, container.docker.image);
@@ -31,7 +31,7 @@ export function withPinnedImage(spec: AppSpec, digests: ImageDigests | undefined
 }
 
 export function buildImageLaunchSettings(
-  spec: AppSpec,
+  spec: TaskTemplate,
   agent: AgentDockerSupport,
   taskId: string,
   isJob: boolean,
@@ -49,7 +49,7 @@ export function buildImageLaunchSettings(
 }
 
 /** Returns the flags of `docker run`. A parameter named `user` overrides the app's `user`. */
-export function buildDockerRunParameters(spec: AppSpec, taskId: string): readonly mesos.Parameter[] {
+export function buildDockerRunParameters(spec: TaskTemplate, taskId: string): readonly mesos.Parameter[] {
   const { container, files = {}, user } = spec;
   const given = (container?.docker?.parameters ?? []).map(({ key, value }) => ({
     key,

@@ -5,7 +5,7 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { TASK_PRIVATE_PORTS_LABEL, TASK_SCOPE_LABEL, TASK_SERVICE_LABEL } from '../../../wire/scopes.js';
 import type { InstancePlacement } from '../../api/records/instances.js';
 import { taskNameOf } from '../../spec/app-id.js';
-import type { AppSpec } from '../../spec/app-spec.js';
+import type { TaskTemplate } from '../../spec/app-spec.js';
 import { effectiveKillGraceSeconds, isOnHostNetwork, isPrivatePort } from '../../spec/app-traits.js';
 import type { AgentDockerSupport } from '../../spec/images/docker-requirements.js';
 import { serviceNameOf } from '../../spec/network/scope.js';
@@ -98,7 +98,7 @@ function privatePortLabels(ports: readonly TaskPort[]): readonly mesos.Label[] {
   return hostPorts.length === 0 ? [] : [{ key: TASK_PRIVATE_PORTS_LABEL, value: hostPorts.join() }];
 }
 
-function commandOf(spec: AppSpec, environment: mesos.Environment, user: string | undefined): mesos.CommandInfo {
+function commandOf(spec: TaskTemplate, environment: mesos.Environment, user: string | undefined): mesos.CommandInfo {
   const { args, cmd, container, fetch } = spec;
   const command: mesos.CommandInfo = { environment, shell: args === undefined && cmd !== undefined };
   if (args !== undefined) {
@@ -116,17 +116,17 @@ function commandOf(spec: AppSpec, environment: mesos.Environment, user: string |
 }
 
 /** Returns the id of the executor of an app's task, which names its sandbox. */
-export function executorIdOf(spec: Pick<AppSpec, 'executor'>, taskId: string): string {
+export function executorIdOf(spec: Pick<TaskTemplate, 'executor'>, taskId: string): string {
   return usesCommandExecutor(spec) ? taskId : `marathon-${taskId}`;
 }
 
-function usesCommandExecutor({ executor }: Pick<AppSpec, 'executor'>): boolean {
+function usesCommandExecutor({ executor }: Pick<TaskTemplate, 'executor'>): boolean {
   return executor === '' || executor === COMMAND_EXECUTOR;
 }
 
 /** Builds the ExecutorInfo of a custom executor, a program among the task's files. */
 function executorOf(
-  { args = [], cmd = args.join(' '), executor, files }: AppSpec,
+  { args = [], cmd = args.join(' '), executor, files }: TaskTemplate,
   taskId: string,
   command: mesos.CommandInfo,
   container: mesos.ContainerInfo | undefined,
@@ -142,7 +142,7 @@ function executorOf(
   };
 }
 
-function discoveryOf(spec: AppSpec, name: string, ports: readonly TaskPort[]): mesos.DiscoveryInfo {
+function discoveryOf(spec: TaskTemplate, name: string, ports: readonly TaskPort[]): mesos.DiscoveryInfo {
   const found = ports.flatMap((port) => {
     const { name: portName } = port.declared;
     const scopes = scopesOf(spec, port);
@@ -164,7 +164,7 @@ function discoveryOf(spec: AppSpec, name: string, ports: readonly TaskPort[]): m
 /**
  * Returns a port's discovery labels: one set for a host port, or otherwise one per container network that exposes it.
  */
-function scopesOf(spec: AppSpec, { declared, hostPort }: TaskPort): readonly Readonly<Record<string, string>>[] {
+function scopesOf(spec: TaskTemplate, { declared, hostPort }: TaskPort): readonly Readonly<Record<string, string>>[] {
   if (isOnHostNetwork(spec)) return [{}];
   if (hostPort !== undefined) return [{ 'network-scope': 'host' }];
   const named = 'networkNames' in declared ? (declared.networkNames ?? []) : [];
@@ -174,7 +174,7 @@ function scopesOf(spec: AppSpec, { declared, hostPort }: TaskPort): readonly Rea
     : names.map((name) => ({ 'network-scope': 'container', 'network-name': name }));
 }
 
-function limitsOf(limits: NonNullable<AppSpec['resourceLimits']>): Record<string, mesos.Value_Scalar> {
+function limitsOf(limits: NonNullable<TaskTemplate['resourceLimits']>): Record<string, mesos.Value_Scalar> {
   const given = Object.entries(limits).flatMap(([name, limit]) =>
     limit === undefined ? [] : [[name, { value: limit === 'unlimited' ? Number.POSITIVE_INFINITY : limit }] as const],
   );

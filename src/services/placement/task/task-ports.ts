@@ -1,6 +1,6 @@
 /** Resolves a task's ports for its environment, container and discovery information. */
 import type { Random } from '../../../base/random.js';
-import type { AppSpec, PortDefinition, PortMapping } from '../../spec/app-spec.js';
+import type { PortDefinition, PortMapping, TaskTemplate } from '../../spec/app-spec.js';
 import { declaredPortsOf, isOnHostNetwork } from '../../spec/app-traits.js';
 
 export interface TaskPort {
@@ -19,7 +19,7 @@ const LAST = 65_535;
 
 /** Resolves the ports. `hostPorts` follows the order of the app's ports, with null for no host port. */
 export function resolveTaskPorts(
-  spec: AppSpec,
+  spec: TaskTemplate,
   hostPorts: readonly (number | null)[],
   random: Random,
 ): readonly TaskPort[] {

@@ -1,13 +1,13 @@
 /** Adds secrets and files to a task. A secret is only a reference, which the master resolves. A configuration file is a secret volume with its value. Pure. */
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { AppSpec } from '../../spec/app-spec.js';
+import type { TaskTemplate } from '../../spec/app-spec.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
 import { buildFileVolumes, buildSecretReference, secretVolume } from '../../spec/secrets/secret-volumes.js';
 
 /** Adds the secret volumes, the files and the pull secret. Creates a container if the task needs one only for its files. */
 export function withSecretsAndFiles(
   container: mesos.ContainerInfo | undefined,
-  spec: AppSpec,
+  spec: TaskTemplate,
   versions: SecretVersions | undefined,
 ): mesos.ContainerInfo | undefined {
   const { docker, volumes = [] } = spec.container ?? {};

@@ -1,6 +1,6 @@
 /** What the runs of a job demand from an agent. */
 import { expect, it } from 'vitest';
-import { appSpecOf } from '../../../../src/services/jobs/run-demand.js';
+import { taskTemplateOf } from '../../../../src/services/jobs/run-demand.js';
 import type { RunSpec, Schedule } from '../../../../src/services/spec/job-spec.js';
 import { runSpec } from '../../../sim/services/job-simulation.js';
 
@@ -19,5 +19,5 @@ it.each<[string, Partial<RunSpec>, Schedule[], number | undefined]>([
   ['a preemptible job is not set', { timeoutSeconds: 60, preemptible: true }, [], undefined],
   ['a job without a time limit is not set', {}, [], undefined],
 ])('the uninterrupted time of %s', (_, run, schedules, expected) => {
-  expect(appSpecOf({ id: 'report', labels: {}, schedules, run: runSpec(run) }).uninterruptedMs).toBe(expected);
+  expect(taskTemplateOf({ id: 'report', labels: {}, schedules, run: runSpec(run) }).uninterruptedMs).toBe(expected);
 });

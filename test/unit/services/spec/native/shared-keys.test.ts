@@ -1,10 +1,10 @@
 // Each key that the kinds share has the same effect on the launched task or on its placement, or the kind refuses it.
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../../src/base/random.js';
-import { appSpecOf } from '../../../../../src/services/jobs/run-demand.js';
+import { taskTemplateOf } from '../../../../../src/services/jobs/run-demand.js';
 import { agentMeetsConstraint } from '../../../../../src/services/placement/fixed-constraints.js';
 import { buildTaskOrTaskGroup } from '../../../../../src/services/placement/task/task-group.js';
-import type { AppSpec } from '../../../../../src/services/spec/app-spec.js';
+import type { AppSpec, TaskTemplate } from '../../../../../src/services/spec/app-spec.js';
 import { declaredPortsOf } from '../../../../../src/services/spec/app-traits.js';
 import { documentSchemas } from '../../../../../src/services/spec/native/document-schema.js';
 import type * as mesos from '../../../../../src/wire/gen/mesos.js';
@@ -14,7 +14,7 @@ const KINDS = ['app', 'pod', 'job'] as const;
 type Kind = (typeof KINDS)[number];
 
 interface Launch {
-  readonly spec: AppSpec;
+  readonly spec: TaskTemplate & Partial<AppSpec>;
   readonly priority: number | undefined;
   readonly task: mesos.TaskInfo;
   /** The task, or the executor of a pod, which holds its network and labels. */
@@ -225,7 +225,7 @@ function documentOf(kind: Kind, keys: object): object {
 
 function launch(document: object): Launch {
   const stored = read(document);
-  const spec = 'run' in stored ? appSpecOf(stored) : stored;
+  const spec = 'run' in stored ? taskTemplateOf(stored) : stored;
   const { group, task } = buildTaskOrTaskGroup({
     demand: { spec, configId: '1' },
     waiting: { taskId: 'w.instance-00000000-0000-0000-0000-000000000000._app.1' },
