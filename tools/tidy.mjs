@@ -76,6 +76,11 @@ const RULES = [
     pattern: /(^|[^A-Za-z0-9_.])\/(work|farm)\//,
     say: 'machine-specific path',
   },
+  {
+    in: /^src\/cli\/.*\.ts$/,
+    pattern: /('(NO_MASTER|NOT?_LEADER|CONNECTION_LOST|OVERLOADED)'.*){2}|^ {2}'(NO_LEADER|CONNECTION_LOST)',$/,
+    say: 'list of transient error codes: use isTransient of src/base/error.ts',
+  },
   { in: PURE, pattern: /\bnew Date\(\)/, say: 'a pure core must not read the clock: inject an Instant' },
 ];
 

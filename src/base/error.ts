@@ -132,6 +132,30 @@ export function getErrorMessage(thrown: unknown): string {
 /** Error codes that mean the user must log in. */
 export const LOGIN_REQUIRED_CODES: ReadonlySet<string> = new Set(['NOT_AUTHENTICATED', 'AUTH_EXPIRED', 'TLS_REQUIRED']);
 
+/** The codes after which each kind of request may succeed later. A daemon that is starting returns NO_LEADER. */
+const TRANSIENT_CODES = {
+  agent: ['NO_LEADER', 'CONNECTION_LOST'],
+  daemon: ['NO_MASTER', 'NO_LEADER', 'CONNECTION_LOST'],
+  scheduler: ['NO_LEADER', 'CONNECTION_LOST', 'OVERLOADED'],
+  membership: ['NO_MASTER', 'NO_LEADER', 'CONNECTION_LOST', 'OUTCOME_UNKNOWN'],
+  store: ['NO_MASTER', 'NO_LEADER', 'NOT_LEADER', 'CONNECTION_LOST', 'OUTCOME_UNKNOWN', 'OVERLOADED', 'TIMEOUT'],
+  subscription: ['NO_MASTER', 'NO_LEADER', 'NOT_LEADER', 'CONNECTION_LOST', 'OUTCOME_UNKNOWN', 'PROTOCOL'],
+  terminal: ['NO_LEADER', 'CONNECTION_LOST', 'OUTCOME_UNKNOWN'],
+  /** OVERLOADED includes a short outage of the identity provider. */
+  login: ['NO_MASTER', 'NO_LEADER', 'OUTCOME_UNKNOWN', 'OVERLOADED'],
+  /** NOT_FOUND means that the space reservation has expired. */
+  imageUpload: ['NO_LEADER', 'NOT_LEADER', 'CONNECTION_LOST', 'NOT_FOUND'],
+  /** A restarting agent returns NOT_FOUND, because it serves sandboxes only at the end of startup. */
+  resumedDownload: ['NO_LEADER', 'CONNECTION_LOST', 'NOT_FOUND'],
+} as const satisfies Record<string, readonly MesoErrorCode[]>;
+
+export function isTransient<Kind extends keyof typeof TRANSIENT_CODES>(
+  error: unknown,
+  kind: Kind,
+): error is MesoError & { readonly code: (typeof TRANSIENT_CODES)[Kind][number] } {
+  return error instanceof MesoError && TRANSIENT_CODES[kind].some((code) => code === error.code);
+}
+
 export function isNotFound(error: unknown): boolean {
   return error instanceof MesoError && error.code === 'NOT_FOUND';
 }

@@ -9,7 +9,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Clock, Instant } from '../base/clock.js';
-import { getErrorMessage, isUnknownCall, MesoError, type MesoErrorCode } from '../base/error.js';
+import { getErrorMessage, isTransient, isUnknownCall, MesoError } from '../base/error.js';
 import { deferred } from '../base/system/deferred.js';
 import { pause } from '../base/system/pause.js';
 import type * as extension from '../wire/gen/mesoctl-api.js';
@@ -66,18 +66,6 @@ const RENEW_RETRY_MS = 100;
 /** Timeout of the release call. It is short, because it delays shutdown and the lease expires anyway. */
 const RELEASE_TIMEOUT_MS = 2_000;
 
-/** Transient errors, which are worth retrying. */
-const TRANSIENT_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
-  'REFUSED',
-  'NO_MASTER',
-  'NO_LEADER',
-  'NOT_LEADER',
-  'CONNECTION_LOST',
-  'OUTCOME_UNKNOWN',
-  'OVERLOADED',
-  'TIMEOUT',
-]);
-
 /** Resolves when the lease is acquired. Rejects with a signal's reason or a non-retryable error. */
 export async function acquireLease(source: LeaseSource, name: string, options: LeaseOptions): Promise<Lease> {
   const { client, clock, namespace } = source;
@@ -95,7 +83,7 @@ export async function acquireLease(source: LeaseSource, name: string, options: L
       if (!held.lost.aborted) return held;
     } catch (error) {
       signal.throwIfAborted();
-      if (!isTransient(error)) throw error;
+      if (!isRetryable(error)) throw error;
       onWaiting?.(error);
     }
     await pause(ACQUIRE_RETRY_MS, signal);
@@ -193,7 +181,7 @@ class HeldLease implements Lease {
         this.#scheduleExpiry();
         return;
       } catch (error) {
-        if (!isTransient(error) || error.code === 'REFUSED') this.#lose(getErrorMessage(error));
+        if (!isRetryable(error) || error.code === 'REFUSED') this.#lose(getErrorMessage(error));
         await pause(RENEW_RETRY_MS, signal);
       }
   }
@@ -219,6 +207,8 @@ class HeldLease implements Lease {
 }
 
 /** Whether an error is transient. A 501 is, because a leader too old for leases will be replaced by an upgraded one. */
-function isTransient(error: unknown): error is MesoError {
-  return error instanceof MesoError && (TRANSIENT_CODES.has(error.code) || isUnknownCall(error));
+function isRetryable(error: unknown): error is MesoError {
+  return (
+    error instanceof MesoError && (error.code === 'REFUSED' || isTransient(error, 'store') || isUnknownCall(error))
+  );
 }

@@ -4,7 +4,7 @@
  * src/wire/proto/DESIGN.md#operator-calls.
  */
 import type { Agent, IncomingMessage } from 'node:http';
-import { MesoError, type MesoErrorCode } from '../base/error.js';
+import { isTransient, MesoError } from '../base/error.js';
 import { isRejection, type Rejection } from '../base/rejection.js';
 import { type Address, formatAddress, parseAddress, parseAddresses } from '../net/address.js';
 import { createConnectionPool } from '../net/dial.js';
@@ -105,13 +105,6 @@ interface ExchangeOptions extends ChangeOptions {
   /** Where to send the call. Defaults to the leader. */
   readonly route?: LeaderRoute | undefined;
 }
-
-/** Error codes that mean a master is unavailable. */
-const UNAVAILABLE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
-  'NO_MASTER',
-  'NO_LEADER',
-  'CONNECTION_LOST',
-]);
 
 const MASTER_API: Exchange<master.Call, master.Response> = {
   path: API_PATH,
@@ -481,7 +474,7 @@ export class OperatorClient {
         options,
       );
     } catch (error) {
-      if (error instanceof MesoError && UNAVAILABLE_CODES.has(error.code)) return undefined;
+      if (isTransient(error, 'daemon')) return undefined;
       throw error;
     }
   }

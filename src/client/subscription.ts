@@ -9,7 +9,7 @@
  */
 
 import { BackOff, type BackOffOptions } from '../base/backoff.js';
-import { MesoError, type MesoErrorCode } from '../base/error.js';
+import { isTransient, MesoError } from '../base/error.js';
 import { isRejection, type Rejection } from '../base/rejection.js';
 import { pause } from '../base/system/pause.js';
 import { systemRandom } from '../base/system/random.js';
@@ -58,15 +58,6 @@ export interface HeartbeatOptions {
 /** The Mesos convention for detecting a partition (docs/protocol.md#event-streams). */
 const MESOS_HEARTBEATS: HeartbeatOptions = { initialMs: 15_000, maxMissed: 5 };
 
-const TRANSIENT: ReadonlySet<MesoErrorCode> = new Set([
-  'NO_MASTER',
-  'NO_LEADER',
-  'NOT_LEADER',
-  'CONNECTION_LOST',
-  'OUTCOME_UNKNOWN',
-  'PROTOCOL',
-]);
-
 /** Yields events until the signal aborts or the consumer stops. Throws non-retryable errors. */
 export async function* subscribe<Event>(
   source: SubscriptionSource<Event>,
@@ -92,7 +83,7 @@ export async function* subscribeInBatches<Event>(
       }
     } catch (error) {
       if (signal.aborted) return;
-      if (!(error instanceof MesoError) || !TRANSIENT.has(error.code) || !hasSubscribed) throw error;
+      if (!isTransient(error, 'subscription') || !hasSubscribed) throw error;
       const retryInMs = backOff.nextMs();
       yield [{ type: 'DISCONNECTED', error, retryInMs }];
       await pause(retryInMs, signal);

@@ -1,6 +1,7 @@
 /** Gets an access token for `login --sso`, with the device flow of RFC 8628, and for `login --ci`. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { getErrorMessage, MesoError } from '../../base/error.js';
+import { getErrorMessage, isTransient, MesoError } from '../../base/error.js';
+import { retry } from '../../base/system/retry.js';
 import { readBody } from '../../client/http-request.js';
 import type { LeaderRoute } from '../../client/leader-route.js';
 import { bufferedResponseToError } from '../../client/response-error.js';
@@ -18,8 +19,6 @@ import type { Console } from '../output/console.js';
 const MAX_BYTES = 64 * 1024;
 const SLOW_DOWN_SECONDS = 5;
 const RETRY_MS = 2_000;
-/** Requests are repeated after these errors, so that a login survives an election or a short outage of the provider. */
-const TRANSIENT_CODES: ReadonlySet<string> = new Set(['OVERLOADED', 'NO_LEADER', 'NO_MASTER', 'OUTCOME_UNKNOWN']);
 
 interface Masters {
   readonly route: LeaderRoute;
@@ -28,7 +27,7 @@ interface Masters {
 
 export async function requestTokenWithDeviceFlow(masters: Masters, console: Console): Promise<string> {
   await send(masters);
-  const started = await retry(masters, () => send<DeviceFlowStart>(masters, { step: 'device' }));
+  const started = await retryUntilTimeout(masters, () => send<DeviceFlowStart>(masters, { step: 'device' }));
   const [url, code] = [started.url, started.user_code].map((text) => replaceControlChars(text));
   console.writeStderr(`To log in, open ${url}\nand confirm the code ${code}\n`);
   const deadlineMs = performance.now() + started.expires_in * 1000;
@@ -37,7 +36,7 @@ export async function requestTokenWithDeviceFlow(masters: Masters, console: Cons
     await sleep(seconds * 1000);
     const poll = { step: 'poll', device_code: started.device_code } as const;
     const result = await send<DevicePending | { token: string }>(masters, poll).catch((error: unknown) => {
-      if (!isTransient(error)) throw error;
+      if (!isTransient(error, 'login')) throw error;
       console.printMessage(`${error.message}; retrying`);
       return { pending: 'slow_down' };
     });
@@ -49,26 +48,16 @@ export async function requestTokenWithDeviceFlow(masters: Masters, console: Cons
 
 export async function requestTokenForCi(masters: Masters, team: string, env: NodeJS.ProcessEnv): Promise<string> {
   const { ci_audience: audience } = await send<SsoInfo>(masters);
-  return retry(masters, async () => {
+  return retryUntilTimeout(masters, async () => {
     const id_token = env.MESOCTL_ID_TOKEN?.trim() || (await requestGitHubToken(audience, env, masters.timeoutMs));
     return (await send<{ token: string }>(masters, { step: 'ci', team, id_token })).token;
   });
 }
 
-async function retry<T>({ timeoutMs }: Masters, attempt: () => Promise<T>): Promise<T> {
+function retryUntilTimeout<T>({ timeoutMs }: Masters, attempt: () => Promise<T>): Promise<T> {
   const deadlineMs = performance.now() + timeoutMs;
-  for (;;) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (!isTransient(error) || performance.now() + RETRY_MS > deadlineMs) throw error;
-    }
-    await sleep(RETRY_MS);
-  }
-}
-
-function isTransient(error: unknown): error is MesoError {
-  return error instanceof MesoError && TRANSIENT_CODES.has(error.code);
+  const shouldRetry = (error: unknown) => isTransient(error, 'login') && performance.now() + RETRY_MS <= deadlineMs;
+  return retry(attempt, { delay: RETRY_MS, shouldRetry });
 }
 
 async function requestGitHubToken(audience: string, env: NodeJS.ProcessEnv, timeoutMs: number): Promise<string> {

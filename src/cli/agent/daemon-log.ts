@@ -4,7 +4,7 @@
  */
 
 import { BackOff } from '../../base/backoff.js';
-import { isNotFound, MesoError, type MesoErrorCode } from '../../base/error.js';
+import { isNotFound, isTransient, MesoError } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
 import { systemRandom } from '../../base/system/random.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -39,12 +39,6 @@ interface Daemon {
 const NAME = 'log';
 const POLL_MS = 250;
 const RETRY = { firstMs: 250, maxMs: 5_000 };
-/** Error codes that occur while a daemon is down or starting. */
-const UNAVAILABLE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
-  'CONNECTION_LOST',
-  'NO_LEADER',
-  'NO_MASTER',
-]);
 
 /** Prints an agent's daemon log and returns the exit status. */
 export async function showAgentLog(
@@ -69,7 +63,7 @@ export async function showAgentLog(
     const name = `the agent on ${hostname}`;
     return await showLog({ name, hostname, kind: 'agent', read }, options, session);
   } catch (error) {
-    if (!isUnavailableError(error)) throw error;
+    if (!isTransient(error, 'daemon')) throw error;
     throw unreachable(hostname, error.message);
   } finally {
     files.close();
@@ -156,7 +150,7 @@ async function copyLog(
       if (isAtEnd && !follow) return;
       if (isAtEnd) await pause(POLL_MS, stopped);
     } catch (error) {
-      if (!follow || !hasRead || !isUnavailableError(error)) throw error;
+      if (!follow || !hasRead || !isTransient(error, 'daemon')) throw error;
       if (!isUnavailable) printMessage(`cannot reach ${daemon.name} (${error.message.replace(/\.$/, '')}); retrying`);
       isUnavailable = true;
       await pause(retry.nextMs(), stopped);
@@ -173,10 +167,6 @@ function sourceOf({ read }: Daemon, signal: AbortSignal): FileSource {
     },
     read: (_, offset) => read(offset, signal),
   };
-}
-
-function isUnavailableError(error: unknown): error is MesoError {
-  return error instanceof MesoError && UNAVAILABLE_CODES.has(error.code);
 }
 
 function noLogFile({ hostname, kind, name }: Daemon): MesoError {

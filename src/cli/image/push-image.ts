@@ -2,7 +2,7 @@
 import { pipeline } from 'node:stream';
 import { constants, createGzip } from 'node:zlib';
 import { assertPresent } from '../../base/assert.js';
-import { MesoError } from '../../base/error.js';
+import { isTransient, MesoError } from '../../base/error.js';
 import { Semaphore } from '../../base/system/semaphore.js';
 import { formatBytes } from '../../base/text/format.js';
 import { accessForRole } from '../../client/access.js';
@@ -40,10 +40,6 @@ const CONNECT_TIMEOUT_MS = 10_000;
 /** Idle and response timeout of an upload. It is long enough for the master to hash a layer of the maximum size. */
 const STALL_TIMEOUT_MS = 180_000;
 const COPY_TIMEOUT_MS = 30 * 60_000;
-/**
- * Error codes after which an upload is retried: a broken connection, a leader change, or an expired space reservation.
- */
-const RETRYABLE_CODES: readonly string[] = ['CONNECTION_LOST', 'NOT_LEADER', 'NO_LEADER', 'NOT_FOUND'];
 
 /**
  * Uploads the layers that the masters lack, showing progress. Resolves when a majority of the masters has the image.
@@ -119,8 +115,7 @@ class ImagePush {
     await Promise.all(layers.map((layer) => permits.run(() => upload(layer))));
     if (!failed.signal.aborted) return show('copying to the other masters');
     const error = connectionFailureToError(failed.signal.reason, `the upload of ${this.target.name}`, true);
-    const isRetryable = error instanceof MesoError && RETRYABLE_CODES.includes(error.code);
-    if (!isRetryable || ++this.#rounds === MAX_UPLOAD_ROUNDS) throw error;
+    if (!isTransient(error, 'imageUpload') || ++this.#rounds === MAX_UPLOAD_ROUNDS) throw error;
   }
 
   async #upload(layer: ArchivedLayer, onRead: (bytes: number) => void, signal: AbortSignal): Promise<void> {

@@ -4,7 +4,7 @@
  *
  * Invariants: a change is never sent twice, and success is reported only when a leader confirms it.
  */
-import { MesoError, type MesoErrorCode } from '../../base/error.js';
+import { isTransient, MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { outcomeUnknownError } from '../../client/outcome-unknown.js';
 import { memberStateText } from '../../views/fields/cluster/member-columns.js';
@@ -36,14 +36,6 @@ export type ChangeOutcome =
   | { readonly kind: 'done'; readonly members: api.Response_Members }
   /** The user interrupted the wait. */
   | { readonly kind: 'left'; readonly exitStatus: number };
-
-/** Error codes after which the change may have been applied or may still be in progress. */
-const INDETERMINATE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
-  'OUTCOME_UNKNOWN',
-  'NO_LEADER',
-  'NO_MASTER',
-  'CONNECTION_LOST',
-]);
 
 export async function applyMembershipChange(change: MembershipChange, session: MastersSession): Promise<ChangeOutcome> {
   const { client, console, timeoutMs, nowMs } = session;
@@ -81,7 +73,8 @@ async function resolveOutcome(
     throw new MesoError('TIMEOUT', `${error.message}; ${change.continuationNote}`, {
       suggestions: ['mesoctl master list'],
     });
-  if (!INDETERMINATE_CODES.has(error.code)) throw error;
+  if (!isTransient(error, 'membership')) throw error;
+  // The change may have been applied, or may still be in progress.
   const seen = await pollLeaderForMembers(session).catch(() => undefined);
   if (seen?.isLeader === true && change.isDone(seen.members)) return seen.members;
   if (error.code === 'OUTCOME_UNKNOWN') throw outcomeUnknownError(change.what, error, 'mesoctl master list');

@@ -3,7 +3,6 @@ import { MesoError } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
 import { formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { clampTimerDelay } from '../../base/timer-delay.js';
 import { shortDigest } from '../../services/api/messages/image-messages.js';
 import type { ProjectResource, ReleaseResource } from '../../services/api/projects.js';
 import { appIdFromInstanceId, parseTaskId } from '../../services/api/records/instance-id.js';
@@ -13,15 +12,8 @@ import type { Verdict } from '../../services/api/verdict.js';
 import { describeStep, type ProjectService, type ReleaseStep } from '../../views/fields/services/project-rows.js';
 import type { ChangeSession } from '../app/change-session.js';
 import { LogReader } from '../app/log-reader.js';
-import {
-  HOLD_MS,
-  LAST_READ_MS,
-  OBSTACLES,
-  readWithRetries,
-  summarizeProgress,
-} from '../app/rollout/wait-for-changes.js';
+import { HOLD_MS, LAST_READ_MS, OBSTACLES, VerdictWait } from '../app/rollout/verdict-wait.js';
 import { describeLastOutput, suggestionsOf } from '../app/rollout/wait-reports.js';
-import { Progress } from '../output/progress.js';
 import { createTaskOutputWriter } from '../sandbox/task-output.js';
 import { send } from '../services/services-session.js';
 import { tasksOfRun } from './project-logs.js';
@@ -44,35 +36,28 @@ const OUTCOMES: Partial<Record<ReleaseResource['action'], string>> = {
   rollback: 'restored',
 };
 
-class ReleaseWait {
+class ReleaseWait extends VerdictWait {
   /** The release as it was last read. */
   release: ReleaseResource | undefined;
   #services: ProjectResource['services'] = [];
-  readonly #startedMs = performance.now();
-  readonly #timeout = new AbortController();
-  readonly #end = new AbortController();
-  readonly #progress: Progress;
   readonly #migrations: LogReader;
-  /**
-   * Keys of what must not be printed again: reported problems, printed output and its tasks, and finished migration
-   * runs.
-   */
+  /** The IDs of finished migration runs, and of the migration tasks whose output is streamed. */
   readonly #shown = new Set<string>();
 
   constructor(
-    private readonly change: ChangeSession,
+    change: ChangeSession,
     private readonly name: string,
     private readonly number: number,
     private readonly isAborted: boolean,
   ) {
+    super(change, `${name}: release ${number}`);
     const { interrupts, session } = change;
     const { printMessage, write } = createTaskOutputWriter(interrupts);
-    this.#progress = new Progress(session.console, `${name}: release ${number}`, () => performance.now());
     const writeAbove = (_: unknown, data: Uint8Array) => {
-      this.#progress.erase();
+      this.progress.erase();
       return write('stderr', data);
     };
-    const out = { printMessage, write: writeAbove, interrupt: this.#end.signal, callerReportsExit: true };
+    const out = { printMessage, write: writeAbove, interrupt: this.signal, callerReportsExit: true };
     this.#migrations = new LogReader(session, { follow: true, stdout: true, stderr: true }, out);
   }
 
@@ -82,27 +67,20 @@ class ReleaseWait {
    * task has failed.
    */
   async follow(): Promise<number> {
-    const { interrupts, timeoutMs } = this.change;
-    const timer = setTimeout(() => this.#timeout.abort(), clampTimerDelay(timeoutMs));
-    const signal = AbortSignal.any([this.#timeout.signal, interrupts.stage(0)]);
+    const { signal } = this;
     try {
       // The timeout restarts while a migration runs, so the services that wait for it still get the full time.
-      do if (await readWithRetries(() => this.#read(signal), signal)) timer.refresh();
+      do if (await this.read(() => this.#poll(signal))) this.timer.refresh();
       while (this.release?.verdict.state === 'pending');
-      await Promise.race([
-        this.#migrations.settled(),
-        pause(LAST_READ_MS, AbortSignal.any([signal, this.#end.signal])),
-      ]);
+      await Promise.race([this.#migrations.settled(), pause(LAST_READ_MS, signal)]);
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
-      clearTimeout(timer);
-      this.#end.abort();
-      this.#progress.end();
+      this.end();
     }
-    if (interrupts.first === undefined) return this.#conclude();
+    if (this.interruptStatus === undefined) return this.#conclude();
     this.#print(`${this.name}: release ${this.number} continues in the background. See: ${this.#showCommand}`);
-    return 128 + interrupts.first.signal;
+    return this.interruptStatus;
   }
 
   get #showCommand(): string {
@@ -110,7 +88,7 @@ class ReleaseWait {
   }
 
   /** Reads the release and reports what is new. Returns whether a migration is running. */
-  async #read(signal: AbortSignal): Promise<boolean> {
+  async #poll(signal: AbortSignal): Promise<boolean> {
     const { name, number } = this;
     const { services } = this.change.session;
     const release = await services.native.release({ name, number, waitMs: this.release && HOLD_MS }, signal);
@@ -134,9 +112,8 @@ class ReleaseWait {
     if (release.verdict.state !== 'pending') return false;
     const busy = this.#busyServices();
     const texts = busy.map((service) => `${service.name}: ${progressOf(service)}`);
-    this.#progress.update(
-      texts.length === 0 ? `${name}: ${release.state}` : summarizeProgress(texts.values(), texts.length),
-    );
+    if (texts.length === 0) texts.push(`${name}: ${release.state}`);
+    this.showProgress(texts.values(), texts.length);
     // Only deployed apps must stay ready. The failure of a job or a removed app does not belong to this release.
     const isDeployedApp = ({ change, kind }: ReleaseStep) => kind === 'app' && change !== 'none' && change !== 'remove';
     const watched = release.state === 'stabilizing' ? this.#servicesWith(isDeployedApp) : busy;
@@ -157,9 +134,7 @@ class ReleaseWait {
 
   /** Prints a problem once, with the last output of its task. */
   async #report({ code, message, subject }: Verdict): Promise<void> {
-    const key = `${subject.name} ${code}`;
-    if (this.#shown.has(key)) return;
-    this.#shown.add(key);
+    if (!this.isNew(`${subject.name} ${code}`)) return;
     this.#print(message);
     for (const line of (await this.#readOutput(subject.task)).lines) this.#print(line);
   }
@@ -167,9 +142,7 @@ class ReleaseWait {
   /** Reads a task's last output. `lines` is empty if the same output was already printed, as in a crash loop. */
   async #readOutput(task: string | undefined) {
     const { lines, log } = await describeLastOutput(task, this.change.session.cluster);
-    const key = `${log.join('\n')}\n${lines.length}`;
-    const isShown = this.#shown.has(task ?? '') || this.#shown.has(key);
-    this.#shown.add(key);
+    const isShown = !this.isNew(`${log.join('\n')}\n${lines.length}`) || this.#shown.has(task ?? '');
     return { lines: isShown ? [] : lines, log };
   }
 
@@ -185,15 +158,11 @@ class ReleaseWait {
     for (const step of release.services)
       if (verdict.state !== 'ok' || step.change !== 'none' || step.run !== undefined)
         this.#print(`${step.id}: ${this.#describeOutcome(release, step)}`);
-    // A timeout during the stability period is not an error, provided that no task has failed.
-    const isServing = verdict.code === 'stabilizing' && verdict.subject.task === undefined;
     const isUndone = this.isAborted && verdict.code === 'cancelled';
-    if ((verdict.state === 'failed' && !isUndone) || (verdict.state === 'pending' && !isServing))
-      throw await this.#toError(release);
+    if (!isUndone) await this.#throwIfUnsuccessful(release);
     if (verdict.state === 'paused') this.#print(`${verdict.message} Next: ${verdict.try.slice(0, 2).join('   or   ')}`);
     else if (isUndone) this.#print(verdict.message);
-    else if (isServing) this.#print(`${name}: --timeout expired before the end of the stability period.`);
-    else this.#print(`${name}: release ${number} succeeded (${formatElapsedMs(performance.now() - this.#startedMs)}).`);
+    else if (verdict.state === 'ok') this.#print(`${name}: release ${number} succeeded (${this.span}).`);
     return 0;
   }
 
@@ -224,14 +193,17 @@ class ReleaseWait {
   }
 
   /**
-   * Builds the error for a failed or timed-out release. If an app is the cause, `details` has the same fields as for a
+   * Throws the error for a failed or timed-out release. If an app is the cause, `details` has the same fields as for a
    * failed app deployment.
    */
-  async #toError(release: ReleaseResource): Promise<MesoError> {
+  async #throwIfUnsuccessful(release: ReleaseResource): Promise<void> {
     const { session, timeoutMs } = this.change;
     const isLate = isReleaseActive(release) && release.verdict.state === 'pending';
-    const late = isLate && release.state !== 'rolling-back' ? this.#busyServices()[0] : undefined;
+    const hasFailed = !isLate || release.state === 'rolling-back';
+    const late = hasFailed ? undefined : this.#busyServices()[0];
     const verdict = late?.verdict ?? release.verdict;
+    const code = this.judge(this.name, release.verdict, { hasFailed, isUnplaced: verdict.code === 'unplaced' });
+    if (code === undefined) return;
     const { task } = verdict.subject;
     const { lines, log } = await this.#readOutput(task);
     const instance = parseTaskId(task ?? '')?.instanceId;
@@ -252,15 +224,12 @@ class ReleaseWait {
       ...(task !== undefined && { task, log }),
     };
     const timeout = `${this.name}: release ${this.number} did not end within ${formatElapsedMs(timeoutMs)}. It continues.`;
-    // Uses TASK_FAILED even for a timeout during a rollback, because the release has already failed.
-    const code =
-      !isLate || release.state === 'rolling-back' ? 'TASK_FAILED' : verdict.code === 'unplaced' ? 'NO_FIT' : 'TIMEOUT';
     const message = [...(isLate ? [timeout] : []), verdict.message, ...lines].join('\n');
-    return new MesoError(code, message, { details, suggestions: suggestionsOf(verdict) });
+    throw new MesoError(code, message, { details, suggestions: suggestionsOf(verdict) });
   }
 
   #print(message: string): void {
-    this.#progress.printAbove(message);
+    this.progress.printAbove(message);
   }
 }
 

@@ -4,11 +4,9 @@
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { Readable } from 'node:stream';
-import { BackOff } from '../../base/backoff.js';
-import { getErrorMessage, MesoError, type MesoErrorCode } from '../../base/error.js';
+import { getErrorMessage, isTransient, MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
-import { pause } from '../../base/system/pause.js';
-import { systemRandom } from '../../base/system/random.js';
+import { retry } from '../../base/system/retry.js';
 
 export interface FileDownloadOptions {
   readonly open: (signal: AbortSignal) => Promise<Readable>;
@@ -22,8 +20,6 @@ export interface FileDownloadOptions {
 const RETRY = { firstMs: 200, maxMs: 2_000 };
 /** The connection is considered lost if no data arrives for this long. */
 const STALL_MS = 30_000;
-/** Errors from a restarting agent, which serves sandboxes only at the end of startup. */
-const STARTING: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['NO_LEADER', 'NOT_FOUND']);
 
 /**
  * Returns the number of bytes copied. Rejects with CONNECTION_LOST, with REFUSED if the file has changed, or with the
@@ -36,30 +32,24 @@ export async function downloadFileWithRetry({
   write,
 }: FileDownloadOptions): Promise<number> {
   const done = createHash('sha256');
-  const retry = new BackOff(RETRY, systemRandom);
   let bytes = 0;
   let lastMs = nowMs();
   let wasLost = false;
-  for (;;) {
-    try {
-      const body = await open(signal);
-      for await (const data of remaining(body, bytes, done, signal)) {
-        await write(data);
-        done.update(data);
-        bytes += data.length;
-        lastMs = nowMs();
-      }
-      return bytes;
-    } catch (error) {
-      signal.throwIfAborted();
-      if (!(error instanceof MesoError)) throw error;
-      const isStarting = wasLost && STARTING.has(error.code);
-      wasLost ||= error.code === 'CONNECTION_LOST';
-      if (!(isStarting || error.code === 'CONNECTION_LOST') || nowMs() - lastMs > retryTimeoutMs) throw error;
-      await pause(retry.nextMs(), signal);
-      signal.throwIfAborted();
+  const attempt = async () => {
+    const body = await open(signal);
+    for await (const data of remaining(body, bytes, done, signal)) {
+      await write(data);
+      done.update(data);
+      bytes += data.length;
+      lastMs = nowMs();
     }
-  }
+    return bytes;
+  };
+  const shouldRetry = (error: unknown) => {
+    wasLost ||= error instanceof MesoError && error.code === 'CONNECTION_LOST';
+    return wasLost && isTransient(error, 'resumedDownload') && nowMs() - lastMs <= retryTimeoutMs;
+  };
+  return retry(attempt, { delay: RETRY, signal, shouldRetry });
 }
 
 /** Yields the data after the first `known` bytes, once those match the hash `done`. */

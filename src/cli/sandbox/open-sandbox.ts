@@ -3,7 +3,7 @@
  * "logs" or "files", depending on the command.
  */
 
-import { isNotFound, MesoError } from '../../base/error.js';
+import { isNotFound, isTransient, MesoError } from '../../base/error.js';
 import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { createAgentClient } from '../../client/agent-endpoint.js';
@@ -130,9 +130,7 @@ export function translateSandboxReadError(
       suggestions: [sh`mesoctl task show ${id}`],
     });
   }
-  // An agent that is starting returns 503, which maps to NO_LEADER.
-  const isUnavailable = error.code === 'CONNECTION_LOST' || error.code === 'NO_LEADER';
-  return isUnavailable ? unreachableError({ match, subject }, session, error) : error;
+  return isTransient(error, 'agent') ? unreachableError({ match, subject }, session, error) : error;
 }
 
 /** Builds the error for an unreachable agent, with its hostname and the task's last known state. */

@@ -6,8 +6,10 @@
  */
 
 import { BackOff } from '../../base/backoff.js';
+import { isTransient } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
 import { systemRandom } from '../../base/system/random.js';
+import { retry } from '../../base/system/retry.js';
 import { Semaphore } from '../../base/system/semaphore.js';
 import { removeListenerLimit } from '../../base/system/shared-signal.js';
 import type { ServicesClient, ServicesStreamEvent } from '../../services/api/services-client.js';
@@ -78,18 +80,13 @@ export class ServicesWatch {
   }
 
   /** Retries transient errors with backoff, because a scheduler failover takes a moment. */
-  async #withRetry<Seen>(fetchState: (signal: AbortSignal) => Promise<Seen>): Promise<Seen> {
-    const retry = new BackOff(RETRY, systemRandom);
-    for (;;) {
-      this.#signal.throwIfAborted();
-      try {
-        return await fetchState(this.#signal);
-      } catch (error) {
-        this.#signal.throwIfAborted();
-        if (!isTransient(error)) throw error;
-        await pause(retry.nextMs(), this.#signal);
-      }
-    }
+  #withRetry<Seen>(fetchState: (signal: AbortSignal) => Promise<Seen>): Promise<Seen> {
+    const signal = this.#signal;
+    return retry(() => fetchState(signal), {
+      delay: RETRY,
+      signal,
+      shouldRetry: (error) => isTransient(error, 'scheduler'),
+    });
   }
 
   #countOf(subject: string): number {
@@ -114,10 +111,10 @@ export class ServicesWatch {
   async #listen(onFirst: () => void): Promise<void> {
     const { services } = this.#options;
     this.#signal.addEventListener('abort', () => this.#wake(), { once: true });
-    const retry = new BackOff(RETRY, systemRandom);
+    const backOff = new BackOff(RETRY, systemRandom);
     let isOpen = false;
     const onOpen = () => {
-      retry.reset();
+      backOff.reset();
       // Events during the disconnection are not replayed, so refetch everything.
       this.#countOfAll += 1;
       isOpen = true;
@@ -130,13 +127,13 @@ export class ServicesWatch {
       } catch (error) {
         if (this.#signal.aborted) break;
         if (!isOpen) throw error;
-        if (!isTransient(error)) {
+        if (!isTransient(error, 'scheduler')) {
           this.#failure = error instanceof Error ? error : new Error(String(error));
           this.#wake();
           return;
         }
       }
-      await pause(retry.nextMs(), this.#signal);
+      await pause(backOff.nextMs(), this.#signal);
     }
     if (!isOpen) this.#signal.throwIfAborted();
   }
@@ -148,9 +145,4 @@ export class ServicesWatch {
     else return;
     this.#wake();
   }
-}
-
-function isTransient(error: unknown): boolean {
-  const { code } = error as { readonly code?: unknown };
-  return code === 'NO_LEADER' || code === 'CONNECTION_LOST' || code === 'OVERLOADED';
 }

@@ -1,10 +1,8 @@
 /** Relays a task's terminal and reconnects after an agent restart, which the terminal survives. */
-import { MesoError, type MesoErrorCode } from '../../base/error.js';
+import { isTransient, MesoError } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
 import { type RelaySessionOptions, relaySession, type SessionOutcome } from './relay-session.js';
 
-/** Errors from an agent that is down, starting or still recovering. */
-const TRANSIENT_CODES: ReadonlySet<MesoErrorCode> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN', 'NO_LEADER']);
 const RETRY_MS = 500;
 
 /** Throws the agent's rejection, or CONNECTION_LOST if the first connection fails. */
@@ -27,7 +25,7 @@ export async function relayTerminal(
     } catch (error) {
       if (!connection.hasConnected || !(error instanceof MesoError)) throw error;
       if (error.code === 'NOT_FOUND') return 'ended';
-      if (!TRANSIENT_CODES.has(error.code)) throw error;
+      if (!isTransient(error, 'terminal')) throw error;
       if (!connection.isLost) printMessage(`${error.message}; the task keeps running, retrying`);
       connection.isLost = true;
       await pause(RETRY_MS, job.leave);

@@ -2,7 +2,7 @@
  * Implements `upgrade check`: prints the next upgrade step, and exits with 0 if it is safe to proceed. `--wait` polls
  * until it is.
  */
-import { EXIT_STATUS_OF_ERROR, MesoError, type MesoErrorCode } from '../../base/error.js';
+import { EXIT_STATUS_OF_ERROR, isTransient, MesoError } from '../../base/error.js';
 import { isVersion } from '../../base/release.js';
 import { pause } from '../../base/system/pause.js';
 import { readProductVersion } from '../../base/system/product-version.js';
@@ -27,8 +27,6 @@ export interface UpgradeCheckFlags extends SessionFlags {
 type UpgradeCheck = (signal: AbortSignal) => Promise<UpgradeReport>;
 
 const POLL_MS = 500;
-/** Transient errors caused by a restarting master. */
-const TRANSIENT_CODES: ReadonlySet<MesoErrorCode> = new Set(['NO_MASTER', 'NO_LEADER', 'CONNECTION_LOST'] as const);
 
 /** Checks the whole cluster, or the master or agent called `name`. Returns the exit status. */
 export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags): Promise<number> {
@@ -108,6 +106,6 @@ async function waitUntilUnblocked(
 }
 
 function returnIfTransient(error: unknown): MesoError {
-  if (error instanceof MesoError && TRANSIENT_CODES.has(error.code)) return error;
+  if (isTransient(error, 'daemon')) return error;
   throw error;
 }

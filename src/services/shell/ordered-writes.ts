@@ -3,7 +3,7 @@
  * could overwrite newer records. Each write is therefore conditional on the previous one's revision, and the store
  * rejects late arrivals.
  */
-import { MesoError, type MesoErrorCode } from '../../base/error.js';
+import { isTransient, MesoError } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
 import type { Lease, StoreChange, StoreClient, StoreEntry } from '../../client/store.js';
 
@@ -12,16 +12,6 @@ export const WRITE_SEQUENCE_KEY = 'turn';
 /** Ends the value of `WRITE_SEQUENCE_KEY` while a staged step is committed and not fully applied (store/staged-steps.ts). */
 const COMMITTED = ' committed';
 const RETRY_MS = 250;
-/** Transient errors that are retried: elections, lost connections and overload. */
-const TRANSIENT_ERRORS: ReadonlySet<MesoErrorCode> = new Set([
-  'NO_MASTER',
-  'NO_LEADER',
-  'NOT_LEADER',
-  'CONNECTION_LOST',
-  'OUTCOME_UNKNOWN',
-  'OVERLOADED',
-  'TIMEOUT',
-]);
 
 export interface OrderedWritesOptions {
   readonly store: Pick<StoreClient, 'read' | 'write'>;
@@ -62,7 +52,7 @@ export class OrderedWrites {
         return;
       } catch (error) {
         lease.lost.throwIfAborted();
-        if (!(error instanceof MesoError) || !TRANSIENT_ERRORS.has(error.code)) throw error;
+        if (!isTransient(error, 'store')) throw error;
         await pause(RETRY_MS, lease.lost);
       }
     }

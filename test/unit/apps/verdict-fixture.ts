@@ -52,13 +52,7 @@ export async function startVerdictFixture() {
     },
   });
   const interrupts = new InterruptSignalListener(1);
-  const deadlines: AbortController[] = [];
-  const realTimeout = AbortSignal.timeout.bind(AbortSignal);
-  const timeout = vi.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => {
-    if (ms !== TIMEOUT_MS) return realTimeout(ms);
-    deadlines.unshift(new AbortController());
-    return deadlines[0]?.signal as AbortSignal;
-  });
+  const timeout = vi.spyOn(globalThis, 'setTimeout');
   onTestFinished(() => {
     dispatcher.close();
     interrupts.close();
@@ -158,7 +152,7 @@ export async function startVerdictFixture() {
         .finally(() => {
           hasEnded = true;
         });
-      const [deadline] = deadlines;
+      const [onTimeout] = timeout.mock.calls.findLast(([, ms]) => ms === TIMEOUT_MS) ?? [];
       await until('the wait has read the verdicts', () => hasEnded || holds >= changes.length);
       return {
         lines,
@@ -166,7 +160,7 @@ export async function startVerdictFixture() {
         holds: () => holds,
         /** Lets --timeout expire, unless the wait has ended. */
         expire() {
-          deadline?.abort();
+          onTimeout?.();
           return result;
         },
       };

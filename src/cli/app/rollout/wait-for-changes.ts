@@ -6,15 +6,13 @@
 import { MesoError } from '../../../base/error.js';
 import { pause } from '../../../base/system/pause.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
-import { removeListenerLimit } from '../../../base/system/shared-signal.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import { clampTimerDelay } from '../../../base/timer-delay.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import type { AppResource } from '../../../services/api/resources.js';
-import type { Verdict, VerdictCode } from '../../../services/api/verdict.js';
-import { Progress } from '../../output/progress.js';
+import type { Verdict } from '../../../services/api/verdict.js';
 import type { ChangeSession } from '../change-session.js';
+import { HOLD_MS, LAST_READ_MS, OBSTACLES, RETRY_MS, VerdictWait } from './verdict-wait.js';
 import { combineErrors, explainWait, printBridgeWarning, printTaskWarnings, toVerdictError } from './wait-reports.js';
 
 export interface AwaitedChange {
@@ -43,23 +41,10 @@ export interface WaitOptions<Change> {
   readonly areIndependent?: boolean;
 }
 
-/** Maximum duration of one long poll of the scheduler, and thus the interval of progress reports. */
-export const HOLD_MS = 1_000;
-const RETRY_MS = 250;
-/** Timeout for the final reads that report the outcome after the wait has stopped. */
-export const LAST_READ_MS = 5_000;
 /** Limit on concurrent requests to the scheduler, because one command may wait for thousands of apps. */
 const MAX_CONCURRENT_READS = 32;
-const MAX_NAMED_APPS = 3;
 /** If an app was already failing, its next launch is awaited only if the remaining backoff is at most this long. */
 const NEXT_ATTEMPT_MS = 30_000;
-export const OBSTACLES: readonly VerdictCode[] = [
-  'unplaced',
-  'over-quota',
-  'secret-unavailable',
-  'volume-unavailable',
-  'agent-unreachable',
-];
 
 /**
  * Waits until every change has succeeded or paused, or one has failed. Returns 0, or the exit status after a signal.
@@ -70,8 +55,8 @@ export function waitForChanges<Change extends AwaitedChange>(
   changes: readonly Change[],
   { areIndependent = false, onSettled }: WaitOptions<Change>,
 ): Promise<number> {
-  const wait = new ChangeWait(session, areIndependent);
-  return wait.all(changes, async (change) => {
+  const wait = new ChangeWait(session, 'waiting');
+  return wait.all(changes, areIndependent, async (change) => {
     const outcome = await wait.follow(change);
     if (outcome !== undefined) await onSettled({ ...outcome, change, span: wait.span });
   });
@@ -83,53 +68,31 @@ export function waitForDeletions<Change extends AwaitedChange>(
   changes: readonly Change[],
   onDeleted: (change: Change) => void,
 ): Promise<number> {
-  const wait = new ChangeWait(session, true);
-  return wait.all(changes, async (change) => {
+  const wait = new ChangeWait(session, 'waiting');
+  return wait.all(changes, true, async (change) => {
     if (await wait.followDeletion(change)) onDeleted(change);
   });
 }
 
-class ChangeWait {
-  readonly #startedMs = performance.now();
+class ChangeWait extends VerdictWait {
   readonly #reads = new Semaphore(MAX_CONCURRENT_READS);
-  readonly #failure = new AbortController();
-  readonly #deadline: AbortSignal;
-  /** Aborts at the timeout, at a signal, or when a failure makes the other waits pointless. */
-  readonly #signal: AbortSignal;
-  readonly #progress: Progress;
   /** The progress of each unfinished change, by name. */
   readonly #pending = new Map<string, string>();
-  readonly #explanations = new Set<string>();
-
-  constructor(
-    private readonly change: ChangeSession,
-    private readonly areIndependent: boolean,
-  ) {
-    this.#deadline = AbortSignal.timeout(Math.ceil(clampTimerDelay(change.timeoutMs)));
-    this.#signal = removeListenerLimit(
-      AbortSignal.any([this.#deadline, this.#failure.signal, change.interrupts.stage(0)]),
-    );
-    this.#progress = new Progress(change.session.console, 'waiting', () => performance.now());
-  }
-
-  get span(): string {
-    return formatElapsedMs(performance.now() - this.#startedMs);
-  }
 
   async all<Change extends AwaitedChange>(
     changes: readonly Change[],
+    areIndependent: boolean,
     follow: (change: Change) => Promise<void>,
   ): Promise<number> {
     const errors: unknown[] = [];
     const onError = (error: unknown) => {
       errors.push(error);
-      if (!this.areIndependent) this.#failure.abort();
+      if (!areIndependent) this.cancel();
     };
     await Promise.all(changes.map((change) => follow(change).catch(onError)));
-    this.#progress.end();
+    this.end();
     if (errors.length > 0) throw combineErrors(errors);
-    const { first } = this.change.interrupts;
-    return first === undefined ? 0 : 128 + first.signal;
+    return this.interruptStatus ?? 0;
   }
 
   /**
@@ -149,19 +112,17 @@ class ChangeWait {
       // If the app has already failed and a retry is due soon, that failure is ignored, because its cause may have been
       // fixed.
       const staleTask = await this.#findStaleFailure(name, first);
-      const explained = new Set<VerdictCode>();
       for (let app = first; verdict !== undefined; verdict = app?.verdict) {
         const isStale = verdict.state === 'failed' && staleTask !== undefined && verdict.subject.task === staleTask;
         if (verdict.code === 'stopping' || (verdict.state !== 'pending' && !isStale)) break;
         this.#show(name, app);
-        if (OBSTACLES.includes(verdict.code) && !explained.has(verdict.code)) void this.#explain(name);
-        explained.add(verdict.code);
-        if (isStale) await pause(RETRY_MS, this.#signal);
+        if (OBSTACLES.includes(verdict.code) && this.isNew(`${name} ${verdict.code}`)) void this.#explain(name);
+        if (isStale) await pause(RETRY_MS, this.signal);
         app = await this.#read(name, version, HOLD_MS);
       }
     } catch (error) {
-      if (!this.#signal.aborted) throw error;
-      if (!this.#deadline.aborted && (verdict?.state !== 'failed' || this.change.interrupts.first !== undefined))
+      if (!this.signal.aborted) throw error;
+      if (!this.hasTimedOut && (verdict?.state !== 'failed' || this.interruptStatus !== undefined))
         return this.#leave(name, verdict);
     } finally {
       this.#show(name, undefined);
@@ -178,8 +139,8 @@ class ChangeWait {
       } while (app?.verdict.code === 'stopping');
       return true;
     } catch (error) {
-      if (!this.#signal.aborted) throw error;
-      if (!this.#deadline.aborted) return this.#leave(name, undefined) ?? false;
+      if (!this.signal.aborted) throw error;
+      if (!this.hasTimedOut) return this.#leave(name, undefined) ?? false;
       const message = `${name} did not stop within ${formatElapsedMs(this.change.timeoutMs)}. The deletion continues.`;
       throw new MesoError('TIMEOUT', message, {
         details: { app: `/${name}` },
@@ -190,7 +151,6 @@ class ChangeWait {
 
   /** Reports the outcome. `verdict` is undefined if the app is gone or the scheduler did not respond in time. */
   async #conclude(name: string, version: string | undefined, verdict: Verdict | undefined) {
-    const { session, timeoutMs } = this.change;
     // If the read fails, retries with a separate timeout, because the wait's own signal may already have aborted.
     const report = await this.#report(name)
       .catch(() => this.#report(name, AbortSignal.timeout(LAST_READ_MS)))
@@ -202,31 +162,25 @@ class ChangeWait {
           { cause, suggestions: [sh`mesoctl app show ${name}`] },
         );
       });
-    this.#progress.erase();
-    if (report === undefined || verdict?.code === 'stopping' || (verdict === undefined && !this.#deadline.aborted))
+    this.progress.erase();
+    if (report === undefined || verdict?.code === 'stopping' || (verdict === undefined && !this.hasTimedOut))
       throw new MesoError('REFUSED', `${name} was deleted during the deployment`, {
         suggestions: ['mesoctl app list'],
       });
     printTaskWarnings(report, version, this.change);
     await printBridgeWarning(report.verdict.subject.name, [report], this.change);
-    // A timeout during the stability period is not an error, provided that no task has failed.
-    const isServing = verdict?.code === 'stabilizing' && verdict.subject.task === undefined;
-    if (verdict === undefined || verdict.state === 'failed' || (verdict.state === 'pending' && !isServing))
-      throw await toVerdictError(
-        verdict ?? report.verdict,
-        report,
-        session,
-        verdict?.state === 'failed' ? undefined : timeoutMs,
-      );
-    if (isServing) this.#progress.printAbove(`${name}: --timeout expired before the end of the stability period.`);
-    const isPaused = verdict.state === 'paused';
+    const last = verdict ?? report.verdict;
+    const isUnplaced = report.wait?.delayLeftMs === 0 && report.ready === 0 && last.code !== 'secret-unavailable';
+    const code = this.judge(name, verdict, { isUnplaced });
+    if (code !== undefined) throw await toVerdictError(code, last, report, this.change);
+    const isPaused = verdict?.state === 'paused';
     if (isPaused)
-      this.#progress.printAbove(`${verdict.message} Continue: ${verdict.try.slice(0, 2).join('. Roll back: ')}`);
+      this.progress.printAbove(`${verdict.message} Continue: ${verdict.try.slice(0, 2).join('. Roll back: ')}`);
     return { report, isPaused };
   }
 
   async #untilBegun({ hasBegun, name }: AwaitedChange): Promise<boolean> {
-    for (; hasBegun !== undefined; await pause(RETRY_MS, this.#signal)) {
+    for (; hasBegun !== undefined; await pause(RETRY_MS, this.signal)) {
       const result = hasBegun(await this.#report(name));
       if (result !== undefined) return result;
       this.#pending.set(name, `${name}: waiting`);
@@ -256,59 +210,34 @@ class ChangeWait {
 
   #read(name: string, version: string | undefined, waitMs: number): Promise<AppResource | undefined> {
     const { services } = this.change.session;
-    const read = (signal: AbortSignal) => services.native.app({ name, version, waitMs }, signal);
-    return this.#withRetries(read, this.#signal);
+    return this.read(() => this.#reads.run(() => services.native.app({ name, version, waitMs }, this.signal)));
   }
 
-  #report(name: string, signal = this.#signal): Promise<AppReport | undefined> {
-    return this.#withRetries(() => this.change.session.services.app(`/${name}`, signal), signal);
-  }
-
-  #withRetries<Result>(read: (signal: AbortSignal) => Promise<Result>, signal: AbortSignal): Promise<Result> {
-    return readWithRetries(() => this.#reads.run(() => read(signal)), signal);
+  #report(name: string, signal = this.signal): Promise<AppReport | undefined> {
+    return this.read(() => this.#reads.run(() => this.change.session.services.app(`/${name}`, signal)), signal);
   }
 
   #show(name: string, app: AppResource | undefined): void {
     if (app === undefined) this.#pending.delete(name);
     else this.#pending.set(name, `${name}: ${progressOf(app)}`);
-    if (this.#pending.size > 0) this.#progress.update(summarizeProgress(this.#pending.values(), this.#pending.size));
+    if (this.#pending.size > 0) this.showProgress(this.#pending.values(), this.#pending.size);
   }
 
   async #explain(name: string): Promise<void> {
     const text = await this.#report(name)
-      .then((report) => report && explainWait(report, this.change.session, this.#signal))
+      .then((report) => report && explainWait(report, this.change.session, this.signal))
       .catch(() => undefined);
-    if (text === undefined || this.#signal.aborted || !this.#pending.has(name) || this.#explanations.has(text)) return;
-    this.#explanations.add(text);
-    this.#progress.printAbove(text);
+    if (text === undefined || this.signal.aborted || !this.#pending.has(name)) return;
+    if (this.isNew(text)) this.progress.printAbove(text);
   }
 
   #leave(name: string, verdict: Verdict | undefined): undefined {
-    const state = verdict === undefined || this.change.interrupts.first !== undefined ? '' : ` (${verdict.code})`;
-    this.#progress.printAbove(
+    const state = verdict === undefined || this.interruptStatus !== undefined ? '' : ` (${verdict.code})`;
+    this.progress.printAbove(
       `${name}: the deployment continues in the background${state}. See: ${sh`mesoctl app show ${name}`}`,
     );
     return undefined;
   }
-}
-
-/** Repeats a read while no scheduler responds, because a takeover can last longer than the client's own retries. */
-export async function readWithRetries<Result>(read: () => Promise<Result>, signal: AbortSignal): Promise<Result> {
-  for (; ; await pause(RETRY_MS, signal)) {
-    signal.throwIfAborted();
-    try {
-      return await read();
-    } catch (error) {
-      const code = error instanceof MesoError ? error.code : undefined;
-      if (code !== 'NO_LEADER' && code !== 'CONNECTION_LOST' && code !== 'OVERLOADED') throw error;
-    }
-  }
-}
-
-/** Joins the progress of the first few changes. */
-export function summarizeProgress(texts: Iterator<string>, count: number): string {
-  const named = Array.from({ length: Math.min(count, MAX_NAMED_APPS) }, () => texts.next().value);
-  return `${named.join('; ')}${count > named.length ? `; ${count - named.length} more` : ''}`;
 }
 
 function progressOf({ ready, ready_outdated: old, verdict: { code }, wanted }: AppResource): string {

@@ -1,6 +1,6 @@
 /** Messages about an awaited change: why it is blocked, warnings, and errors with the failed task's last log lines. */
 
-import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { getErrorMessage, MesoError, type MesoErrorCode } from '../../../base/error.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import type { Verdict } from '../../../services/api/verdict.js';
@@ -47,20 +47,19 @@ export async function printBridgeWarning(
   if (blocked !== undefined) session.console.printMessage(`${name}: warning: ${blocked.summary} ${blocked.first_step}`);
 }
 
-/** Builds the error for a failed verdict or, with `timeoutMs`, for a wait that has reached `--timeout`. Never rejects. */
+/** Builds the error for a failed verdict, or for a wait that has reached `--timeout`. Never rejects. */
 export async function toVerdictError(
+  code: MesoErrorCode,
   verdict: Verdict,
   report: AppReport,
-  { cluster }: ServicesSession,
-  timeoutMs: number | undefined,
+  { session: { cluster }, timeoutMs }: ChangeSession,
 ): Promise<MesoError> {
-  const { id: app, lastFailure: failure, ready, rollout, wait, wanted } = report;
+  const { id: app, lastFailure: failure, ready, rollout, wanted } = report;
   const { name, task } = verdict.subject;
-  const isUnplaced = wait?.delayLeftMs === 0 && ready === 0 && verdict.code !== 'secret-unavailable';
-  const timeout = `${name} was not ${isUnplaced ? 'placed' : 'ready'} within ${formatElapsedMs(timeoutMs ?? 0)}. ${isUnplaced ? 'It stays queued' : 'The deployment continues'}.`;
+  const isUnplaced = code === 'NO_FIT';
+  const timeout = `${name} was not ${isUnplaced ? 'placed' : 'ready'} within ${formatElapsedMs(timeoutMs)}. ${isUnplaced ? 'It stays queued' : 'The deployment continues'}.`;
   const { lines: output, log } = await describeLastOutput(task, cluster);
-  const lines = [...(timeoutMs === undefined ? [] : [timeout]), verdict.message, ...output];
-  const code = timeoutMs === undefined ? 'TASK_FAILED' : isUnplaced ? 'NO_FIT' : 'TIMEOUT';
+  const lines = [...(code === 'TASK_FAILED' ? [] : [timeout]), verdict.message, ...output];
   const details = { app, ready, wanted, verdict, failure, rollout, ...(task !== undefined && { task, log }) };
   return new MesoError(code, lines.join('\n'), { details, suggestions: suggestionsOf(verdict) });
 }

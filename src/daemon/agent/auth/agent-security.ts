@@ -1,11 +1,11 @@
 /** Starts an agent in a secured cluster, with the keys in its work directory or with a join token that obtains them. */
 import { getErrorMessage } from '../../../base/error.js';
+import { retryWithBackoff } from '../../../base/system/retry.js';
 import { DEFAULT_MASTER_PORT, splitAddress } from '../../../net/address.js';
 import { sourceAddressFor } from '../../../net/route.js';
 import type { TlsTrustConfig } from '../../../net/trust.js';
 import { AgentKeys, type AgentKeysOptions } from '../../auth/nodes/agent-keys.js';
 import { hasKeys } from '../../auth/nodes/key-files.js';
-import { retryWithBackoff } from '../../auth/nodes/retry.js';
 import { chooseSecurityMode } from '../../auth/nodes/security-mode.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import type { SecurityMode } from '../../config/security-modes.js';

@@ -9,6 +9,7 @@ import type { Clock } from '../../../base/clock.js';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { systemRandom } from '../../../base/system/random.js';
+import { retryWithBackoff } from '../../../base/system/retry.js';
 import { AGENT_DNS_NAME } from '../../../net/dns-names.js';
 import { KeyRing } from '../../../net/key-ring.js';
 import { computeCaPin, publicKeyOf } from '../../../security/certificates/certificate.js';
@@ -19,7 +20,6 @@ import { loadJoinToken } from './join-token.js';
 import { type NodeKeys, readKeys, writeKeys } from './key-files.js';
 import { certificateCoversAllNames, isRenewalDue, RENEWAL_CHECK_INTERVAL_MS } from './renewal.js';
 import { requestCertificate } from './request-certificate.js';
-import { retryWithBackoff } from './retry.js';
 
 export interface AgentKeysOptions {
   readonly config: Pick<AgentConfig, 'allowedHosts' | 'hostname' | 'masters' | 'token' | 'tokenFile' | 'workDir'>;
