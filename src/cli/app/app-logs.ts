@@ -22,10 +22,9 @@ import { refuseUnknownContainer } from '../../views/fields/services/pod-containe
 import { replaceControlChars } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
-import { ServicesWatch } from '../services/services-watch.js';
-import { type TaskLogSink, withLogSink } from '../task/task-logs.js';
-import { type LogFlags, LogReader } from './log-reader.js';
-import { appTaskSearch } from './task-history.js';
+import type { TaskLogSink } from '../task/task-logs.js';
+import { type LogFlags, type LogTasks, type LogWatch, printLogs } from './log-reader.js';
+import { appTaskSearch, type TaskSearch } from './task-history.js';
 
 export interface AppLogFlags extends ServicesSessionFlags, LogFlags {
   readonly previous?: boolean | undefined;
@@ -41,151 +40,108 @@ export function showAppLogs(target: string, flags: AppLogFlags): Promise<number>
     const report = await withinTimeout(timeoutMs, 'the app', (signal) => session.services.app(app.id, signal));
     if (report === undefined) throw new MesoError('NOT_FOUND', `app "${appDisplayName(app.id)}" no longer exists`);
     refuseUnknownContainer(report, flags.container);
-    return withLogSink(async (out) => {
-      const logs = new AppLogs(session, flags, out, instance);
-      if (flags.previous === true) await logs.printPrevious(report);
-      else if (flags.since !== undefined) await logs.printSince(report, flags.since);
-      else await (flags.follow ? logs.follow(report) : logs.print(report));
-    });
+    const source = new AppLogSource(session, report, instance, flags.container);
+    return printLogs(flags.previous === true ? { list: (out) => source.listPrevious(out) } : source, flags, session);
   });
 }
 
-class AppLogs {
-  readonly #session: ServicesSession;
-  readonly #flags: AppLogFlags;
-  readonly #out: TaskLogSink;
-  /** UUID prefix of the selected instance. Undefined selects all instances. */
-  readonly #instance: string | undefined;
-  readonly #reader: LogReader;
+class AppLogSource {
+  constructor(
+    private readonly session: ServicesSession,
+    private readonly report: AppReport,
+    /** UUID prefix of the selected instance. Undefined selects all instances. */
+    private readonly instance: string | undefined,
+    private readonly container: string | undefined,
+  ) {}
 
-  constructor(session: ServicesSession, flags: AppLogFlags, out: TaskLogSink, instance: string | undefined) {
-    this.#session = session;
-    this.#flags = flags;
-    this.#out = out;
-    this.#instance = instance;
-    this.#reader = new LogReader(session, flags, out);
-  }
-
-  /** Prints the current logs without following them. */
-  async print(report: AppReport): Promise<void> {
-    const tasks = this.#chosen(listTasksWithLogs(report, this.#instance));
-    const absent = listHostsNotReregistered(report, this.#instance);
+  /** Selects the running tasks, or else those that terminated last. */
+  list(out: TaskLogSink): LogTasks {
+    const { instance, report } = this;
+    const name = appDisplayName(report.id);
+    const tasks = this.#chosen(listTasksWithLogs(report, instance));
+    const absent = listHostsNotReregistered(report, instance);
     if (absent.length > 0) {
-      const message = `cannot read the logs of ${appDisplayName(report.id)} on ${replaceControlChars(absent.join(', '))}: not connected to the master`;
+      const message = `cannot read the logs of ${name} on ${replaceControlChars(absent.join(', '))}: not connected to the master`;
       if (tasks.length === 0)
         throw new MesoError('AGENT_UNREACHABLE', message, { suggestions: ['mesoctl agent list'] });
-      this.#out.printMessage(message);
+      out.printMessage(message);
     }
-    if (tasks.length === 0) {
-      const ended = this.#lastEnded(report);
-      if (ended.length > 0)
-        this.#out.printMessage(`${this.#subject(report)} is not running; showing the logs of its last task`);
-      tasks.push(...ended);
-    }
+    if (tasks.length > 0) return this.#labelled(tasks);
+    const ended = this.#lastEnded();
+    const missing = instance === undefined ? `${name} has not run yet` : `${name} has no instance ${instance}`;
+    if (ended.length === 0) throw new MesoError('NOT_FOUND', missing, { suggestions: [sh`mesoctl app show ${name}`] });
+    out.printMessage(`${this.#subject} is not running; showing the logs of its last task`);
+    return this.#labelled(ended);
+  }
+
+  search(sinceMs: number): TaskSearch[] {
+    const search = appTaskSearch(this.report, sinceMs, this.instance);
+    return [{ ...search, labelOf: (taskId) => this.#chosen([{ taskId, label: '' }])[0] && search.labelOf(taskId) }];
+  }
+
+  /** Selects the task that terminated last, even if others are running. */
+  listPrevious(out: TaskLogSink): LogTasks {
+    const { instance, report, session } = this;
+    const name = appDisplayName(report.id);
+    const tasks = this.#lastEnded();
     if (tasks.length === 0)
-      throw new MesoError('NOT_FOUND', this.#missing(report), {
-        suggestions: [sh`mesoctl app show ${appDisplayName(report.id)}`],
+      throw new MesoError('NOT_FOUND', `cannot show previous logs: ${this.#subject} has no recently terminated task`, {
+        suggestions: [sh`mesoctl app logs ${name}`, sh`mesoctl app show ${name}`],
       });
-    await this.#readAll(report, tasks);
-  }
-
-  async printSince(report: AppReport, sinceMs: number): Promise<void> {
-    const search = appTaskSearch(report, sinceMs, this.#instance);
-    const labelOf = (taskId: string) => this.#chosen([{ taskId, label: '' }])[0] && search.labelOf(taskId);
-    await this.#reader.readSince([{ ...search, labelOf }], sinceMs);
-    if (this.#flags.follow && !this.#out.interrupt.aborted) await this.follow(report);
-  }
-
-  /** Prints the logs of the task that terminated last, even if others are running. */
-  async printPrevious(report: AppReport): Promise<void> {
-    const tasks = this.#lastEnded(report);
-    if (tasks.length === 0)
-      throw new MesoError(
-        'NOT_FOUND',
-        `cannot show previous logs: ${this.#subject(report)} has no recently terminated task`,
-        {
-          suggestions: [
-            sh`mesoctl app logs ${appDisplayName(report.id)}`,
-            sh`mesoctl app show ${appDisplayName(report.id)}`,
-          ],
-        },
-      );
-    const ageOf = (at: number) => formatAgeSince(at / 1000, this.#session.nowMs() / 1000);
+    const ageOf = (at: number) => formatAgeSince(at / 1000, session.nowMs() / 1000);
     const endedTasks = listEndedTasks(report);
     for (const { label, taskId } of tasks) {
       const end = endedTasks.find((task) => task.taskId === taskId);
       if (end !== undefined)
-        this.#out.printMessage(
-          `${label} terminated ${ageOf(end.at)} ago: ${replaceControlChars(end.message || end.state)}`,
-        );
+        out.printMessage(`${label} terminated ${ageOf(end.at)} ago: ${replaceControlChars(end.message || end.state)}`);
     }
     const { lastFailure } = report;
     const isFailureShown = lastEndedTasks(report, undefined).some(({ taskId }) => taskId === lastFailure?.taskId);
-    if (lastFailure !== undefined && !isFailureShown && this.#instance === undefined)
-      this.#out.printMessage(
+    if (lastFailure !== undefined && !isFailureShown && instance === undefined)
+      out.printMessage(
         `another task failed ${ageOf(lastFailure.at)} ago: ${sh`mesoctl task logs ${lastFailure.taskId} --stderr`}`,
       );
-    await this.#readAll(report, tasks);
+    return this.#labelled(tasks);
   }
 
-  async #readAll(report: AppReport, tasks: readonly LabelledTaskId[]): Promise<void> {
-    for (const task of tasks)
-      if (!this.#out.interrupt.aborted)
-        await this.#reader.read(task, tasks.length > 1 ? maxLogLabelWidth(report) : undefined);
-  }
-
-  /** Follows the logs until a signal arrives or the app is deleted. */
-  async follow(report: AppReport): Promise<void> {
-    const { services } = this.#session;
-    const watch = await ServicesWatch.open({
-      services,
-      signal: this.#out.interrupt,
+  get watch(): LogWatch {
+    const { container, instance, report, session } = this;
+    const isAlone = instance !== undefined && (report.spec.pod === undefined || container !== undefined);
+    return {
+      subject: report.id,
       subjectOf: ({ body: { appId, runSpecId } }) => [appId, runSpecId].find((id) => typeof id === 'string'),
-    });
-    const isAlone =
-      this.#instance !== undefined && (report.spec.pod === undefined || this.#flags.container !== undefined);
-    try {
-      const fetchApp = (signal: AbortSignal) => services.app(report.id, signal);
-      await watch.until(report.id, fetchApp, (now) => {
-        if (now === undefined) return true;
-        const tasks = [...findNewlyFailedTask(report, now, this.#instance), ...listTasksWithLogs(now, this.#instance)];
-        this.#reader.start(this.#chosen(tasks), isAlone ? undefined : maxLogLabelWidth(now));
-        return undefined;
-      });
-    } catch (error) {
-      if (!this.#out.interrupt.aborted) throw error;
-    } finally {
-      watch.close();
-      await this.#reader.settled();
-    }
+      defersFailure: true,
+      fetchTasks: async (signal) => {
+        const now = await session.services.app(report.id, signal);
+        if (now === undefined) return undefined;
+        const tasks = [...findNewlyFailedTask(report, now, instance), ...listTasksWithLogs(now, instance)];
+        return { tasks: this.#chosen(tasks), labelWidth: isAlone ? undefined : maxLogLabelWidth(now) };
+      },
+    };
+  }
+
+  #labelled(tasks: readonly LabelledTaskId[]): LogTasks {
+    return { tasks, labelWidth: tasks.length > 1 ? maxLogLabelWidth(this.report) : undefined };
   }
 
   #chosen(tasks: readonly LabelledTaskId[]): LabelledTaskId[] {
-    const { container } = this.#flags;
+    const { container } = this;
     return tasks.filter(({ taskId }) => container === undefined || parseTaskId(taskId)?.container === container);
   }
 
-  #lastEnded(report: AppReport): LabelledTaskId[] {
-    const ended = lastEndedTasks(report, this.#instance);
+  #lastEnded(): LabelledTaskId[] {
+    const { container, instance, report } = this;
+    const ended = lastEndedTasks(report, instance);
     const chosen = this.#chosen(ended);
-    // The last failure names only one container of a pod.
-    return chosen.length > 0
-      ? chosen
-      : ended.slice(0, 1).map((task) => ({ ...task, taskId: this.#siblingTaskId(task.taskId) }));
+    if (chosen.length > 0 || container === undefined) return chosen;
+    // The last failure names only one container of a pod, so derive the requested container's task from it.
+    return ended.slice(0, 1).map(({ label, taskId }) => {
+      const name = parseTaskId(taskId);
+      return { label, taskId: name === undefined ? taskId : formatContainerTaskId(name, container) };
+    });
   }
 
-  #subject({ id }: AppReport): string {
-    return [appDisplayName(id), this.#instance].filter(Boolean).join('/');
-  }
-
-  /** Returns the ID of the task that ran the requested container in the same pod instance as `taskId`. */
-  #siblingTaskId(taskId: string): string {
-    const [name, { container }] = [parseTaskId(taskId), this.#flags];
-    return name === undefined || container === undefined ? taskId : formatContainerTaskId(name, container);
-  }
-
-  #missing({ id }: AppReport): string {
-    const name = appDisplayName(id);
-    return this.#instance === undefined ? `${name} has not run yet` : `${name} has no instance ${this.#instance}`;
+  get #subject(): string {
+    return [appDisplayName(this.report.id), this.instance].filter(Boolean).join('/');
   }
 }

@@ -5,7 +5,8 @@ import { replaceControlChars } from '../../views/text/width.js';
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
 import { PrefixedLineWriter } from '../launch/labelled-lines.js';
 import type { ServicesSession } from '../services/services-session.js';
-import { selectLogStreams, streamTaskLogs, type TaskLogSink } from '../task/task-logs.js';
+import { ServicesWatch, type ServicesWatchOptions } from '../services/services-watch.js';
+import { selectLogStreams, streamTaskLogs, type TaskLogSink, withLogSink } from '../task/task-logs.js';
 import { findTasksSince, type TaskSearch } from './task-history.js';
 
 export interface LogFlags {
@@ -15,6 +16,43 @@ export interface LogFlags {
   readonly tail?: number | undefined;
   /** Skips output written before this time, in Unix ms. */
   readonly since?: number | undefined;
+}
+
+export interface LogTasks {
+  readonly tasks: readonly LabelledTaskId[];
+  /** Undefined prints the lines without labels. */
+  readonly labelWidth: number | undefined;
+}
+
+/** The ways to find the tasks of an app, job or project. `printLogs` chooses among them by the flags. */
+interface LogSource {
+  /** Finds the tasks for `--since`, including those that have terminated. */
+  readonly search?: (sinceMs: number) => readonly TaskSearch[] | Promise<readonly TaskSearch[]>;
+  /** Selects the tasks to print once. Throws if there are none. */
+  readonly list?: (out: TaskLogSink) => LogTasks | Promise<LogTasks>;
+  /** Whether a listed task that cannot be read is reported and skipped, instead of failing the command. */
+  readonly skipsUnreadable?: boolean;
+  readonly watch?: LogWatch;
+}
+
+export interface LogWatch extends Pick<ServicesWatchOptions, 'subjectOf'> {
+  readonly subject: string;
+  /** Returns the tasks to follow after an event about `subject`, or undefined once the subject is deleted. */
+  readonly fetchTasks: (signal: AbortSignal) => Promise<LogTasks | undefined>;
+  /** Whether a failure of the watch is thrown only after the followed tasks have terminated. */
+  readonly defersFailure?: boolean;
+}
+
+/** Prints the logs that the flags select from `source`, and returns the exit status. */
+export function printLogs(source: LogSource, flags: LogFlags, session: ServicesSession): Promise<number> {
+  const { follow, since } = flags;
+  return withLogSink(async (out) => {
+    const reader = new LogReader(session, flags, out);
+    if (since !== undefined && source.search) await reader.readSince(await source.search(since), since);
+    else if (!follow && source.list) await reader.readEach(await source.list(out), source.skipsUnreadable);
+    if (follow && source.watch && !out.interrupt.aborted) await reader.follow(source.watch);
+    await reader.settled();
+  });
 }
 
 /** Maximum number of tasks whose logs are followed at once. Further tasks wait until a followed task terminates. */
@@ -72,6 +110,29 @@ export class LogReader {
     const message = replaceControlChars(`the output may be incomplete: cannot read logs on ${failures.join(', ')}`);
     if (!flags.follow) throw new MesoError('AGENT_UNREACHABLE', message, { suggestions: ['mesoctl agent list'] });
     out.printMessage(message);
+  }
+
+  async readEach({ labelWidth, tasks }: LogTasks, skipsUnreadable = false): Promise<void> {
+    for (const task of tasks) {
+      if (this.out.interrupt.aborted) return;
+      if (skipsUnreadable) this.start([task], labelWidth);
+      else await this.read(task, labelWidth);
+      await this.settled();
+    }
+  }
+
+  /** Starts readers as tasks appear, until a signal arrives or the subject is deleted. */
+  async follow({ defersFailure = false, fetchTasks, subject, subjectOf }: LogWatch): Promise<void> {
+    const signal = this.out.interrupt;
+    const watch = await ServicesWatch.open({ services: this.session.services, signal, subjectOf });
+    try {
+      await watch.until(subject, fetchTasks, (now) => (now ? void this.start(now.tasks, now.labelWidth) : true));
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    } finally {
+      watch.close();
+      if (defersFailure) await this.settled();
+    }
   }
 
   /** Starts a background reader for each new task, up to MAX_FOLLOWED. Errors are printed, not thrown. */

@@ -9,11 +9,11 @@ import { formatMemberId, taskNumberOf } from '../../services/api/records/run-id.
 import type { JobReport } from '../../services/api/reports.js';
 import { memberNoun } from '../../views/fields/services/job.js';
 import type { AppLogFlags } from '../app/app-logs.js';
-import { LogReader } from '../app/log-reader.js';
+import { printLogs } from '../app/log-reader.js';
 import { jobTaskSearch } from '../app/task-history.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSession, withServicesSession } from '../services/services-session.js';
-import { selectLogStreams, showLogs, withLogSink } from '../task/task-logs.js';
+import { selectLogStreams, showLogs } from '../task/task-logs.js';
 import { fetchJobOrRun } from './show-job.js';
 
 interface JobLogFlags extends AppLogFlags {
@@ -27,11 +27,7 @@ export function showJobLogs(target: string, flags: JobLogFlags): Promise<number>
     const { follow, index, rank, since, tail } = flags;
     const report = await fetchJobOrRun(target, session);
     if (since !== undefined && jobIdOfName(target) === report.spec.id && (index ?? rank) === undefined)
-      return withLogSink(async (out) => {
-        const reader = new LogReader(session, flags, out);
-        await reader.readSince([jobTaskSearch(report, since)], since);
-        await reader.settled();
-      });
+      return printLogs({ search: (sinceMs) => [jobTaskSearch(report, sinceMs)] }, flags, session);
     const run = selectRun(target, report, flags);
     const reference =
       (run.members ? undefined : lastTaskOf(run)) ?? (await findMemberTask(run, index ?? rank, session));

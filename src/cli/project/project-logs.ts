@@ -11,12 +11,14 @@ import {
   listTasksWithLogs,
 } from '../../views/fields/services/log-tasks.js';
 import type { ProjectService } from '../../views/fields/services/project-rows.js';
-import { withChangeSession } from '../app/change-session.js';
-import { type LogFlags, LogReader } from '../app/log-reader.js';
+import { type LogFlags, type LogWatch, printLogs } from '../app/log-reader.js';
 import { appTaskSearch, jobTaskSearch } from '../app/task-history.js';
-import { createTaskOutputWriter } from '../sandbox/task-output.js';
-import { type ServicesSession, type ServicesSessionFlags, send } from '../services/services-session.js';
-import { ServicesWatch } from '../services/services-watch.js';
+import {
+  type ServicesSession,
+  type ServicesSessionFlags,
+  send,
+  withServicesSession,
+} from '../services/services-session.js';
 import { fetchProject } from './show-project.js';
 
 /** Prints the logs of the named services, or of all. Returns the exit status. */
@@ -25,59 +27,35 @@ export function showProjectLogs(
   selected: readonly string[],
   flags: LogFlags & ServicesSessionFlags,
 ): Promise<number> {
-  return withChangeSession(flags, async ({ interrupts, session }) => {
-    const { services } = session;
+  return withServicesSession(flags, async (session) => {
     const project = await fetchProject(name, session);
     const known = project.services.map((service) => service.name);
     const unknown = selected.find((one) => !known.includes(one));
     if (unknown !== undefined)
       throw new MesoError('NOT_FOUND', `project "${name}" has no service "${unknown}". It has: ${known.join(', ')}`);
-    const interrupt = interrupts.stage(0);
-    const reader = new LogReader(session, flags, {
-      ...createTaskOutputWriter(interrupts),
-      interrupt,
-      callerReportsExit: !flags.follow,
-    });
     const failures = new Map<string, Parameters<typeof findNewlyFailedTask>[0]>();
     const isSelected = (service: ProjectService) => selected.length === 0 || selected.includes(service.name);
     const fetchTasks = async (signal: AbortSignal) => {
-      const all = (await services.native.project({ name }, signal))?.services;
-      const chosen = all?.filter(isSelected);
-      return chosen && (await Promise.all(chosen.map((one) => fetchTasksOf(one, failures, session, signal)))).flat();
+      const chosen = (await session.services.native.project({ name }, signal))?.services.filter(isSelected);
+      if (chosen === undefined) return undefined;
+      const tasks = (await Promise.all(chosen.map((one) => fetchTasksOf(one, failures, session, signal)))).flat();
+      const labels = [...known, ...tasks.map(({ label }) => label)];
+      return { tasks, labelWidth: Math.max(...labels.map(({ length }) => length)) };
     };
-    const widthOf = (tasks: readonly LabelledTaskId[]) =>
-      Math.max(...[...known, ...tasks.map(({ label }) => label)].map(({ length }) => length));
-    const { since } = flags;
-    if (since !== undefined) {
-      const searches = project.services.filter(isSelected).map((one) => searchOf(one, since, session));
-      await reader.readSince((await Promise.all(searches)).flat(), since);
-    }
-    if (flags.follow) {
-      const watch = await ServicesWatch.open({
-        services,
-        signal: interrupt,
-        subjectOf: ({ body: { appId, runId, runSpecId } }) => projectNameOf(String(appId ?? runSpecId ?? runId)),
-      });
-      await watch
-        .until(name, fetchTasks, (tasks) => (tasks === undefined ? true : void reader.start(tasks, widthOf(tasks))))
-        .catch((error) => {
-          if (!interrupt.aborted) throw error;
-        })
-        .finally(() => watch.close());
-    } else if (since === undefined) {
-      const tasks = (await send(session, fetchTasks)) ?? [];
-      if (tasks.length === 0)
-        throw new MesoError('NOT_FOUND', `${name} has no task with logs`, {
-          suggestions: [sh`mesoctl project show ${name}`],
-        });
-      // `start` prints errors instead of throwing, so an unreachable agent does not stop the other logs.
-      for (const task of tasks) {
-        if (!interrupt.aborted) reader.start([task], widthOf(tasks));
-        await reader.settled();
-      }
-    }
-    await reader.settled();
-    return interrupts.first === undefined ? 0 : 128 + interrupts.first.signal;
+    const search = async (sinceMs: number) =>
+      (await Promise.all(project.services.filter(isSelected).map((one) => searchOf(one, sinceMs, session)))).flat();
+    const list = async () => {
+      const found = await send(session, fetchTasks);
+      if (found !== undefined && found.tasks.length > 0) return found;
+      const suggestions = [sh`mesoctl project show ${name}`];
+      throw new MesoError('NOT_FOUND', `${name} has no task with logs`, { suggestions });
+    };
+    const watch: LogWatch = {
+      subject: name,
+      subjectOf: ({ body: { appId, runId, runSpecId } }) => projectNameOf(String(appId ?? runSpecId ?? runId)),
+      fetchTasks,
+    };
+    return printLogs({ list, search, watch, skipsUnreadable: true }, flags, session);
   });
 }
 
