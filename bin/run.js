@@ -4,7 +4,7 @@
 // The shell runs the lines above to start Node; in JavaScript they do nothing. Without "--", Node would consume --env-file
 // at any position. The open file limit is saved because Node raises it and tasks should inherit the original. Loading
 // extra CA certificates takes longer than most commands, so they are loaded on demand
-// (runtime/fetcher/trusted-certificates.ts).
+// (net/trusted-certificates.ts).
 if (process.env.MESOCTL_CA_CERTS) process.env.NODE_EXTRA_CA_CERTS = process.env.MESOCTL_CA_CERTS;
 delete process.env.MESOCTL_CA_CERTS;
 // Every command calls process.exit. If the event loop empties first, the status is Node's for an unsettled top-level await.

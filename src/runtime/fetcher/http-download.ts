@@ -9,9 +9,9 @@ import { backoffMs } from '../../base/backoff.js';
 import { startUrlRequest } from '../../net/dial.js';
 import { isLoopback } from '../../net/ip.js';
 import { findProxy } from '../../net/proxy.js';
+import { trustedCertificates } from '../../net/trusted-certificates.js';
 import { describeSystemError } from '../util/system-error.js';
 import { FetchFailure } from './fetch-failure.js';
-import { trustedCertificates } from './trusted-certificates.js';
 
 const MAX_REDIRECTS = 10;
 const MAX_RESUMPTIONS = 10;

@@ -5,7 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import { startUrlRequest } from '../../net/dial.js';
 import { findProxy } from '../../net/proxy.js';
-import { trustedCertificates } from './trusted-certificates.js';
+import { trustedCertificates } from '../../net/trusted-certificates.js';
 
 const MAX_BODY_BYTES = 1024 * 1024;
 const DEFAULT_TIMEOUT_MS = 10_000;

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { findProxy } from '../../../src/net/proxy.js';
+import { trustedCertificates } from '../../../src/net/trusted-certificates.js';
 import { download } from '../../../src/runtime/fetcher/http-download.js';
-import { trustedCertificates } from '../../../src/runtime/fetcher/trusted-certificates.js';
 import { identityOf, newAuthority } from '../../harness/identities.js';
 
 describe('a proxy', () => {

@@ -8,7 +8,7 @@ import { formatAddress } from '../../../net/address.js';
 import { addressOfUrl, createAddressFilter } from '../../../net/destinations.js';
 import { startUrlRequest } from '../../../net/dial.js';
 import { isIpAddress } from '../../../net/ip.js';
-import { trustedCertificates } from '../../../runtime/fetcher/trusted-certificates.js';
+import { trustedCertificates } from '../../../net/trusted-certificates.js';
 import { RetryableStatus } from '../../../runtime/provision/registry/registry-error.js';
 import type { Message } from './formats.js';
 

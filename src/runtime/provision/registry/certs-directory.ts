@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ExternalTlsOptions, rootCertificates } from '../../../net/dial.js';
-import { listDirectory, trustedCertificates } from '../../fetcher/trusted-certificates.js';
+import { listDirectory, trustedCertificates } from '../../../net/trusted-certificates.js';
 import { describeSystemError } from '../../util/system-error.js';
 import { ImageFailure } from '../image-source.js';
 

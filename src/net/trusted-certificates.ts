@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ExternalTlsOptions, rootCertificates } from '../../net/dial.js';
+import { type ExternalTlsOptions, rootCertificates } from './dial.js';
 
 /** CA bundle paths of common Linux distributions. */
 const BUNDLES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt', '/etc/ssl/ca-bundle.pem'];
