@@ -81,6 +81,11 @@ const RULES = [
     pattern: /('(NO_MASTER|NOT?_LEADER|CONNECTION_LOST|OVERLOADED)'.*){2}|^ {2}'(NO_LEADER|CONNECTION_LOST)',$/,
     say: 'list of transient error codes: use isTransient of src/base/error.ts',
   },
+  {
+    in: /^src\/daemon\/master\/.*\.ts$/,
+    pattern: /\.\.\/runtime\/(fetcher|provision\/registry)\//,
+    say: 'the master must not import the fetcher or the registry client: use src/net/outbound.ts',
+  },
   { in: PURE, pattern: /\bnew Date\(\)/, say: 'a pure core must not read the clock: inject an Instant' },
 ];
 

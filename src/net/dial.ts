@@ -127,7 +127,8 @@ export interface ExternalTlsOptions {
   readonly client?: { readonly cert: string; readonly key: string } | undefined;
 }
 
-interface UrlOptions extends Pick<SecureRequestOptions, 'headers' | 'lookup' | 'maxHeaderSize' | 'method' | 'signal'> {
+export interface UrlOptions
+  extends Pick<SecureRequestOptions, 'headers' | 'lookup' | 'maxHeaderSize' | 'method' | 'signal'> {
   readonly tls?: ExternalTlsOptions | undefined;
   /** Keep-alive pool for direct connections. Proxied requests do not use it. */
   readonly pools?: UrlConnectionPools | undefined;

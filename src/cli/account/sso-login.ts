@@ -5,7 +5,7 @@ import { retry } from '../../base/system/retry.js';
 import { readBody } from '../../client/http-request.js';
 import type { LeaderRoute } from '../../client/leader-route.js';
 import { bufferedResponseToError } from '../../client/response-error.js';
-import { fetchUrl } from '../../runtime/fetcher/url-fetch.js';
+import { fetchUrl } from '../../net/outbound.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import {
   type DeviceFlowStart,

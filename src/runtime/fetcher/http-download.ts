@@ -3,17 +3,15 @@
  * validator, or by downloading again and comparing hashes. The caller enforces timeouts through `signal`.
  */
 import { createHash, type Hash } from 'node:crypto';
-import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { backoffMs } from '../../base/backoff.js';
-import { startUrlRequest } from '../../net/dial.js';
 import { isLoopback } from '../../net/ip.js';
+import { finishRequest, MAX_REDIRECTS, sendWithRedirects, startOutboundRequest } from '../../net/outbound.js';
 import { findProxy } from '../../net/proxy.js';
-import { trustedCertificates } from '../../net/trusted-certificates.js';
 import { describeSystemError } from '../util/system-error.js';
 import { FetchFailure } from './fetch-failure.js';
 
-const MAX_REDIRECTS = 10;
 const MAX_RESUMPTIONS = 10;
 const INITIAL_BACKOFF_MS = 200;
 const MAX_BACKOFF_MS = 5_000;
@@ -88,39 +86,24 @@ class RemoteFile {
   }
 
   async #open(): Promise<IncomingMessage> {
+    const response = await sendWithRedirects(new URL(this.#url), (url) => this.#request(url), acceptRedirect);
+    if (response === undefined) throw new FetchFailure(`more than ${MAX_REDIRECTS} redirects`);
+    return response;
+  }
+
+  #request(url: URL): Promise<IncomingMessage> {
+    const { refusesLoopback, signal } = this.#options;
     const headers = {
       accept: '*/*',
       'accept-encoding': 'identity',
       'user-agent': 'mesoctl',
       ...(this.#version === undefined ? {} : { range: `bytes=${this.#received}-`, 'if-range': this.#version }),
     };
-    let url = new URL(this.#url);
-    for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-      const response = await this.#request(url, headers);
-      const next = redirectOf(response, url);
-      if (next === undefined) return response;
-      response.destroy();
-      url = next;
-    }
-    throw new FetchFailure(`more than ${MAX_REDIRECTS} redirects`);
-  }
-
-  #request(url: URL, headers: Record<string, string | undefined>): Promise<IncomingMessage> {
-    const sent = Object.fromEntries(Object.entries(headers).filter(([, value]) => value !== undefined));
-    return new Promise((resolve, reject) => {
-      const tls = url.protocol === 'https:' ? trustedCertificates() : undefined;
-      const proxy = findProxy(url, process.env);
-      const request = startUrlRequest(url, { tls, headers: sent, signal: this.#options.signal }, proxy);
-      if (this.#options.refusesLoopback === true && proxy === undefined) refuseLoopback(request);
-      request.once('response', resolve);
-      request.on('error', (error) =>
-        reject(
-          proxy === undefined
-            ? error
-            : new Error(`${describeSystemError(error)} (via proxy ${proxy.host}:${proxy.port})`),
-        ),
-      );
-      request.end();
+    const proxy = findProxy(url, process.env);
+    const addresses = refusesLoopback === true ? refuseLoopback : 'any';
+    return finishRequest(startOutboundRequest(url, { addresses, proxy }, { headers, signal })).catch((error) => {
+      if (proxy === undefined) throw error;
+      throw new Error(`${describeSystemError(error)} (via proxy ${proxy.host}:${proxy.port})`);
     });
   }
 
@@ -148,17 +131,10 @@ class RemoteFile {
   }
 }
 
-/**
- * Aborts the request if it connects to a loopback address. Checking the connected socket instead of the URL catches
- * every hostname and IP notation for loopback.
- */
-function refuseLoopback(request: ClientRequest): void {
-  request.once('socket', (socket) =>
-    socket.prependOnceListener('connect', () => {
-      if (isLoopback(socket.remoteAddress ?? ''))
-        request.destroy(new FetchFailure(`the agent's loopback addresses need "host" in the team's "networks"`));
-    }),
-  );
+/** Checks the connected address instead of the URL, which catches every hostname and IP notation for loopback. */
+function refuseLoopback(address: string): FetchFailure | undefined {
+  if (!isLoopback(address)) return undefined;
+  return new FetchFailure(`the agent's loopback addresses need "host" in the team's "networks"`);
 }
 
 /** Skips the first `known` bytes and verifies them against `sum`, if given. */
@@ -180,14 +156,14 @@ async function* withoutKnown(
   if (missing > 0) throw new FetchFailure(CHANGED);
 }
 
-/** Returns the redirect target, or undefined for a final response. Only http and https are allowed. */
-function redirectOf({ headers, statusCode = 0 }: IncomingMessage, from: URL): URL | undefined {
-  if (![301, 302, 303, 307, 308].includes(statusCode) || headers.location === undefined) return undefined;
-  const url = URL.canParse(headers.location, from.href) ? new URL(headers.location, from) : undefined;
+/** Discards a redirect and returns its target. Only http and https are allowed. */
+function acceptRedirect(location: string, from: URL, response: IncomingMessage): URL {
+  response.destroy();
+  const url = URL.canParse(location, from.href) ? new URL(location, from) : undefined;
   if (url?.protocol === 'http:' || url?.protocol === 'https:')
     return url.origin === from.origin ? withCredentials(from, url) : url;
   throw new FetchFailure(
-    `the server redirected to ${JSON.stringify(headers.location.slice(0, 100))}, which is not an HTTP or HTTPS URL`,
+    `the server redirected to ${JSON.stringify(location.slice(0, 100))}, which is not an HTTP or HTTPS URL`,
   );
 }
 

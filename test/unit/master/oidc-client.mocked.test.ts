@@ -1,9 +1,9 @@
 /** Which failures of a refresh sign a person out, and which providers are asked for consent. */
 import { expect, it, vi } from 'vitest';
 import { type Grant, OidcClient } from '../../../src/daemon/master/sso/oidc-client.js';
-import { fetchUrl } from '../../../src/runtime/fetcher/url-fetch.js';
+import { fetchUrl } from '../../../src/net/outbound.js';
 
-vi.mock('../../../src/runtime/fetcher/url-fetch.js', () => ({ fetchUrl: vi.fn() }));
+vi.mock('../../../src/net/outbound.js', () => ({ fetchUrl: vi.fn() }));
 
 const issuer = 'https://id.invalid';
 

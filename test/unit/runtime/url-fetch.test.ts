@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { fetchUrl } from '../../../src/runtime/fetcher/url-fetch.js';
+import { fetchUrl } from '../../../src/net/outbound.js';
 
 const MIB = 2 ** 20;
 

@@ -2,14 +2,11 @@
 import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
 import { sh } from '../../../base/text/shell-word.js';
 import { formatAddress } from '../../../net/address.js';
 import { addressOfUrl, createAddressFilter } from '../../../net/destinations.js';
-import { startUrlRequest } from '../../../net/dial.js';
 import { isIpAddress } from '../../../net/ip.js';
-import { trustedCertificates } from '../../../net/trusted-certificates.js';
-import { RetryableStatus } from '../../../runtime/provision/registry/registry-error.js';
+import { finishRequest, retryAfterMsOf, startOutboundRequest } from '../../../net/outbound.js';
 import type { Message } from './formats.js';
 
 export interface DeliveryFailure {
@@ -43,8 +40,7 @@ export async function postMessage(
         ? [{ address: host, family: 0 }]
         : await Promise.race([resolve(url.hostname), once(signal, 'abort').then(() => [])]);
     signal.throwIfAborted();
-    const addresses = found.filter(({ address }) => isAllowed?.(address));
-    const [first] = addresses;
+    const [first, ...others] = found.filter(({ address }) => isAllowed?.(address));
     if (first === undefined)
       return {
         error: destinations.includes(target)
@@ -52,26 +48,15 @@ export async function postMessage(
           : `${target} is not an allowed destination. An administrator can allow it with: ${sh`mesoctl notify allow ${target}`}`,
       };
     if (message === undefined) return undefined;
-    const response = await new Promise<IncomingMessage>((done, fail) => {
-      startUrlRequest(url, {
-        method: 'POST',
-        headers: { 'user-agent': 'mesoctl', ...message.headers },
-        signal,
-        tls: url.protocol === 'https:' ? trustedCertificates() : undefined,
-        // Connect only to the addresses that were checked above. A second DNS lookup could return different addresses.
-        lookup: (_host, { all }, reply) =>
-          setImmediate(() => reply(null, all ? addresses : first.address, first.family)),
-      })
-        .on('response', done)
-        .on('error', fail)
-        .on('close', () => fail(new Error('closed')))
-        .end(message.body);
-    });
+    const post = { method: 'POST', headers: { 'user-agent': 'mesoctl', ...message.headers }, signal };
+    // Connect only to the addresses that were checked above. A second DNS lookup could return different addresses.
+    const request = startOutboundRequest(url, { proxy: undefined, addresses: [first, ...others] }, post);
+    const response = await finishRequest(request, message.body);
     response.destroy();
     const { statusCode = 0 } = response;
     if (statusCode >= 200 && statusCode < 300) return undefined;
     const error = `${target} responded with status ${statusCode}${statusCode < 400 ? ', and redirects are not followed' : ''}`;
-    return { error, retryAfterMs: new RetryableStatus(error, response).retryAfterMs };
+    return { error, retryAfterMs: retryAfterMsOf(response) };
   } catch (error) {
     const cause = signal.aborted ? `no response in ${timeoutMs / 1000}s` : (error as NodeJS.ErrnoException).code;
     return { error: `cannot reach ${target}: ${cause ?? 'invalid URL or response'}` };

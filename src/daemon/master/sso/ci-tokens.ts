@@ -14,7 +14,7 @@ import {
 import type { Clock } from '../../../base/clock.js';
 import { getErrorMessage } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
-import { fetchUrl } from '../../../runtime/fetcher/url-fetch.js';
+import { fetchUrl } from '../../../net/outbound.js';
 import { quotedExcerpt } from '../../../wire/decode-error.js';
 import type { CiRule } from '../../../wire/gen/mesoctl-teams.js';
 

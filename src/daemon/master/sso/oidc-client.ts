@@ -5,7 +5,7 @@
  */
 import * as oidc from 'openid-client';
 import { type Rejection, reject } from '../../../base/rejection.js';
-import { fetchUrl } from '../../../runtime/fetcher/url-fetch.js';
+import { fetchUrl } from '../../../net/outbound.js';
 import type { SsoProvider } from '../../../wire/gen/mesoctl-sso.js';
 import type { CodeFlowChecks, CodeFlowStart, DeviceFlowStart, DevicePending } from '../../../wire/sso-protocol.js';
 

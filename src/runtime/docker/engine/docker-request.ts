@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import { MesoError } from '../../../base/error.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { dialEndpoint, requestOverSocket } from '../../../net/dial.js';
+import { readBoundedBody } from '../../../net/outbound.js';
 import { formatSocketEndpoint, type SocketEndpoint } from '../../../net/socket-endpoint.js';
 import { describeSystemError } from '../../util/system-error.js';
 
@@ -76,14 +77,9 @@ export class DockerRequest {
   }
 
   async readWhole(maxBytes: number): Promise<string> {
-    const chunks: Buffer[] = [];
-    let size = 0;
-    for await (const chunk of this.read()) {
-      size += chunk.length;
-      if (size > maxBytes) throw new MesoError('PROTOCOL', `the Docker daemon's response exceeds ${maxBytes} bytes`);
-      chunks.push(chunk);
-    }
-    return Buffer.concat(chunks).toString();
+    const body = await readBoundedBody(this.read(), maxBytes);
+    if (body === undefined) throw new MesoError('PROTOCOL', `the Docker daemon's response exceeds ${maxBytes} bytes`);
+    return body.toString();
   }
 
   /** Transfers the socket to the caller. Valid only after status 101. */

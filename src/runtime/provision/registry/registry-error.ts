@@ -1,5 +1,6 @@
 /** Converts error responses of a registry to errors. Callers prefix the messages with the image name. */
 import type { IncomingMessage } from 'node:http';
+import { retryAfterMsOf } from '../../../net/outbound.js';
 import { ImageFailure, ImageRefusal } from '../image-source.js';
 import { type Credentials, hasPasswordOrToken } from './docker-config.js';
 import { type RequestLimits, readResponseBody } from './transport.js';
@@ -13,12 +14,9 @@ export class RetryableStatus extends Error {
   /** The delay that Retry-After asks for, or 0. */
   readonly retryAfterMs: number;
 
-  constructor(message: string, { headers }: IncomingMessage) {
+  constructor(message: string, response: IncomingMessage) {
     super(message);
-    const value = headers['retry-after'] ?? '';
-    // A date is compared with the server's own clock.
-    const nowMs = Date.parse(headers.date ?? '') || Date.now();
-    this.retryAfterMs = Math.max(0, (/^[\d.]+$/.test(value) ? Number(value) * 1000 : Date.parse(value) - nowMs) || 0);
+    this.retryAfterMs = retryAfterMsOf(response);
   }
 }
 

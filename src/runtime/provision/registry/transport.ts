@@ -3,7 +3,14 @@
 import type { IncomingMessage } from 'node:http';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { clampTimerDelay } from '../../../base/timer-delay.js';
-import { type ExternalTlsOptions, startUrlRequest, UrlConnectionPools } from '../../../net/dial.js';
+import { type ExternalTlsOptions, UrlConnectionPools } from '../../../net/dial.js';
+import {
+  finishRequest,
+  MAX_REDIRECTS,
+  readBoundedBody,
+  sendWithRedirects,
+  startOutboundRequest,
+} from '../../../net/outbound.js';
 import { findProxy } from '../../../net/proxy.js';
 import type { ByteStream } from '../../archive/byte-reader.js';
 import { decompress } from '../../archive/compression.js';
@@ -27,7 +34,6 @@ export interface RegistryRequest {
 const MAX_DISCARDED_BYTES = 64 << 10;
 /** Maximum response header size. Signed redirects can exceed Node's default of 16 KB. */
 const MAX_HEADER_BYTES = 256 << 10;
-const MAX_REDIRECTS = 10;
 
 export class RegistryTransport {
   /** This registry's connection pools. They are not shared, because connections are verified with per-registry CAs. */
@@ -44,9 +50,31 @@ export class RegistryTransport {
    * Sends a request and returns the response, whatever its status. Rejects with ImageFailure for a permanent failure,
    * and with another error for a retryable one.
    */
-  async send(url: URL, request: RegistryRequest, limits: RequestLimits): Promise<IncomingMessage> {
+  async send(url: URL, { form, headers }: RegistryRequest, limits: RequestLimits): Promise<IncomingMessage> {
+    const { masters } = this;
     const tls = url.protocol === 'https:' ? this.#tlsFor(url) : undefined;
-    return sendRequest(url, request, { pools: this.#connections, tls, masters: this.masters }, limits);
+    const proxy = masters === undefined ? findProxy(url, process.env) : undefined;
+    const sent = {
+      'user-agent': 'mesoctl',
+      accept: '*/*',
+      'accept-encoding': 'identity',
+      ...headers,
+      ...(form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' }),
+    };
+    const method = form === undefined ? 'GET' : 'POST';
+    const options = { headers: sent, maxHeaderSize: MAX_HEADER_BYTES, method, signal: limits.signal };
+    const request = masters
+      ? startMasterRequest(url, options, masters)
+      : startOutboundRequest(url, { proxy, addresses: 'any' }, { ...options, pools: this.#connections, tls });
+    const idleTimer = startIdleTimer(request, limits);
+    try {
+      return await finishRequest(request, form?.toString());
+    } catch (error) {
+      const by = proxy === undefined ? '' : ` (via proxy ${proxy.host}:${proxy.port})`;
+      throw refusedTls(error as Error, url) ?? new Error(`${describeSystemError(error)}${by}`, { cause: error });
+    } finally {
+      clearTimeout(idleTimer);
+    }
   }
 
   /**
@@ -69,18 +97,14 @@ export async function followRedirects(
   limits: RequestLimits,
   mayFollow: (url: URL) => boolean = () => true,
 ): Promise<IncomingMessage> {
-  let current = url;
-  for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-    const response = await send(current);
-    const { location } = response.headers;
-    if (location === undefined || ![301, 302, 303, 307, 308].includes(response.statusCode ?? 0)) return response;
-    const next = resolveUrlWithoutDowngrade(location, current);
-    if (next !== undefined && !mayFollow(next)) return response;
-    await drainResponse(response, limits);
-    if (next === undefined)
-      throw new ImageFailure(`cannot be pulled: ${current.host} redirects to an insecure or invalid URL`);
-    current = next;
-  }
+  const response = await sendWithRedirects(url, send, async (location, from, redirect) => {
+    const next = resolveUrlWithoutDowngrade(location, from);
+    if (next !== undefined && !mayFollow(next)) return undefined;
+    await drainResponse(redirect, limits);
+    if (next !== undefined) return next;
+    throw new ImageFailure(`cannot be pulled: ${from.host} redirects to an insecure or invalid URL`);
+  });
+  if (response !== undefined) return response;
   throw new ImageFailure(`cannot be pulled: ${url.host} redirects more than ${MAX_REDIRECTS} times`);
 }
 
@@ -97,47 +121,6 @@ export function errorCodeOf(error: unknown): string {
 
 /** A TLS failure in which one side rejected the other's certificate. */
 export class CertificateFailure extends ImageFailure {}
-
-function sendRequest(
-  url: URL,
-  { form, headers }: RegistryRequest,
-  {
-    masters,
-    ...connection
-  }: {
-    readonly masters: MasterAccess | undefined;
-    readonly pools: UrlConnectionPools;
-    readonly tls: ExternalTlsOptions | undefined;
-  },
-  limits: RequestLimits,
-): Promise<IncomingMessage> {
-  const proxy = masters === undefined ? findProxy(url, process.env) : undefined;
-  const sent = {
-    'user-agent': 'mesoctl',
-    accept: '*/*',
-    'accept-encoding': 'identity',
-    ...headers,
-    ...(form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' }),
-  };
-  return new Promise((resolve, reject) => {
-    const method = form === undefined ? 'GET' : 'POST';
-    const options = { headers: sent, maxHeaderSize: MAX_HEADER_BYTES, method, signal: limits.signal };
-    const request = masters
-      ? startMasterRequest(url, options, masters)
-      : startUrlRequest(url, { ...connection, ...options }, proxy);
-    const idleTimer = startIdleTimer(request, limits);
-    request.once('response', (response) => {
-      clearTimeout(idleTimer);
-      resolve(response);
-    });
-    request.on('error', (error) => {
-      clearTimeout(idleTimer);
-      const by = proxy === undefined ? '' : ` (via proxy ${proxy.host}:${proxy.port})`;
-      reject(refusedTls(error, url) ?? new Error(`${describeSystemError(error)}${by}`, { cause: error }));
-    });
-    request.end(form?.toString());
-  });
-}
 
 /** Converts a permanent TLS error to an ImageFailure. Returns undefined for other errors. */
 function refusedTls(error: NodeJS.ErrnoException, { host }: URL): ImageFailure | undefined {
@@ -193,14 +176,9 @@ export async function readResponseBody(
   maxBytes: number,
   limits: RequestLimits,
 ): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of streamDecodedResponseBody(response, limits)) {
-    size += chunk.length;
-    if (size > maxBytes) throw new ImageFailure(`cannot be pulled: the registry's response exceeds ${maxBytes} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
+  const body = await readBoundedBody(streamDecodedResponseBody(response, limits), maxBytes);
+  if (body === undefined) throw new ImageFailure(`cannot be pulled: the registry's response exceeds ${maxBytes} bytes`);
+  return body;
 }
 
 /** Drains a response so that its connection can be reused. A large body closes the connection instead. */

@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { dialEndpoint, requestOverSocket } from '../../../net/dial.js';
+import { finishRequest, readBoundedBody } from '../../../net/outbound.js';
 import { formatSocketEndpoint, type SocketEndpoint } from '../../../net/socket-endpoint.js';
 import { describeSystemError } from '../../util/system-error.js';
 import { DriverFailure } from './driver-failure.js';
@@ -29,7 +30,9 @@ export async function callDriver(
   const signal = AbortSignal.timeout(deadlineMs);
   try {
     const response = await send(socket, call, JSON.stringify(payload), signal);
-    return parseResponse(call, response.statusCode ?? 0, await readWhole(response));
+    const body = await readBoundedBody(response, MAX_RESPONSE_BYTES);
+    if (body === undefined) throw new Error(`the driver's response exceeds ${MAX_RESPONSE_BYTES} bytes`);
+    return parseResponse(call, response.statusCode ?? 0, body.toString());
   } catch (error) {
     if (error instanceof DriverFailure) throw error;
     const why = signal.aborted ? `${call} timed out after ${formatElapsedMs(deadlineMs)}` : describeSystemError(error);
@@ -44,28 +47,8 @@ export async function callDriver(
 }
 
 function send(socket: Socket, call: string, body: string, signal: AbortSignal): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    const headers = {
-      accept: MEDIA_TYPE,
-      'content-type': 'application/json',
-      'content-length': Buffer.byteLength(body),
-    };
-    const request = requestOverSocket(socket, { method: 'POST', path: `/${call}`, headers, signal });
-    request.once('response', resolve);
-    request.on('error', reject);
-    request.end(body);
-  });
-}
-
-async function readWhole(response: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    size += chunk.length;
-    if (size > MAX_RESPONSE_BYTES) throw new Error(`the driver's response exceeds ${MAX_RESPONSE_BYTES} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString();
+  const headers = { accept: MEDIA_TYPE, 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) };
+  return finishRequest(requestOverSocket(socket, { method: 'POST', path: `/${call}`, headers, signal }), body);
 }
 
 function parseResponse(call: string, status: number, text: string): DriverResponse {
