@@ -32,8 +32,17 @@ const MAX_INTERVAL_MS = 20_000;
  * apps.
  */
 const PAUSE_FACTOR = 50;
+/** The least pause for each app, so that looking at apps without symptoms takes a small, fixed share of the time. */
+const PAUSE_PER_APP_MS = 1;
 const TIMEOUT_MS = 10_000;
 const SYMPTOMS_PER_CALL = 250;
+
+interface Collection {
+  /** The JSON of all symptoms, by id. */
+  readonly current: Map<string, string>;
+  /** The symptoms that the leader lacks. */
+  readonly updated: Symptom[];
+}
 
 export class SymptomReporter {
   /**
@@ -50,7 +59,7 @@ export class SymptomReporter {
 
   /** Reports symptoms periodically until the term ends. */
   async run(): Promise<void> {
-    const { logger, signal } = this.options;
+    const { logger, signal, view } = this.options;
     let pauseMs = 0;
     while (!signal.aborted) {
       await pause(Math.min(Math.max(INTERVAL_MS, pauseMs), MAX_INTERVAL_MS), signal);
@@ -58,9 +67,9 @@ export class SymptomReporter {
       if (leader === undefined) continue;
       try {
         const startMs = performance.now();
-        const symptoms = await this.#collect();
-        pauseMs = PAUSE_FACTOR * (performance.now() - startMs);
-        leader.sent = await this.#send(symptoms, leader.sent);
+        const collection = await this.#collect(leader.sent);
+        pauseMs = Math.max(PAUSE_FACTOR * (performance.now() - startMs), PAUSE_PER_APP_MS * view.apps.size);
+        leader.sent = await this.#send(collection, leader.sent);
       } catch (error) {
         leader.sent = undefined;
         if (isUnknownCall(error) && leader === this.#leader) this.#leader = undefined;
@@ -72,22 +81,24 @@ export class SymptomReporter {
     }
   }
 
-  async #collect(): Promise<readonly Symptom[]> {
+  async #collect(sent: ReadonlyMap<string, string> | undefined): Promise<Collection> {
     const { clock, jobs, view } = this.options;
-    const symptoms: Symptom[] = [];
-    await forEachInTimeSlices(generateSymptoms(view, jobs, clock.now().unixMs), (symptom) => {
-      if (symptom !== undefined) symptoms.push({ ...symptom, framework_id: view.framework.id });
+    const collection: Collection = { current: new Map(), updated: [] };
+    await forEachInTimeSlices(generateSymptoms(view, jobs, clock.now().unixMs), (found) => {
+      if (found === undefined) return;
+      const symptom = { ...found, framework_id: view.framework.id };
+      const json = JSON.stringify(symptom);
+      collection.current.set(symptom.id, json);
+      if (json !== sent?.get(symptom.id)) collection.updated.push(symptom);
     });
-    return symptoms;
+    return collection;
   }
 
   async #send(
-    symptoms: readonly Symptom[],
+    { current, updated }: Collection,
     sent: ReadonlyMap<string, string> | undefined,
   ): Promise<ReadonlyMap<string, string>> {
     const { epoch, operator, signal } = this.options;
-    const current = new Map(symptoms.map((symptom) => [symptom.id, JSON.stringify(symptom)]));
-    const updated = symptoms.filter(({ id }) => current.get(id) !== sent?.get(id));
     const removed = [...(sent?.keys() ?? [])].filter((id) => !current.has(id));
     for (let reset = sent === undefined; reset || updated.length + removed.length > 0; reset = false) {
       const batch = { updated: updated.splice(0, SYMPTOMS_PER_CALL), removed: removed.splice(0, SYMPTOMS_PER_CALL) };

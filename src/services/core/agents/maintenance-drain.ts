@@ -42,7 +42,7 @@ export function applyAgentUpdates(
   context: ServicesContext,
   event: { readonly changed: readonly SchedulerAgent[]; readonly gone: readonly string[]; readonly isWhole: boolean },
 ): void {
-  const { agents } = context.state;
+  const { agents, awaySince } = context.state;
   const known = event.isWhole ? new Map(agents) : agents;
   const countBefore = agents.size;
   if (event.isWhole) agents.clear();
@@ -57,8 +57,10 @@ export function applyAgentUpdates(
   }
   for (const id of event.gone) {
     agents.delete(id);
+    awaySince.delete(id);
     context.evacuatingAgents.delete(id);
   }
+  if (event.isWhole) for (const id of awaySince.keys()) if (!agents.has(id)) awaySince.delete(id);
   if (agents.size !== countBefore) context.invalidateCapacity();
   context.state.hasAgentList ||= event.isWhole;
   for (const appId of context.awaitingAgents) context.changed.add(appId);
@@ -70,18 +72,19 @@ export function applyAgentUpdates(
 
 /** Records an agent. After an election every agent is away, which makes it suspect only once it is late to return. */
 function setAgent(context: ServicesContext, before: KnownAgent | undefined, agent: SchedulerAgent): void {
-  const { agents, backendChanges } = context.state;
+  const { agents, awaySince, backendChanges } = context.state;
   const { id, ip, isAway, isRecovered } = agent;
-  const awaySince = isAway === true ? (before?.awaySince ?? context.now.unixMs) : undefined;
   const wasSuspect = before?.isSuspect === true;
   const isSuspect = isAway === true && (isRecovered !== true || wasSuspect);
   const excludedScopes = agent.lacksPrivatePorts === true ? context.state.scopes.privateClaims : undefined;
   const launchFault = context.state.launchFailures.faultOf(id);
   // With `{...agent, more}`, V8 gives nearly every agent its own hidden class, which slows every scan of the agents.
-  const known = Object.assign({}, agent, { awaySince, excludedScopes, isSuspect, launchFault });
+  const known = Object.assign({}, agent, { excludedScopes, isSuspect, launchFault });
   agents.set(id, known);
   if (before === undefined || !isSameForPlacement(before, known)) context.invalidateCapacity();
-  if (awaySince !== before?.awaySince) context.state.awayRevision++;
+  if (awaySince.has(id) !== (isAway === true)) context.state.awayRevision++;
+  if (isAway === true) awaySince.set(id, awaySince.get(id) ?? context.now.unixMs);
+  else awaySince.delete(id);
   if (isSuspect !== wasSuspect || ip !== before?.ip) backendChanges.agentChanged(id);
   if (isAway !== true || isSuspect) return;
   context.after(RECONNECT_GRACE_MS, () => {

@@ -1,9 +1,11 @@
 /** Summaries of an app's instances that are cached until the app changes, so that reading an idle app scans nothing. */
 
+import type { App } from '../../api/records/apps.js';
 import type { Instance } from '../../api/records/instances.js';
+import { RECENT_FAILURE_MS } from '../../plan/app-obstacle.js';
 import { currentStreakOf } from '../../plan/failure-streak.js';
 import { isAgentDisconnected } from '../decisions/absent-agents.js';
-import type { ServicesView } from '../model/view.js';
+import { desiredInstancesOf, type ServicesView } from '../model/view.js';
 
 /**
  * Maximum number of settled instances that a summary lists per configuration. Results are cached only for apps with
@@ -53,6 +55,19 @@ export const summarizeInstances = cacheByRevision((view, appId, now: number): In
   for (const [configId, count] of omitted) if (count <= 0) omitted.delete(configId);
   return { listed, omitted };
 });
+
+/**
+ * Whether the app has no rollout and no recent failure, and has all its instances, each settled and up to date. Its
+ * instances then cause no problem.
+ */
+export function isAppSteady(view: ServicesView, { lastConfigChangeAt, spec }: App, now: number): boolean {
+  const { id } = spec;
+  if (view.rolloutOf(id) !== undefined || view.instancesOf(id).size < desiredInstancesOf(view, spec)) return false;
+  const failure = view.lastFailureOf(id);
+  if (failure !== undefined && now - failure.at < RECENT_FAILURE_MS) return false;
+  const isCurrent = (one: Instance) => one.configId === lastConfigChangeAt && isSettled(view, one, now);
+  return view.waitOf(id) === undefined && summarizeInstances(view, id, now).listed.every(isCurrent);
+}
 
 /**
  * Whether the instance is running and ready, with no failed check, failure streak or disconnected agent. A true result

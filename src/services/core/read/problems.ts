@@ -17,18 +17,20 @@ import { type AppState, SEVERITIES, type ServiceProblem } from '../../api/record
 import type { Project } from '../../api/records/projects.js';
 import { dataHoldOf } from '../../api/records/reservations.js';
 import type { Verdict } from '../../api/verdict.js';
-import { type AppFacts, findObstacle, RECENT_FAILURE_MS } from '../../plan/app-obstacle.js';
+import { type AppFacts, findObstacle, isLiveInstance, RECENT_FAILURE_MS } from '../../plan/app-obstacle.js';
 import { isInCrashLoop } from '../../plan/failure-streak.js';
 import { verdictOf } from '../../plan/verdict.js';
 import { dataHostPathsOf } from '../../spec/app-traits.js';
 import { serviceNameOf } from '../../spec/project-spec.js';
+import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
-import type { FailingAgent, OrphanedReservation, ServicesView } from '../model/view.js';
+import { desiredInstancesOf, type FailingAgent, type OrphanedReservation, type ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import { STALLED_MS } from '../rollouts/rollouts.js';
 import { backupNamesOf, backupSettingsOf, findSurplusCopies, isBackupJob } from '../state/backup-jobs.js';
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
 import { appFactsOf, isReadyInstance } from './app-facts.js';
+import { isAppSteady, summarizeInstances } from './instance-summary.js';
 import { appSecretStatuses, findSecretAwaitedByRuns } from './secret-reports.js';
 
 export interface AppStatus {
@@ -69,15 +71,8 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
   const verdict = verdictOf({ kind: 'app', app: facts, now });
   const readySample = instances.filter(isReadyInstance);
   if (app.isDeleting) return { verdict, state: 'deleting', ready, readySample, outdated: 0, problem: undefined };
-  const snapshot = { ...facts, view, app, now, verdict };
-  const diagnosis =
-    diagnoseCapacity(snapshot) ??
-    diagnoseDeployment(snapshot) ??
-    diagnoseHostPathMove(snapshot) ??
-    diagnoseHeldData(snapshot) ??
-    diagnoseRefusedBackup(snapshot) ??
-    diagnoseWarnings(snapshot) ??
-    diagnoseMissingBackup(view.backupGaps, app, listUnmountedImageVolumes(snapshot));
+  const snapshot = Object.assign(facts, { view, app, now, verdict });
+  const diagnosis = diagnoseApp(view, app, now, snapshot);
   const state = deployments.length > 0 || isRolloutActive(rollout) ? 'deploying' : steadyStateOf(snapshot);
   return {
     verdict,
@@ -87,6 +82,27 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
     outdated,
     problem: diagnosis && toProblem('app', app.spec.id, diagnosis),
   };
+}
+
+/** Whether `appStatusOf` can find a problem. For a steady app, this is much cheaper to answer. */
+export function mayHaveProblem(view: ServicesView, app: App, now: number): boolean {
+  return !isAppSteady(view, app, now) || diagnoseApp(view, app, now) !== undefined;
+}
+
+/** Returns the app's first problem. Without `snapshot`, it applies only the rules that can match a steady app. */
+function diagnoseApp(view: ServicesView, app: App, now: number, snapshot?: AppSnapshot): Diagnosis | undefined {
+  return (
+    (snapshot && (diagnoseCapacity(snapshot) ?? diagnoseFailedDeployment(snapshot))) ??
+    diagnoseUnavailableSecret(view, app) ??
+    (snapshot && diagnoseUnfinishedDeployment(snapshot)) ??
+    diagnoseHostPathMove(view, app) ??
+    diagnoseHeldData(view, app) ??
+    diagnoseRefusedBackup(view, app) ??
+    (snapshot && diagnoseWarnings(snapshot)) ??
+    diagnoseOutdatedSecret(view, app) ??
+    (snapshot && diagnoseRollback(snapshot)) ??
+    diagnoseMissingBackup(view.backupGaps, app, listUnmountedImageVolumes(view, app, now))
+  );
 }
 
 /** Explains why some instances of the app are not ready, even if enough others are. Undefined if no cause is known. */
@@ -140,14 +156,14 @@ function isShortageExpected({ instances, lastFailure, now, ready, rollout, verdi
   return lastFailure === undefined || lastFailure.at < rollout.progressAt;
 }
 
-function diagnoseDeployment(snapshot: AppSnapshot): Diagnosis | undefined {
+function diagnoseFailedDeployment({ rollout, verdict }: AppSnapshot): Diagnosis | undefined {
+  if (verdict.state !== 'failed' || (rollout?.state !== 'failed' && rollout?.state !== 'paused')) return undefined;
+  const summary = `has a failed deployment${rollout.state === 'paused' ? ', which is paused' : ''}`;
+  return { code: 'deployment-failed', summary, cause: rollout.reason, since: rollout.progressAt };
+}
+
+function diagnoseUnfinishedDeployment(snapshot: AppSnapshot): Diagnosis | undefined {
   const { app, now, outdated = 0, rollout, verdict } = snapshot;
-  if (verdict.state === 'failed' && (rollout?.state === 'failed' || rollout?.state === 'paused')) {
-    const summary = `has a failed deployment${rollout.state === 'paused' ? ', which is paused' : ''}`;
-    return { code: 'deployment-failed', summary, cause: rollout.reason, since: rollout.progressAt };
-  }
-  const ofSecret = diagnoseUnavailableSecret(snapshot);
-  if (ofSecret !== undefined) return ofSecret;
   if (outdated > 0 || verdict.code === 'refused') {
     const summary = 'is outdated: its last deployment did not finish';
     return { code: 'outdated', summary, cause: rollout?.reason, since: Date.parse(app.version) };
@@ -159,14 +175,15 @@ function diagnoseDeployment(snapshot: AppSnapshot): Diagnosis | undefined {
 }
 
 /** Reports an unavailable secret even while all instances run, because none of them could be replaced. */
-function diagnoseUnavailableSecret({ app, view, wait }: AppSnapshot): Diagnosis | undefined {
+function diagnoseUnavailableSecret(view: ServicesView, app: App): Diagnosis | undefined {
   const secret = view.secrets.findUnavailable(app.spec);
   if (secret === undefined || secret.reason === 'unknown' || app.spec.instances === 0) return undefined;
-  const details = { cause: describeUnavailableSecret(secret), since: wait?.since ?? Date.parse(app.version) };
+  const since = view.waitOf(app.spec.id)?.since ?? Date.parse(app.version);
+  const details = { cause: describeUnavailableSecret(secret), since };
   return { code: 'secret-unavailable', summary: 'cannot start new instances', ...details };
 }
 
-function diagnoseOutdatedSecret({ app, view }: AppSnapshot): Diagnosis | undefined {
+function diagnoseOutdatedSecret(view: ServicesView, app: App): Diagnosis | undefined {
   if (app.failedSecretUpdate === undefined || app.spec.instances === 0) return undefined;
   const behind = appSecretStatuses(view, app)?.find(({ update }) => update?.state === 'failed');
   if (behind === undefined) return undefined;
@@ -174,16 +191,17 @@ function diagnoseOutdatedSecret({ app, view }: AppSnapshot): Diagnosis | undefin
   return { code: 'secret-outdated', summary, cause: describeSecretUpdate(behind), since: Date.parse(app.version) };
 }
 
-function diagnoseRefusedBackup({ app, view }: AppSnapshot): Diagnosis | undefined {
+function diagnoseRefusedBackup(view: ServicesView, app: App): Diagnosis | undefined {
   const [cause] = backupNamesOf(app.spec).flatMap((name) => view.backupRefusals.get(name) ?? []);
   if (cause === undefined) return undefined;
   return { code: 'backup-stale', summary: 'has a backup job that was refused', cause, since: Date.parse(app.version) };
 }
 
 /** Describes the VOLUME paths of the image that have no mount, if the app has backups. Only its tasks report them. */
-function listUnmountedImageVolumes({ instances, spec, view }: AppSnapshot): readonly string[] {
+function listUnmountedImageVolumes(view: ServicesView, { spec }: App, now: number): readonly string[] {
+  if (backupSettingsOf(view, spec) === undefined) return [];
+  const instances = summarizeInstances(view, spec.id, now).listed.filter((one) => isLiveInstance(spec, one));
   const paths = instances.flatMap(({ place }) => place?.unbackedVolumes ?? []);
-  if (paths.length === 0 || backupSettingsOf(view, spec) === undefined) return [];
   return Array.from(
     new Set(paths),
     (path) => `the image's VOLUME ${path} is not backed up: mount a volume there, or a tmpfs if it holds no data`,
@@ -200,7 +218,7 @@ function diagnoseMissingBackup(
   return { code: 'backup-missing', summary: 'has data without a backup', cause, since: Date.parse(version) };
 }
 
-function diagnoseHostPathMove({ spec, view }: AppSnapshot): Diagnosis | undefined {
+function diagnoseHostPathMove(view: ServicesView, { spec }: App): Diagnosis | undefined {
   const move = view.hostPathHomesOf(spec.id)?.move;
   if (move === undefined) return undefined;
   const cause = `${move.from} could not take it, so it started on ${move.to} without what it wrote to ${dataHostPathsOf(spec).join(', ')}`;
@@ -208,16 +226,10 @@ function diagnoseHostPathMove({ spec, view }: AppSnapshot): Diagnosis | undefine
 }
 
 /** Reports the data on which a stopped app could not start. An app that wants instances is down instead. */
-function diagnoseHeldData({
-  app,
-  reservations = [],
-  sharedVolumes = [],
-  view,
-  wanted,
-}: AppSnapshot): Diagnosis | undefined {
-  if (wanted > 0 || !view.hasAgentList) return undefined;
-  const own = reservations.filter((one) => isReservationRetained(one) && holdsData(one));
-  const copy = [...sharedVolumes.flatMap(({ current }) => current ?? []), ...own].find(
+function diagnoseHeldData(view: ServicesView, app: App): Diagnosis | undefined {
+  if (desiredInstancesOf(view, app.spec) > 0 || !view.hasAgentList) return undefined;
+  const own = view.reservationsOf(app.spec.id).filter((one) => isReservationRetained(one) && holdsData(one));
+  const copy = [...sharedVolumesOf(app.spec).flatMap((name) => view.sharedVolumeOf(name).current ?? []), ...own].find(
     (one) =>
       hasCurrentData(one) &&
       (dataHoldOf(one) || one.obstacle === 'absent') &&
@@ -228,20 +240,18 @@ function diagnoseHeldData({
 }
 
 function diagnoseWarnings(snapshot: AppSnapshot): Diagnosis | undefined {
-  const { app, lastFailure: failure, now, rollout, wait } = snapshot;
+  const { app, lastFailure: failure, now, wait } = snapshot;
   if (wait !== undefined && wait.delayLeftMs === 0 && now - wait.since >= PLACEMENT_GRACE_MS) {
     const summary = `has ${formatCountWithNoun(wait.count, 'instance')} waiting for an agent`;
     return { code: 'unplaced', summary, cause: findObstacle(snapshot, now)?.cause, since: wait.since };
   }
-  if (failure?.version === app.lastConfigChangeAt && now - failure.at < RECENT_FAILURE_MS && app.spec.instances > 0)
-    return {
-      code: 'restarted',
-      summary: 'had a task failure',
-      cause: failure.message || failure.state,
-      since: failure.at,
-    };
-  const ofSecret = diagnoseOutdatedSecret(snapshot);
-  if (ofSecret !== undefined) return ofSecret;
+  const isRecent = failure?.version === app.lastConfigChangeAt && now - failure.at < RECENT_FAILURE_MS;
+  if (!isRecent || app.spec.instances === 0) return undefined;
+  const cause = failure.message || failure.state;
+  return { code: 'restarted', summary: 'had a task failure', cause, since: failure.at };
+}
+
+function diagnoseRollback({ now, rollout }: AppSnapshot): Diagnosis | undefined {
   if (rollout?.state !== 'returned' || now - rollout.progressAt >= RECENT_OUTCOME_MS) return undefined;
   return { code: 'rolled-back', summary: 'was rolled back', cause: rollout.reason, since: rollout.progressAt };
 }

@@ -29,6 +29,7 @@ import {
   DEPLOYMENT_GRACE_MS,
   findJobProblem,
   findProjectProblem,
+  mayHaveProblem,
   toAgentProblem,
   toOrphanProblem,
 } from './problems.js';
@@ -62,7 +63,8 @@ const OF_INSTANCES: readonly Code[] = [
  * workload without a symptom, so that the caller can pause between workloads.
  */
 export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: number): Generator<Symptom | undefined> {
-  for (const app of view.apps.values()) yield findAppSymptom(view, app, now);
+  for (const app of view.apps.values())
+    yield mayHaveProblem(view, app, now) ? findAppSymptom(view, app, now) : undefined;
   for (const job of jobs.jobs.values()) yield findJobSymptom(view, jobs, job, now);
   for (const orphan of view.orphans()) yield { ...toSymptom(toOrphanProblem(orphan)), role: orphan.role };
   for (const project of listProjects(view, jobs)) {

@@ -65,7 +65,6 @@ interface SecretUser {
 }
 
 export interface KnownAgent extends SchedulerAgent {
-  readonly awaySince?: number | undefined;
   readonly isSuspect?: boolean | undefined;
   launchFault?: SchedulerAgent['launchFault'];
 }
@@ -113,6 +112,8 @@ export class ServicesState implements ServicesView {
   readonly agents = new Map<string, KnownAgent>();
   /** False until the first snapshot of the agents has arrived. */
   hasAgentList = false;
+  /** When each disconnected agent left. Reports consult this for every instance, so it is separate and usually empty. */
+  readonly awaySince = new Map<string, number>();
   awayRevision = 0;
   /** The slots of each `instances: all` app. */
   readonly slotsByApp = new Map<string, AgentSlots>();
@@ -255,7 +256,7 @@ export class ServicesState implements ServicesView {
   }
 
   awaySinceOf(agentId: string): number | undefined {
-    return this.agents.get(agentId)?.awaySince;
+    return this.awaySince.size === 0 ? undefined : this.awaySince.get(agentId);
   }
 
   isAgentSuspect(agentId: string): boolean {

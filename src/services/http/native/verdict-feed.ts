@@ -31,8 +31,12 @@ const IDLE_SWEEP_MS = 1_000;
  * objects.
  */
 const SWEEP_BUDGET_MS = 2;
-/** Rate limit for re-evaluating large apps, which scans their instances. Apps that a request waits for are exempt. */
-const SCANNED_INSTANCES_PER_MS = 50;
+/** Rate limits for re-evaluating apps, while a client follows the events and while none does. */
+const SCANNED_INSTANCES_PER_MS = { followed: 50, unread: 5 };
+/** The fixed cost of an app's verdict, in scanned instances. */
+const VERDICT_COST = 20;
+/** How long after a read the events count as followed. */
+const FOLLOWED_MS = 60_000;
 const SCAN_BURST_MS = 1_000;
 
 /** The last observed state of an object, used to detect a change and to report its deletion. */
@@ -70,15 +74,18 @@ export function verdictFeedOf(services: ActiveScheduler): VerdictFeed {
 class VerdictFeed {
   readonly #services: ActiveScheduler;
   readonly #log = new EventLog(randomUuid());
-  /** The last observed state of each object. This map and the next two are keyed by `keyOf`. */
+  /** The last observed state of each object. This map and the next three are keyed by `keyOf`. */
   readonly #known = new Map<string, Known>();
-  readonly #marked = new Map<string, Marked>();
+  #marked = new Map<string, Marked>();
+  /** The changed apps that the rate limit has postponed, oldest first. */
+  readonly #deferred = new Map<string, Subject>();
   readonly #awaited = new Map<string, { readonly subject: Subject; readonly waiters: Set<Waiter> }>();
   readonly #eventReaders = new Set<() => void>();
   /** Resolves once the initial verdict of every object is known. That first pass records no events. */
   readonly #baseline: Promise<void>;
   #hasNewEvents = false;
   #nextScanAtMs = Number.NEGATIVE_INFINITY;
+  #readAtMs = Number.NEGATIVE_INFINITY;
   #idle = new AbortController();
 
   constructor(services: ActiveScheduler) {
@@ -115,6 +122,8 @@ class VerdictFeed {
     signal?: AbortSignal,
   ): Promise<EventPage> {
     await this.#baseline;
+    if (!this.#isFollowed) this.#resumeDeferred();
+    this.#readAtMs = performance.now();
     let page = this.#log.read(reader, after, limit, project);
     while (page.events.length === 0 && !page.reset && signal?.aborted === false) {
       const woken = new AbortController();
@@ -122,9 +131,20 @@ class VerdictFeed {
       this.#eventReaders.add(wake);
       await this.#sleep(woken, signal);
       this.#eventReaders.delete(wake);
+      this.#readAtMs = performance.now();
       page = this.#log.read(reader, page.cursor, limit, project);
     }
     return page;
+  }
+
+  get #isFollowed(): boolean {
+    return this.#eventReaders.size > 0 || performance.now() - this.#readAtMs < FOLLOWED_MS;
+  }
+
+  #resumeDeferred(): void {
+    for (const [key, subject] of this.#deferred) this.#marked.set(key, subject);
+    this.#nextScanAtMs = Number.NEGATIVE_INFINITY;
+    this.#idle.abort();
   }
 
   async #sleep(woken: AbortController, signal: AbortSignal): Promise<void> {
@@ -157,24 +177,23 @@ class VerdictFeed {
 
   async #run(takeChangedApps: () => Iterable<string>): Promise<void> {
     const { termEnded } = this.#services;
-    const rotations = [createRotation(this.#awaited), createRotation(this.#known)];
-    let sweptAtMs = Number.NEGATIVE_INFINITY;
+    const [sweepAwaited, sweepAll] = [createRotation(this.#awaited), createRotation(this.#known)];
     while (!termEnded.aborted) {
       const startedMs = performance.now();
       this.#idle = new AbortController();
-      for (const id of takeChangedApps()) this.#mark({ kind: 'app', id });
+      await forEachInTimeSlices(takeChangedApps(), (id) => this.#mark({ kind: 'app', id }));
       for (const [id, [{ number }]] of this.#services.view.projects)
         if (this.#known.get(keyOf({ kind: 'project', id }))?.version !== String(number))
           this.#mark({ kind: 'project', id });
-      const marked = this.#takeMarked(startedMs);
-      await forEachInTimeSlices(marked, (subject) => {
+      await forEachInTimeSlices(this.#takeDue(startedMs), (subject) => {
+        if (subject === undefined) return;
         this.#judge(subject);
         if (subject.isLast === true) this.#known.delete(keyOf(subject));
       });
-      if (startedMs - sweptAtMs >= SWEEP_MS) {
-        sweptAtMs = startedMs;
-        for (const rotate of rotations) rotate(({ subject }) => this.#judge(subject));
-      }
+      sweepAwaited(startedMs, SWEEP_MS, ({ subject }) => this.#judge(subject));
+      sweepAll(startedMs, this.#isFollowed ? SWEEP_MS : IDLE_SWEEP_MS, ({ subject }) => {
+        if (!this.#deferred.has(keyOf(subject))) this.#judge(subject);
+      });
       if (this.#hasNewEvents) for (const wake of this.#eventReaders) wake();
       this.#hasNewEvents = false;
       const pauseMs = PAUSE_FACTOR * (performance.now() - startedMs);
@@ -183,22 +202,39 @@ class VerdictFeed {
     }
   }
 
-  /**
-   * Dequeues and returns the marked objects to re-evaluate now. Large apps over the scan rate limit stay queued, in
-   * order.
-   */
-  #takeMarked(nowMs: number): readonly Marked[] {
-    const taken: Marked[] = [];
-    for (const [key, subject] of this.#marked) {
-      const size = subject.kind === 'app' ? this.#services.view.instancesOf(subject.id).size : 0;
-      if (size > SAMPLE_SIZE && !this.#awaited.has(key)) {
-        if (this.#nextScanAtMs > nowMs) continue;
-        this.#nextScanAtMs = Math.max(this.#nextScanAtMs, nowMs - SCAN_BURST_MS) + size / SCANNED_INSTANCES_PER_MS;
-      }
+  /** Dequeues and yields the objects to re-evaluate now. Yields undefined for a deferred app, so that the caller can pause. */
+  *#takeDue(nowMs: number): Generator<Marked | undefined> {
+    for (const [key, subject] of this.#deferred) {
+      if (!this.#admitScan(subject, nowMs)) break;
+      this.#deferred.delete(key);
       this.#marked.delete(key);
-      taken.push(subject);
+      yield subject;
     }
-    return taken;
+    const marked = this.#marked;
+    this.#marked = new Map();
+    for (const [key, subject] of marked) {
+      const isDue = !this.#mayDefer(key, subject) || this.#admitScan(subject, nowMs);
+      if (isDue) this.#deferred.delete(key);
+      else this.#deferred.set(key, subject);
+      yield isDue ? subject : undefined;
+    }
+  }
+
+  /** Awaited apps, new versions and deletions are exempt from the rate limit, as are small apps while events are followed. */
+  #mayDefer(key: string, { id, kind }: Subject): boolean {
+    const { view } = this.#services;
+    if (kind !== 'app' || this.#awaited.has(key)) return false;
+    if (view.apps.get(id)?.version !== this.#known.get(key)?.version) return false;
+    return !this.#isFollowed || view.instancesOf(id).size > SAMPLE_SIZE;
+  }
+
+  /** Charges the app's verdict to the rate limit. Returns false if the limit is used up. */
+  #admitScan({ id }: Subject, nowMs: number): boolean {
+    if (this.#nextScanAtMs > nowMs) return false;
+    const cost = VERDICT_COST + this.#services.view.instancesOf(id).size;
+    const rate = SCANNED_INSTANCES_PER_MS[this.#isFollowed ? 'followed' : 'unread'];
+    this.#nextScanAtMs = Math.max(this.#nextScanAtMs, nowMs - SCAN_BURST_MS) + cost / rate;
+    return true;
   }
 
   #judge(subject: Subject, isBaseline = false): void {
@@ -247,11 +283,14 @@ function keyOf({ id, kind }: Subject): string {
 
 /**
  * Returns a function that visits the map's values, starting where its previous call stopped. A call ends after one full
- * round or `SWEEP_BUDGET_MS`.
+ * round or `SWEEP_BUDGET_MS`, and does nothing within `intervalMs` of the previous visit.
  */
-function createRotation<Value>(map: ReadonlyMap<string, Value>): (visit: (value: Value) => void) => void {
+function createRotation<Value>(map: ReadonlyMap<string, Value>) {
   let values = map.values();
-  return (visit) => {
+  let visitedAtMs = Number.NEGATIVE_INFINITY;
+  return (nowMs: number, intervalMs: number, visit: (value: Value) => void): void => {
+    if (nowMs - visitedAtMs < intervalMs) return;
+    visitedAtMs = nowMs;
     const untilMs = performance.now() + SWEEP_BUDGET_MS;
     for (let left = map.size; left > 0 && performance.now() < untilMs; left--) {
       let next = values.next();
