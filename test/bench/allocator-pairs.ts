@@ -1,7 +1,7 @@
 /**
  * Compares the CPU time of the allocator benchmarks with that of another checkout. Short cases need many pairs.
  *
- *   node --import tsx test/bench/allocator-pairs.ts CHECKOUT PAIRS [arguments of allocator.ts]
+ *   npm run bench -- allocator-pairs CHECKOUT PAIRS [arguments of allocator.ts]
  *
  * Consecutive runs on a virtual machine differ by up to a third. Both builds therefore run at the same time on one core, so
  * that a change in the machine's speed affects them equally. V8's background threads are off, because their CPU time would

@@ -2,7 +2,7 @@
  * Runs the allocator benchmarks, growth curves and event loop stall measurement. Prints the
  * test conditions, CSV rows, and a Markdown summary for README.md that compares results with goals.
  *
- *   node --max-old-space-size=8192 --import tsx test/bench/allocator.ts [PART...] [--csv FILE] [--quick]
+ *   npm run bench -- allocator [PART...] [--csv FILE] [--quick]
  *     [--cells 10000/1000,20000/2000] [--rounds 5]
  *
  * PART is cycles, quota, sorter, placements, growth or stall (default: all). `--cells` (agents/frameworks) replaces the

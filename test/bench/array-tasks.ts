@@ -1,7 +1,7 @@
 /**
  * Runs one array of empty tasks on one real agent of mesoctl, HyperQueue, Slurm and Nomad, with the same number of slots.
  *
- *   node --import tsx test/bench/array-tasks.ts [--systems mesoctl,unisolated,hyperqueue,slurm,nomad] [--tasks 10000] [--slots 100]
+ *   npm run bench -- array-tasks [--systems mesoctl,unisolated,hyperqueue,slurm,nomad] [--tasks 10000] [--slots 100]
  *     [--limit-seconds 180] [--runs 1]
  *
  * Each task is a shell that appends its index to a file instead of running `true`, which shows how often it ran. The time

@@ -1,5 +1,5 @@
 /**
- * The server of bare-relay.ts. It forwards frames of a fixed size without parsing them, with one write for each socket
+ * The floor of offer-latency.ts. It forwards frames of a fixed size without parsing them, with one write for each socket
  * and event-loop tick. The first two bytes of a frame are the number of the target connection. Started by `fork`; sends
  * { port } once it listens. A message with a number makes it store that many records and report its memory.
  */

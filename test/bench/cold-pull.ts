@@ -2,7 +2,7 @@
  * Compares a cold `image pull` with containerd's `ctr image pull`, from Debian's registry on loopback. The image has
  * 800 MB in 25,000 files of this host's /usr, in one gzip layer and in five. Its layers are kept in DIR.
  * Requires root and Debian's containerd and docker-registry.
- * Run: node --import tsx test/bench/cold-pull.ts DIR [ROUNDS]
+ * Run: npm run bench -- cold-pull DIR [ROUNDS]
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -21,7 +21,7 @@ import { DEFAULT_CONFIG } from '../unit/master/support/harness.js';
 import { realAllocator } from '../unit/master/support/real-allocator.js';
 import { scalar } from './emulator.js';
 
-export const GENERATED_MASTER_INFO = { id: 'bench', ip: 1, port: 5050 };
+const GENERATED_MASTER_INFO = { id: 'bench', ip: 1, port: 5050 };
 
 export interface ClusterSize {
   readonly agents: number;

@@ -1,7 +1,7 @@
 /**
  * Times `mesoctl task list --limit 20` against a real master with many running tasks, ten on each emulated agent. The
  * baselines are the same command before any agent has joined, and an empty Node program.
- * Run: node --import tsx test/bench/large-list.ts [TASKS]
+ * Run: npm run bench -- large-list [TASKS]
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';

@@ -3,7 +3,7 @@
  * both formats, `/state-summary`, `/tasks` and `/roles`. Reports time to first and last byte, CPU time against
  * `JSON.stringify` plus a plain server, the longest event loop tick and memory. Covers an idle cluster, a changing one,
  * twenty pollers, and `/health` latency under that load.
- * Run: node --import tsx test/bench/large-state.ts [AGENTS] [TASKS] [CHANGES_PER_SECOND] [READ...]
+ * Run: npm run bench -- large-state [AGENTS] [TASKS] [CHANGES_PER_SECOND] [READ...]
  * Each READ is a path, GET_STATE.json or GET_STATE.protobuf.
  */
 import type { ChildProcess } from 'node:child_process';

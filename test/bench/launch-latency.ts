@@ -2,7 +2,7 @@
  * Measures launches of real processes on one real agent: the time from LAUNCH to TASK_RUNNING for single tasks on an
  * idle machine, short tasks per second with limited concurrency, and the latency of single task
  * groups of three.
- * Run: node --import tsx test/bench/launch-latency.ts [LAUNCHES] [SHORT_TASKS] [IN_FLIGHT] [GROUPS]
+ * Run: npm run bench -- launch-latency [LAUNCHES] [SHORT_TASKS] [IN_FLIGHT] [GROUPS]
  */
 import { Agent } from 'node:http';
 import { type Json, scalars, TERMINAL_STATES, TestScheduler } from '../harness/api.mjs';

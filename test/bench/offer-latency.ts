@@ -3,7 +3,7 @@
  * a real process; one emulated agent and the scheduler run in this one. Timing starts before the terminal update is
  * encoded and stops after the event is decoded. The baseline is bare-offer-process.ts, with the same hops.
  * A second master then serves a scheduler driver (drivers/round-trips.ts). The builds run alternately.
- * Run: node --import tsx test/bench/offer-latency.ts [ROUNDS] [--builds mesoctl,30911955] [--runs 5]
+ * Run: npm run bench -- offer-latency [ROUNDS] [--builds mesoctl,30911955] [--runs 5]
  */
 import { once } from 'node:events';
 import { Agent, request } from 'node:http';

@@ -2,7 +2,7 @@
  * Measures one placement pass, which matches pending instances to offers. Goal: 10,000 instances with 100 resource
  * profiles on 5,000 offers within 100 ms, with no slice over 10 ms. The pass starts with no launches in flight, and
  * most cases lift the production limit of 1,000 placements per pass.
- * Run: node --import tsx test/bench/placement.ts [RUNS]
+ * Run: npm run bench -- placement [RUNS]
  */
 import { seededRandom } from '../../src/base/random.js';
 import { matchOffersInTimeSlices } from '../../src/services/placement/matching/match-offers.js';

@@ -1,6 +1,5 @@
 /** Starts servers in child processes, so that their CPU time is measured separately. */
 import { type ChildProcess, fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 
 /** Forks the program and waits for the { port } message that it sends once it listens. */
 export async function startServer(
@@ -14,9 +13,4 @@ export async function startServer(
     child.once('exit', () => reject(new Error(`${path} ended`)));
   });
   return [child, port];
-}
-
-/** Starts the plain Node baseline in bare-master-process.ts. */
-export function startBareMaster(): ReturnType<typeof startServer> {
-  return startServer(fileURLToPath(new URL('bare-master-process.ts', import.meta.url)), [], process.execArgv);
 }

@@ -6,7 +6,7 @@
  *    slower of those two last did. Messages cross no network.
  * 2. With those rules in place, one client alternates between a private and a public port, on its own agent and on the other.
  *
- *   node --import tsx test/bench/private-ports.ts [projects, 1000] [agents, 100] [connections per case, 5000]
+ *   npm run bench -- private-ports [projects, 1000] [agents, 100] [connections per case, 5000]
  */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';

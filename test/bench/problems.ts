@@ -2,7 +2,7 @@
  * Measures the leader's CPU time with emulated agents that run apps and report their usage, first healthy and then after
  * the loss of a tenth of them, which must be one problem. The figures include pings. To get the cost of problems, history
  * and usage alone, subtract a run with CHECKOUT, a built checkout from before those features.
- * Run: node --import tsx test/bench/problems.ts [AGENTS] [TASKS] [SECONDS] [CHECKOUT]
+ * Run: npm run bench -- problems [AGENTS] [TASKS] [SECONDS] [CHECKOUT]
  */
 import { strict as assert } from 'node:assert';
 import { join } from 'node:path';

@@ -19,8 +19,3 @@ export function usageOf(pid: number): Usage {
 export function mainThreadMs(pid: number): number {
   return Number(readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')[0]) / 1e6;
 }
-
-/** Returns the bytes that the process has written to storage (proc(5): io). */
-export function bytesWrittenBy(pid: number): number {
-  return Number(/^write_bytes: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
-}

@@ -3,7 +3,7 @@
  * image cached, and take turns to go first. The file sets `stable_for` to 0, because Compose has no stability period.
  * It needs root, docker.io, busybox-static and micromamba, and changes only its own network namespaces.
  *
- *   node --import tsx test/bench/project-release.ts [rounds, 5]
+ *   npm run bench -- project-release [rounds, 5]
  */
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';

@@ -1,7 +1,7 @@
 /**
  * Compares the calls per second of two workers of the Python pool with those of two Dask workers, on loopback without TLS.
  *
- *   node --import tsx test/bench/python-pool.ts [--systems mesoctl,dask] [--sequential 1000] [--burst 10000] [--runs 3] [--python python3]
+ *   npm run bench -- python-pool [--systems mesoctl,dask] [--sequential 1000] [--burst 10000] [--runs 3] [--python python3]
  *
  * Each call adds 1 to a number. The sequential calls each wait for the previous result, and the burst is submitted at once.
  * The pool gets one `submit` for each call, and Dask gets the burst through `Client.map` and `gather`, its bulk interface.

@@ -1,7 +1,7 @@
 /**
  * Measures the scheduler with a long queue: its CPU time, and how soon a new run that fits is running.
  *
- *   node --import tsx test/bench/queue-plan.ts [--agents 1000] [--waiting 9990] [--seconds 60]
+ *   npm run bench -- queue-plan [--agents 1000] [--waiting 9990] [--seconds 60]
  *
  * A real master and scheduler serve emulated agents with 64 CPUs. Four tasks of 15 CPUs fill each agent, and end at time
  * limits that are spread over half an hour. The waiting runs belong to 200 jobs with different sizes, limits and

@@ -2,7 +2,7 @@
  * Measures durable commits of three local Raft members. Each member is a process with its own
  * directory, threads and socket, and calls fdatasync before every acknowledgement. Proposers run in the leader's
  * process, and concurrent proposals share an entry, as in the registry. The baseline is raft/bare-group.ts.
- * Run: node --import tsx test/bench/raft-commits.ts [SECONDS] [RUNS] [throughput,latency]
+ * Run: npm run bench -- raft-commits [SECONDS] [RUNS] [throughput,latency]
  */
 import { bareCommits } from './raft/bare-group.js';
 import { BenchGroup } from './raft/bench-group.js';

@@ -2,7 +2,7 @@
  * Verifies that acknowledged commits are durable, with three members under strace and one sequential client.
  * For each commit, the traces must show that at least two members wrote and synced the page with its value before the
  * acknowledgement. Exits with 1 otherwise. Requires strace.
- * Run: node --import tsx test/bench/raft-durability.ts [COMMITS]
+ * Run: npm run bench -- raft-durability [COMMITS]
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -3,8 +3,7 @@
  * AgentReregistrationDelay. Each agent has 10 tasks with 10 labels, from 10 of 200 subscribed frameworks. The time runs
  * from decoding the registry and agent frames to encoding the responses and offers. Frames contain no completed tasks
  * (link.proto, Reregister), so completed tasks add no work.
- * Run: node --max-semi-space-size=64 --max-old-space-size=8192 --import tsx \
- *   test/bench/reregistration.ts [RUNS] [AGENTS...]
+ * Run: npm run bench -- reregistration [RUNS] [AGENTS...]
  */
 import { assert } from '../../src/base/assert.js';
 import { shallowMerge } from '../../src/base/merged.js';

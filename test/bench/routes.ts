@@ -2,7 +2,7 @@
  * Measures the time from a request that changes a route until Traefik serves the change, through a real master,
  * scheduler and ingress. All routes are https, which costs the most. The changed app is a real server; the others have
  * one instance each on emulated agents.
- * Run: node --import tsx test/bench/routes.ts [APPS] [ROUTES_PER_APP] [CHANGES]
+ * Run: npm run bench -- routes [APPS] [ROUTES_PER_APP] [CHANGES]
  */
 import { get } from 'node:https';
 import { join } from 'node:path';

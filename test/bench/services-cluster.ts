@@ -10,7 +10,7 @@ const PORTS = { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31_000
 
 export class ServicesBenchCluster {
   /** Task counts as observed by the agents. */
-  readonly tasks = { launched: 0, running: 0, fewest: 0, most: 0 };
+  readonly tasks = { launched: 0, running: 0 };
   /** When the first task of each app or job was running, by `performance.now()`. */
   readonly firstRunningMs = new Map<string, number>();
   #onLaunch: () => void = () => undefined;
@@ -89,8 +89,6 @@ export class ServicesBenchCluster {
   #count(more: number): void {
     const { tasks } = this;
     tasks.running += more;
-    tasks.fewest = Math.min(tasks.fewest, tasks.running);
-    tasks.most = Math.max(tasks.most, tasks.running);
     if (more < 0) return;
     tasks.launched += 1;
     this.#onLaunch();

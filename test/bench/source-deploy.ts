@@ -4,7 +4,7 @@
  * podman builds for both, and the build's time counts for neither. Every receiver has the 100 MB below the changed layer.
  * mesoctl uses TLS and a login, and the registry neither. It needs root, podman, crun, docker-registry and busybox-static, and changes only its own networks.
  *
- *   node --import tsx test/bench/source-deploy.ts [rounds, 3]
+ *   npm run bench -- source-deploy [rounds, 3]
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 /**
  * How long the command line takes to answer: `mesoctl --help`, `mesoctl task launch --help`, `mesoctl --version`, a TAB of
  * completion, and the floor, `node -e 0`. In the manner of hyperfine: warm-up runs, then a fixed number of measured ones.
- * Goals: help in under 250 ms, completion in under 300 ms. Run by hand: node --import tsx test/bench/startup.ts [runs]
+ * Goals: help in under 250 ms, completion in under 300 ms. Run by hand: npm run bench -- startup [runs]
  */
 import { spawnSync } from 'node:child_process';
 import { cpus, release } from 'node:os';

@@ -2,7 +2,7 @@
  * Measures `mesoctl top` on a large, busy cluster: CPU time, memory, and the latency from a key press or an event to
  * the screen. Another process generates the event stream, and `top` runs in a real pseudo-terminal. Requires a built
  * dist/.
- * Run: node --import tsx test/bench/top.ts [SECONDS] [AGENTS] [TASKS] [EVENTS] [--size 120x40]... [--keys 200]
+ * Run: npm run bench -- top [SECONDS] [AGENTS] [TASKS] [EVENTS] [--size 120x40]... [--keys 200]
  *   --checkout DIR    measures the built program of another checkout
  *   --memory MINUTES  measures only memory, while moving through screens whose text keeps changing
  */

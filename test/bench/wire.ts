@@ -1,4 +1,4 @@
-// Encode and decode costs of the wire codecs: ours against JSON.stringify/parse and protobufjs, in one run. By hand: npx tsx test/bench/wire.ts
+// Encode and decode costs of the wire codecs: ours against JSON.stringify/parse and protobufjs, in one run. By hand: npm run bench -- wire
 // Figures are the best of several rounds; the garbage collector runs between rounds when node was started with --expose-gc.
 import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,4 @@
-/** A flood of store writes does not block the registry. test/bench/store.ts measures whether it slows the registry down. */
+/** A flood of store writes does not block the registry. */
 import { expect, onTestFinished, test } from 'vitest';
 import { Emulator, scalar } from '../bench/emulator.js';
 import { StoreFlood } from '../e2e/store-flood.js';

@@ -13,7 +13,7 @@ import {
   toRoundedSeconds,
 } from './figures.js';
 
-export type EmulationJson = ReturnType<typeof emulationToJson>;
+type EmulationJson = ReturnType<typeof emulationToJson>;
 
 /** Fraction of one core above which the emulator itself may have been the bottleneck. */
 const BUSY = 0.85;

@@ -91,7 +91,7 @@ export class NomadCluster {
 }
 
 /** Returns the settings that keep a Nomad process on loopback, with its state below `directory`. */
-export function localNomadSettings(directory: string): string {
+function localNomadSettings(directory: string): string {
   return `
     data_dir  = "${join(directory, 'nomad')}"
     bind_addr = "127.0.0.1"
