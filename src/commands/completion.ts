@@ -3,7 +3,6 @@ import { SHELLS } from '../cli/completion/format-candidates.js';
 import { COMPLETION_SCRIPTS } from '../cli/completion/scripts.js';
 import { Args } from '../cli/oclif.js';
 
-/** Prints a shell completion script for mesoctl. */
 export default class Completion extends BaseCommand {
   static override summary = 'Print a shell completion script: commands, flags and cluster objects.';
   static override description = [

@@ -3,7 +3,6 @@ import { BaseCommand } from '../cli/base-command.js';
 import { loadTaskInputFromFlags, taskFlags } from '../cli/launch/request/task-flags.js';
 import { Flags } from '../cli/oclif.js';
 
-/** Runs a temporary local cluster and cleans it up on exit. */
 export default class Dev extends BaseCommand {
   static override summary = 'Run a local development cluster for one command, or until Ctrl-C.';
   static override description = [

@@ -1,7 +1,6 @@
 import { BaseCommand } from '../cli/base-command.js';
 import { Flags } from '../cli/oclif.js';
 
-/** Checks which agent features this machine supports. */
 export default class Doctor extends BaseCommand {
   static override summary = "Check this machine's support for each isolator, and suggest fixes.";
   static override examples = [

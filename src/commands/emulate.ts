@@ -3,7 +3,6 @@ import { BaseCommand, globalFlags } from '../cli/base-command.js';
 import { emulateFlags } from '../cli/emulate/emulate-flags.js';
 import { Flags } from '../cli/oclif.js';
 
-/** Load-tests real masters with emulated agents and frameworks. */
 export default class Emulate extends BaseCommand {
   static override summary = 'Test a cluster of any size locally: real masters, emulated agents and frameworks.';
   static override usage = '[flags] [-- FLAGS OF MASTER START]';

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
 import { Flags } from '../cli/oclif.js';
 
-/** Streams cluster events. */
 export default class Events extends BaseCommand {
   static override summary = 'Stream cluster events: agents, frameworks, tasks, offers, roles and secrets.';
   static override description = [

@@ -1,7 +1,6 @@
 import { BaseCommand, globalFlags } from '../cli/base-command.js';
 import { Args, Flags } from '../cli/oclif.js';
 
-/** Logs in to a secured cluster and saves the credentials. */
 export default class Login extends BaseCommand {
   static override summary = 'Log in to a secured cluster and save the credentials for later commands.';
   static override description = [

@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
 
-/** Revokes and deletes the token of a login. */
 export default class Logout extends BaseCommand {
   static override summary = 'Log out of a cluster and invalidate the saved login token.';
   static override examples = ['mesoctl logout', 'mesoctl logout -c prod'];

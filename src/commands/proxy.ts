@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
 import { Flags } from '../cli/oclif.js';
 
-/** Proxies a secured cluster for clients without TLS support. */
 export default class ProxyCommand extends BaseCommand {
   static override summary = 'Run a local plaintext proxy that uses your login, for clients without TLS or tokens.';
   static override description = [

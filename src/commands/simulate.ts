@@ -1,7 +1,6 @@
 import { BaseCommand, globalFlags } from '../cli/base-command.js';
 import { Args, Flags } from '../cli/oclif.js';
 
-/** Simulates resource allocation for a scenario in virtual time. */
 export default class Simulate extends BaseCommand {
   static override summary = 'Simulate allocation with the real allocator, a synthetic workload and virtual time.';
   static override description = [

@@ -4,7 +4,6 @@ import { Flags } from '../cli/oclif.js';
 import { runTop } from '../cli/top/run-top.js';
 import { SCREEN_NAMES } from '../cli/top/settings.js';
 
-/** Shows a live terminal dashboard of the cluster. */
 export default class Top extends BaseCommand {
   static override summary = 'Monitor and manage the cluster in a live terminal dashboard.';
   static override description = [

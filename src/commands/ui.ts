@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, showFlags } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
 
-/** Prints the URL of the web UI. */
 export default class Ui extends BaseCommand {
   static override summary = 'Print the web UI URL; in a secured cluster it is a one-time login link.';
   static override examples = [

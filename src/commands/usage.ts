@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
 import { Flags } from '../cli/oclif.js';
 
-/** Prints the usage totals of a period. */
 export default class Usage extends BaseCommand {
   static override summary = 'Report resource usage: the CPU, memory and GPU hours of teams, accounts and workloads.';
   static override description = [

@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, showFlags } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
 
-/** Shows the authenticated user and its permissions. */
 export default class Whoami extends BaseCommand {
   static override summary = 'Show your identity, permissions and credential expiry.';
   static override examples = ['mesoctl whoami', 'mesoctl whoami -c prod --json'];

@@ -3,7 +3,6 @@ import { BaseCommand } from '../cli/base-command.js';
 import { Args, Flags } from '../cli/oclif.js';
 import { servicesFlags } from '../cli/services/services-flags.js';
 
-/** Explains why a workload is not placed or has terminated, and suggests a first step. */
 export default class Why extends BaseCommand {
   static override summary = 'Explain why a workload gets no offers or has terminated, and suggest a fix.';
   static override description = [

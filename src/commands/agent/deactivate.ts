@@ -1,7 +1,6 @@
 import { agentArgs, clientFlagsWithTimeout, membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Deactivates an agent, so that its resources are no longer offered. */
 export default class AgentDeactivate extends BaseCommand {
   static override summary = 'Deactivate an agent: stop offering its resources, but keep its tasks running.';
   static override examples = [

@@ -8,7 +8,6 @@ import {
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Drains an agent: moves its apps, kills its other tasks and stops offering its resources. */
 export default class AgentDrain extends BaseCommand {
   static override summary = 'Drain an agent: move its apps to other agents, then kill its remaining tasks.';
   static override examples = [

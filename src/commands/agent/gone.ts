@@ -1,7 +1,6 @@
 import { agentArgs, clientFlagsWithTimeout, irreversibleFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Marks an agent as permanently gone. */
 export default class AgentGone extends BaseCommand {
   static override summary = 'Mark an agent and its tasks as permanently gone.';
   static override examples = [

@@ -4,7 +4,6 @@ import { Args } from '../../cli/oclif.js';
 import { AGENT_FLAGS } from '../../daemon/config/agent-flags.js';
 import { UNIMPLEMENTED_AGENT_FLAGS } from '../../daemon/config/mesos-flags.js';
 
-/** Runs an agent in the foreground until it receives a signal. */
 export default class AgentJoin extends BaseCommand {
   static override summary = 'Start an agent on this machine and join a cluster to run tasks in containers.';
   static override examples = [

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, listFlags, watchFlags } from '../../cli/args/cl
 import { BaseCommand } from '../../cli/base-command.js';
 import { buildListColumnsHelp } from '../../cli/list/list-columns.js';
 
-/** Lists the cluster's agents. */
 export default class AgentList extends BaseCommand {
   static override summary = 'List agents: state, tasks, and allocated and total resources.';
   static override description =

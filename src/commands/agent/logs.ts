@@ -1,7 +1,6 @@
 import { agentArgs, clientFlagsWithTimeout, logFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Prints an agent's daemon log. */
 export default class AgentLogs extends BaseCommand {
   static override summary = "Print or follow an agent's daemon log.";
   static override description = [

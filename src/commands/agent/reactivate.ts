@@ -1,7 +1,6 @@
 import { agentArgs, clientFlagsWithTimeout, membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Reactivates an agent, so that its resources are offered again. */
 export default class AgentReactivate extends BaseCommand {
   static override summary = 'Reactivate a deactivated or drained agent: resume offering its resources.';
   static override examples = [

@@ -1,7 +1,6 @@
 import { agentArgs, clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Shows the details of an agent. */
 export default class AgentShow extends BaseCommand {
   static override summary = 'Show an agent: state, resources and allocation by role.';
   static override examples = [

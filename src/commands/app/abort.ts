@@ -1,6 +1,5 @@
 import { RolloutControlCommand } from '../../cli/app/rollout/rollout-control-command.js';
 
-/** Aborts an app's rollout and restores its last healthy release. */
 export default class AppAbort extends RolloutControlCommand {
   static override summary = "Abort an app's rollout and restore the last healthy release.";
   static override examples = ['mesoctl app abort web'];

@@ -3,7 +3,6 @@ import { composeFlags } from '../../cli/compose/compose-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Implements `app convert`, which prints a Compose, Marathon, Metronome or Chronos file as mesoctl definitions. */
 export default class AppConvert extends BaseCommand {
   static override summary = 'Print a Compose, Marathon, Metronome or Chronos file as definitions.';
   static override description = [

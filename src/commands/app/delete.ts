@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Deletes apps and stops their instances. */
 export default class AppDelete extends BaseCommand {
   static override summary = 'Delete apps with all their instances and versions, and wait for them to stop.';
   static override description = [

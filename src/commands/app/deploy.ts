@@ -5,7 +5,6 @@ import { buildFlags } from '../../cli/image/build-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Creates or updates apps and jobs from definition files. */
 export default class AppDeploy extends BaseCommand {
   static override summary = 'Create or update apps from files, and wait until they are ready.';
   static override description = [

@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Runs a command inside an app instance. */
 export default class AppExec extends BaseCommand {
   static override summary = 'Run a command in an app instance, like task exec.';
   static override description = [

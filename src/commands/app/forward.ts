@@ -2,7 +2,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Forwards local ports to an app. */
 export default class AppForward extends BaseCommand {
   static override summary = 'Forward local ports to an app, even to private ports.';
   static override description = [

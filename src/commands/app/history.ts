@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 import { appArgs, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Lists the versions of an app. */
 export default class AppHistory extends BaseCommand {
   static override summary = 'List the versions of an app, newest first: who changed what, and why.';
   static override description = [

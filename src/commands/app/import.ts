@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Imports definitions from Marathon or Metronome. */
 export default class AppImport extends BaseCommand {
   static override summary = 'Import apps, groups and jobs from Marathon, Metronome or Chronos.';
   static override description = [

@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { APP_COLUMNS } from '../../views/fields/services/service-fields.js';
 
-/** Lists the apps. */
 export default class AppList extends BaseCommand {
   static override summary = 'List apps, those with problems first: state, ready instances, address.';
   static override description = [

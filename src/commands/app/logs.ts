@@ -2,7 +2,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { logFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Prints the output of an app's tasks. */
 export default class AppLogs extends BaseCommand {
   static override summary = "Print an app's logs, labelling each line with its instance.";
   static override description = [

@@ -1,6 +1,5 @@
 import { RolloutControlCommand } from '../../cli/app/rollout/rollout-control-command.js';
 
-/** Pauses an app's rollout. */
 export default class AppPause extends RolloutControlCommand {
   static override summary = "Pause an app's rollout; instances that exit are still replaced.";
   static override examples = ['mesoctl app pause web'];

@@ -1,6 +1,5 @@
 import { RolloutControlCommand } from '../../cli/app/rollout/rollout-control-command.js';
 
-/** Promotes a canary release to all instances. */
 export default class AppPromote extends RolloutControlCommand {
   static override summary = 'Promote a new version after you have checked its first instances.';
   static override examples = ['mesoctl app promote web'];

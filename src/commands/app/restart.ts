@@ -1,7 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Performs a rolling restart of an app. */
 export default class AppRestart extends BaseCommand {
   static override summary = 'Restart an app by replacing all its instances in a rollout.';
   static override examples = ['mesoctl app restart web'];

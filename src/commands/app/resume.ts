@@ -1,6 +1,5 @@
 import { RolloutControlCommand } from '../../cli/app/rollout/rollout-control-command.js';
 
-/** Resumes a paused, cancelled or failed rollout. */
 export default class AppResume extends RolloutControlCommand {
   static override summary = 'Resume a rollout: paused, cancelled or failed.';
   static override examples = ['mesoctl app resume web'];

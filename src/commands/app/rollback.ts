@@ -2,7 +2,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Rolls an app back to an earlier version. */
 export default class AppRollback extends BaseCommand {
   static override summary = 'Restore the last healthy release of an app, and keep its instance count.';
   static override examples = ['mesoctl app rollback web', 'mesoctl app rollback web 3'];

@@ -6,7 +6,6 @@ import { loadTaskInputFromFlags } from '../../cli/launch/request/task-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { readyTimeoutFlag, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Starts an app that is kept running. */
 export default class AppRun extends BaseCommand {
   static override summary = 'Run a command as an app, restarting or rescheduling it as needed.';
   static override description = [

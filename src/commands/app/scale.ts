@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Changes an app's instance count. */
 export default class AppScale extends BaseCommand {
   static override summary = "Set an app's instance count, and wait until the instances are ready.";
   static override description = 'A count ends autoscaling, unless it stops the app or starts a stopped one.';

@@ -9,7 +9,6 @@ import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/service
 
 const settings = { helpValue: 'NAME=VALUE', multiple: true, multipleNonGreedy: true } as const;
 
-/** Updates an app from flags instead of a definition file. */
 export default class AppSet extends BaseCommand {
   static override summary = 'Update an app: image, command, resources, environment, secrets, files or labels.';
   static override description = [

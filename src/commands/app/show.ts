@@ -2,7 +2,6 @@ import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { appArgs, definitionFlag, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Shows the details of an app. */
 export default class AppShow extends BaseCommand {
   static override summary = 'Show an app: its state, instances, versions and recent events.';
   static override examples = [

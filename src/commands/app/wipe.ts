@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Deletes the data of one instance. */
 export default class AppWipe extends BaseCommand {
   static override summary = 'Kill an app instance and delete its persistent volumes.';
   static override description =

@@ -2,7 +2,6 @@ import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { HEADER_BAR_COLORS } from '../../views/tui/bar-colors.js';
 
-/** Saves a cluster as a named context. */
 export default class ContextAdd extends BaseCommand {
   static override summary = 'Add a context: a local name and safety settings for a cluster.';
   static override description = [

@@ -1,7 +1,6 @@
 import { jsonFlag, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 
-/** Lists the saved contexts. */
 export default class ContextList extends BaseCommand {
   static override summary = 'List saved contexts and mark the current one.';
   static override examples = ['mesoctl context list', 'mesoctl context list -o name | xargs -n 1 mesoctl context test'];

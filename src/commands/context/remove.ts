@@ -1,7 +1,6 @@
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Removes a context without affecting its cluster. */
 export default class ContextRemove extends BaseCommand {
   static override summary = 'Remove a context without affecting its cluster.';
   static override examples = ['mesoctl context remove lab'];

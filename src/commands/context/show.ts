@@ -2,7 +2,6 @@ import { clientFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Shows which cluster commands currently target. */
 export default class ContextShow extends BaseCommand {
   static override summary = 'Show which cluster commands use, and with --origin where that is set.';
   static override description = [

@@ -2,7 +2,6 @@ import { clientFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Tests connectivity to each master of a cluster. */
 export default class ContextTest extends BaseCommand {
   static override summary = 'Check each master: reachability, leadership, version and clock.';
   static override examples = [

@@ -1,7 +1,6 @@
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Sets the default context. */
 export default class ContextUse extends BaseCommand {
   static override summary = 'Set the current context, which commands use by default.';
   static override examples = [

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, listFlags, watchFlags } from '../../cli/args/cl
 import { BaseCommand } from '../../cli/base-command.js';
 import { buildListColumnsHelp } from '../../cli/list/list-columns.js';
 
-/** Lists the frameworks. */
 export default class FrameworkList extends BaseCommand {
   static override summary = 'List frameworks: state, tasks, cluster share and outstanding offers.';
   static override examples = [

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, listFlags, showFlags } from '../../cli/args/cli
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Lists the dynamic reservations that do not belong to apps. */
 export default class FrameworkReservations extends BaseCommand {
   static override summary = 'List the dynamic reservations of other frameworks.';
   static override description =

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, listFlags } from '../../cli/args/client-flags.j
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Shows the details of a framework. */
 export default class FrameworkShow extends BaseCommand {
   static override summary = 'Show a framework: connection state, resources and recent tasks.';
   static override examples = [

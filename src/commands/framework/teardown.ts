@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/args/cl
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Removes a framework and kills its tasks. */
 export default class FrameworkTeardown extends BaseCommand {
   static override summary = 'Remove a framework permanently and kill its tasks.';
   static override examples = [

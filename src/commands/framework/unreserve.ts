@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/args/cl
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Frees the reservations that a removed framework has left. */
 export default class FrameworkUnreserve extends BaseCommand {
   static override summary = 'Free the reservations of a removed framework.';
   static override description =

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Removes a tag or an image from the masters. */
 export default class ImageDelete extends BaseCommand {
   static override summary = 'Delete a tag from the masters, and its image if that is then unused.';
   static override description = 'A digest removes all tags of the image. The image of a running task always remains.';

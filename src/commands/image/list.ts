@@ -2,7 +2,6 @@ import { agentSelectorFlags, clientFlagsWithTimeout, listFlags, showFlags } from
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Lists the images that agents store. */
 export default class ImageList extends BaseCommand {
   static override summary = 'List the images on agents and how many containers use them.';
   static override description =

@@ -2,7 +2,6 @@ import { agentSelectorFlags, longTimeoutFlags } from '../../cli/args/client-flag
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Deletes unused images from agents. */
 export default class ImagePrune extends BaseCommand {
   static override summary = 'Remove unused images from one agent or all agents.';
   static override description = [

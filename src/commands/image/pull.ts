@@ -2,7 +2,6 @@ import { agentSelectorFlags, longTimeoutFlags } from '../../cli/args/client-flag
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Pulls an image on agents ahead of time. */
 export default class ImagePull extends BaseCommand {
   static override summary = 'Pull an image on agents before tasks need it.';
   static override description =

@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { builderFlag } from '../../cli/image/build-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Stores an image on the masters. */
 export default class ImagePush extends BaseCommand {
   static override summary = 'Store an image on the masters, to run it without a registry.';
   static override description =

@@ -6,7 +6,6 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 const PORT = { helpValue: 'PORT', min: 1, max: 65535 };
 
-/** Serves the routes of apps with Traefik. */
 export default class IngressStart extends BaseCommand {
   static override summary = 'Serve the routes of apps on this machine, using Traefik.';
   static override description = [

@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Deletes jobs and their runs. */
 export default class JobDelete extends BaseCommand {
   static override summary = 'Delete jobs and all their runs, stopping any active runs.';
   static override examples = ['mesoctl job delete once', 'mesoctl job delete report import --yes'];

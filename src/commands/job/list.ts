@@ -4,7 +4,6 @@ import { Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { JOB_COLUMNS } from '../../views/fields/services/service-fields.js';
 
-/** Lists the jobs. */
 export default class JobList extends BaseCommand {
   static override summary = 'List jobs with their last and next run, failed jobs first.';
   static override examples = [

@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Prints the output of a job run. */
 export default class JobLogs extends BaseCommand {
   static override summary = "Print the logs of a job's latest run, or of a given run.";
   static override description = [

@@ -3,7 +3,6 @@ import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { MAX_PRIORITY, MIN_PRIORITY } from '../../services/api/definitions.js';
 
-/** Changes the priority of a job. */
 export default class JobPriority extends BaseCommand {
   static override summary = 'Set the priority of a job and of its waiting and active runs.';
   static override description =

@@ -4,7 +4,6 @@ import { Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { QUEUE_COLUMNS } from '../../views/fields/services/service-fields.js';
 
-/** Lists the waiting runs. */
 export default class JobQueue extends BaseCommand {
   static override summary = 'List the waiting runs in order, with the reason for each.';
   static override description = [

@@ -2,7 +2,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Enables a job's schedules. */
 export default class JobResume extends BaseCommand {
   static override summary = 'Resume scheduled runs of a suspended job.';
   static override description = "Enables all of the job's schedules. Runs missed during the suspension are skipped.";

@@ -3,7 +3,6 @@ import { newRunFlags } from '../../cli/job/job-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Reruns a failed or finished job run. */
 export default class JobRetry extends BaseCommand {
   static override summary = 'Retry a job whose last run failed, or repeat any finished run.';
   static override description = [

@@ -5,7 +5,6 @@ import { loadTaskInputFromFlags } from '../../cli/launch/request/task-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Runs a job once. */
 export default class JobRun extends BaseCommand {
   static override summary = 'Run a job now, print its output, and exit with its status.';
   static override description = [

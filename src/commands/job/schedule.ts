@@ -6,7 +6,6 @@ import { Args, Flags } from '../../cli/oclif.js';
 import { taskSecretFlags } from '../../cli/secret/secret-flags.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Creates a scheduled job or changes its schedule. */
 export default class JobSchedule extends BaseCommand {
   static override summary = 'Create or change a job that runs on a cron schedule, or after other jobs.';
   static override description = [

@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { definitionFlag, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Shows a job and its recent runs. */
 export default class JobShow extends BaseCommand {
   static override summary = "Show a job's schedule and the results of its recent runs.";
   static override description =

@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Stops a job's active runs. */
 export default class JobStop extends BaseCommand {
   static override summary = 'Stop one or all active runs of a job; stopping several requires confirmation.';
   static override description = 'Stopped runs are not retried. The job and its schedule are unchanged.';

@@ -2,7 +2,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Disables a job's schedules. */
 export default class JobSuspend extends BaseCommand {
   static override summary = "Suspend a job's scheduled runs until job resume.";
   static override description = 'Active runs continue, and job run can still start new ones.';

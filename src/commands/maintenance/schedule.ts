@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, machineArgs, membershipFlags } from '../../cli/
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Schedules or clears maintenance windows. */
 export default class MaintenanceSchedule extends BaseCommand {
   static override summary = 'Schedule machine maintenance, or reschedule or cancel it.';
   static override description = [

@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Shows the maintenance schedule and the state of each machine. */
 export default class MaintenanceShow extends BaseCommand {
   static override summary = 'Show maintenance windows, machine states and framework responses.';
   static override description = [

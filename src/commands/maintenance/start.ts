@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, confirmAndDryRunFlags, machineArgs } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Takes machines out of service. */
 export default class MaintenanceStart extends BaseCommand {
   static override summary = 'Take scheduled machines down: agents shut down and stay out, and tasks are lost.';
   static override examples = [

@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, machineArgs, membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Puts machines back into service. */
 export default class MaintenanceStop extends BaseCommand {
   static override summary = 'End maintenance: unschedule machines and allow their agents to register.';
   static override examples = ['mesoctl maintenance stop node-17', 'mesoctl maintenance stop 10.0.0.17 10.0.0.18'];

@@ -2,7 +2,6 @@ import { longTimeoutFlags, membershipFlags } from '../../cli/args/client-flags.j
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Adds a master as a voting member. */
 export default class MasterAdd extends BaseCommand {
   static override summary = 'Add a master started with --join: it replicates the log, then becomes a voter.';
   static override examples = [

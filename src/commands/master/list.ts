@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, listFlags } from '../../cli/args/client-flags.j
 import { BaseCommand } from '../../cli/base-command.js';
 import { MEMBER_COLUMNS } from '../../views/fields/cluster/member-columns.js';
 
-/** Lists the masters and how many failures they tolerate. */
 export default class MasterList extends BaseCommand {
   static override summary = 'List masters: role, voting status, reachability, lag and version.';
   static override examples = ['mesoctl master list', 'mesoctl --master m1:5050,m2:5050,m3:5050 master list -o wide'];

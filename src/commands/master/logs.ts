@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, logFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Prints the leading master's daemon log. */
 export default class MasterLogs extends BaseCommand {
   static override summary = "Print or follow the leading master's log.";
   static override description = [

@@ -2,7 +2,6 @@ import { irreversibleFlags, longTimeoutFlags } from '../../cli/args/client-flags
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Permanently removes a master from the cluster. */
 export default class MasterRemove extends BaseCommand {
   static override summary = 'Remove a master, even the leader; its work directory cannot be reused.';
   static override examples = [

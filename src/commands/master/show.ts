@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Shows the leading master and the cluster's totals. */
 export default class MasterShow extends BaseCommand {
   static override summary = 'Show the leading master and the cluster: version, term, counts and resources.';
   static override examples = [

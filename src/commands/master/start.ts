@@ -3,7 +3,6 @@ import { buildOclifFlags, extractMesosOnlyFlags, pickCommandLineFlags } from '..
 import { MASTER_FLAGS } from '../../daemon/config/master-flags.js';
 import { UNIMPLEMENTED_MASTER_FLAGS } from '../../daemon/config/mesos-flags.js';
 
-/** Runs a master in the foreground until it receives a signal. */
 export default class MasterStart extends BaseCommand {
   static override summary = 'Start a master, which offers agent resources to frameworks.';
   static override examples = [

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, membershipFlags } from '../../cli/args/client-f
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Transfers leadership to another master, for example before maintenance. */
 export default class MasterTransfer extends BaseCommand {
   static override summary = 'Transfer leadership to another master without an election or task disruption.';
   static override examples = [

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, jsonFlag } from '../../cli/args/client-flags.js
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Checks whether an Apache Mesos cluster can migrate to mesoctl. */
 export default class MigrateCheck extends BaseCommand {
   static override summary = 'Check a running Apache Mesos cluster for compatibility, and show how to migrate.';
   static override description = [

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Adds a receiver of notifications. */
 export default class NotifyAdd extends BaseCommand {
   static override summary = 'Send problems and their resolutions to Slack, ntfy or Alertmanager.';
   static override description = [

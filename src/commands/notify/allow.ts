@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Adds a host or network to the destinations that the masters may send notifications to. */
 export default class NotifyAllow extends BaseCommand {
   static override summary = 'Allow the masters to send notifications to a host or network.';
   static override description = [

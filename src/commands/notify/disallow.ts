@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Removes a host or network from the destinations that the masters may send notifications to. */
 export default class NotifyDisallow extends BaseCommand {
   static override summary = 'Remove an allowed destination, so that deliveries to it fail.';
   static override examples = ['mesoctl notify disallow hooks.slack.com:443'];

@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Lists the notification receivers and the destinations that notifications may be sent to. */
 export default class NotifyList extends BaseCommand {
   static override summary = 'List the receivers, their last deliveries and the allowed destinations.';
   static override examples = ['mesoctl notify list'];

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Removes a notification receiver, and keeps the secret that holds its URL. */
 export default class NotifyRemove extends BaseCommand {
   static override summary = 'Remove a receiver, and keep its secret.';
   static override examples = ['mesoctl notify remove chat'];

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Sends a test notification to a receiver. */
 export default class NotifyTest extends BaseCommand {
   static override summary = 'Make the leader send a test message to a receiver.';
   static override examples = ['mesoctl notify test chat'];

@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Lists the claims of frameworks. */
 export default class OfferClaims extends BaseCommand {
   static override summary = 'List claims: the resources that frameworks wait for, and the agents held for them.';
   static override description = 'Resources that are held for a claim are not offered to other frameworks.';

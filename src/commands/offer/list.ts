@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, listFlags, watchFlags } from '../../cli/args/cl
 import { BaseCommand } from '../../cli/base-command.js';
 import { buildListColumnsHelp } from '../../cli/list/list-columns.js';
 
-/** Lists the outstanding offers. */
 export default class OfferList extends BaseCommand {
   static override summary = 'List outstanding offers: framework, agent, resources and age.';
   static override examples = [

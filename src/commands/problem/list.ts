@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.j
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Lists the cluster's problems, as reported by the leading master. */
 export default class ProblemList extends BaseCommand {
   static override summary = 'List what is broken, since when, why, and what to do. Root causes come first.';
   static override examples = ['mesoctl problem list', 'mesoctl problem list --since 12h'];

@@ -1,7 +1,6 @@
 import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
 import { releaseFlags } from '../../cli/services/services-flags.js';
 
-/** Cancels the active release. */
 export default class ProjectAbort extends ProjectActionCommand {
   static override summary = 'Cancel the release in progress, and wait for its rollback.';
   static override description =

@@ -2,7 +2,6 @@ import { jsonFlag } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { projectFileFlags } from '../../cli/compose/compose-flags.js';
 
-/** Prints the project document that `project deploy` derives from its files. */
 export default class ProjectConvert extends BaseCommand {
   static override summary = 'Print Compose files as one project document, without a cluster.';
   static override description = [

@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 import { projectArgs, releaseFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Deletes a project with its services and releases. Its volumes and secrets are kept unless `--volumes` is set. */
 export default class ProjectDelete extends BaseCommand {
   static override summary = 'Delete a project with its services and releases, and keep its data.';
   static override description = [

@@ -5,7 +5,6 @@ import { buildFlags } from '../../cli/image/build-flags.js';
 import { Flags } from '../../cli/oclif.js';
 import { releaseFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Deploys a Compose file or project file as one release. */
 export default class ProjectDeploy extends BaseCommand {
   static override summary = 'Release a Compose file or a project file as a whole, and wait for the outcome.';
   static override description = [

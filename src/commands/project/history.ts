@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { projectArgs, servicesFlags } from '../../cli/services/services-flags.js';
 import { RELEASE_COLUMNS } from '../../views/fields/services/service-fields.js';
 
-/** Lists the releases of a project. */
 export default class ProjectHistory extends BaseCommand {
   static override summary = 'List the last 20 releases of a project, newest first: what changed, or why it failed.';
   static override examples = [

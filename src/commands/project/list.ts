@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { PROJECT_COLUMNS } from '../../views/fields/services/service-fields.js';
 
-/** Lists all projects with their health and latest release. */
 export default class ProjectList extends BaseCommand {
   static override summary = 'List projects, those with problems first: verdict, ready instances, latest release.';
   static override description = [

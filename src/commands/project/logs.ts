@@ -2,7 +2,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { logFlags, projectArgs, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Prints the output of a project's tasks. */
 export default class ProjectLogs extends BaseCommand {
   static override summary = "Print the logs of a project's services, labelling each line with its service.";
   static override description = [

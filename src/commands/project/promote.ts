@@ -1,7 +1,6 @@
 import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
 import { releaseFlags } from '../../cli/services/services-flags.js';
 
-/** Continues a paused release. */
 export default class ProjectPromote extends ProjectActionCommand {
   static override summary = 'Continue a release that waits for promotion, or has paused after a failure.';
   static override examples = ['mesoctl project promote shop'];

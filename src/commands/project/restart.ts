@@ -1,6 +1,5 @@
 import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
 
-/** Restarts the services of a project. */
 export default class ProjectRestart extends ProjectActionCommand {
   static override summary = 'Replace the tasks of all services in the order of their needs, as a new release.';
   static override description =

@@ -3,7 +3,6 @@ import { Args, Flags } from '../../cli/oclif.js';
 import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
 import { projectArgs, releaseFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Returns a project to an earlier release. */
 export default class ProjectRollback extends BaseCommand {
   static override summary = 'Restore the definitions, image digests and secret versions of an earlier release.';
   static override description = [

@@ -2,7 +2,6 @@ import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { definitionFlag, projectArgs, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Shows the details of a project. */
 export default class ProjectShow extends BaseCommand {
   static override summary = 'Show a project: its verdict, latest release, services, images and routes.';
   static override examples = ['mesoctl project show shop', 'mesoctl project show shop --definition > shop.yaml'];

@@ -1,6 +1,5 @@
 import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
 
-/** Starts a stopped project. */
 export default class ProjectStart extends ProjectActionCommand {
   static override summary = 'Start a stopped project in the order of its needs, and resume its schedules.';
   static override examples = ['mesoctl project start shop'];

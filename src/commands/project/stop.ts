@@ -1,6 +1,5 @@
 import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
 
-/** Stops a project's services and suspends its schedules, keeping its definitions and data. */
 export default class ProjectStop extends ProjectActionCommand {
   static override summary = 'Stop all apps and suspend the schedules, and keep definitions and data.';
   static override description = 'Active job runs continue until they finish, or until "mesoctl job stop".';

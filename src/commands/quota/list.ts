@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, listFlags, showFlags } from '../../cli/args/cli
 import { BaseCommand } from '../../cli/base-command.js';
 import { QUOTA_COLUMNS } from '../../cli/quota/quota-columns.js';
 
-/** Lists the quotas of roles and their usage. */
 export default class QuotaList extends BaseCommand {
   static override summary = "List quotas: each role's guarantees, limits, usage and offered resources.";
   static override description = [

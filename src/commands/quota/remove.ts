@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/args/cl
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Removes the quotas of roles. */
 export default class QuotaRemove extends BaseCommand {
   static override summary = 'Remove the quota guarantees, limits, run limits and preemptible marks of roles.';
   static override description = 'Removing multiple quotas is atomic and requires confirmation.';

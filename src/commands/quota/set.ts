@@ -4,7 +4,6 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 const amounts = { helpValue: 'NAME=AMOUNT,...', multiple: true, multipleNonGreedy: true } as const;
 
-/** Sets a role's resource guarantees and limits. */
 export default class QuotaSet extends BaseCommand {
   static override summary = 'Set resource guarantees and limits for a role and its descendants.';
   static override description = [

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, listFlags, watchFlags } from '../../cli/args/cl
 import { BaseCommand } from '../../cli/base-command.js';
 import { buildListColumnsHelp } from '../../cli/list/list-columns.js';
 
-/** Lists the roles with their weights and shares. */
 export default class RoleList extends BaseCommand {
   static override summary = 'List roles: weight, dominant share, allocated, reserved, quota.';
   static override examples = ['mesoctl role list', 'mesoctl role list --sort -share -o wide'];

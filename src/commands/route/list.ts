@@ -2,7 +2,6 @@ import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Lists the routes of all apps. */
 export default class RouteList extends BaseCommand {
   static override summary = 'List the routes of apps and the ingresses that serve them.';
   static override description = 'READY is the number of instances that get requests. Routes with a problem come first.';

@@ -4,7 +4,6 @@ import { Flags } from '../../cli/oclif.js';
 import { secretArgs } from '../../cli/secret/secret-flags.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Deletes a secret. */
 export default class SecretDelete extends BaseCommand {
   static override summary = 'Delete a secret with all its versions, unless an app or job uses it.';
   static override description = [

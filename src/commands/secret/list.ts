@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Lists the secrets that the caller may see. */
 export default class SecretList extends BaseCommand {
   static override summary = 'List secrets and the apps and jobs that use them, without values.';
   static override examples = ['mesoctl secret list', 'mesoctl secret list shop/ -o name'];

@@ -3,7 +3,6 @@ import { Args } from '../../cli/oclif.js';
 import { newVersionFlags, secretArgs } from '../../cli/secret/secret-flags.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Restores an earlier value of a secret. */
 export default class SecretRollback extends BaseCommand {
   static override summary = 'Store an earlier value as a new version, and wait for the apps that restart.';
   static override description = 'The last 10 versions are retained. The roles do not change.';

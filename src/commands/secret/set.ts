@@ -4,7 +4,6 @@ import { newVersionFlags, secretArgs } from '../../cli/secret/secret-flags.js';
 import { hideArgumentsInError } from '../../cli/secret-store/value-argument.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Creates a secret, or changes its value or roles. */
 export default class SecretSet extends BaseCommand {
   static override summary = 'Create or change a secret, and wait for the apps that restart.';
   static override description = [

@@ -4,7 +4,6 @@ import { Flags } from '../../cli/oclif.js';
 import { secretArgs } from '../../cli/secret/secret-flags.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Shows the metadata or the value of a secret. */
 export default class SecretShow extends BaseCommand {
   static override summary = 'Show the versions of a secret and which apps run them, or its value.';
   static override description = [

@@ -1,7 +1,6 @@
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Exports the cluster's CA, to be backed up with its snapshots. */
 export default class SecurityExport extends BaseCommand {
   static override summary = 'Export the cluster CA to a file to store with your snapshots.';
   static override description = [

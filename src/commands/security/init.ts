@@ -1,7 +1,6 @@
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Creates a shared CA for masters that bootstrap a cluster together. */
 export default class SecurityInit extends BaseCommand {
   static override summary = 'Create a CA for masters that bootstrap a new cluster together.';
   static override description = [

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/args/client
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Revokes a node's certificate. */
 export default class SecurityRevoke extends BaseCommand {
   static override summary = "Revoke a machine's certificate and disconnect it immediately.";
   static override examples = [

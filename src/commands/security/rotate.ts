@@ -2,7 +2,6 @@ import { longTimeoutFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Rotates the cluster's CA. */
 export default class SecurityRotate extends BaseCommand {
   static override summary = 'Rotate the cluster CA and node certificates without dropping connections.';
   static override description = [

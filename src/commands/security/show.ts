@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Shows the cluster's CAs and node certificates. */
 export default class SecurityShow extends BaseCommand {
   static override summary = 'Show a secured cluster: CAs, nodes, and clients without TLS or credentials.';
   static override examples = [

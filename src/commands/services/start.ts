@@ -4,7 +4,6 @@ import { Flags } from '../../cli/oclif.js';
 import { DEFAULT_SCOPE_SUBNET } from '../../wire/scopes.js';
 import { SERVICE_PORT_RANGE } from '../../wire/service-port-range.js';
 
-/** Runs the app and job scheduler as a standalone process. */
 export default class ServicesStart extends BaseCommand {
   static override summary = 'Start the app and job scheduler manually. Masters normally run it automatically.';
   static override description = [

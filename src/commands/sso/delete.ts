@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Deletes the single sign-on provider. */
 export default class SsoDelete extends BaseCommand {
   static override summary = 'Delete the single sign-on provider and end its logins, after confirmation.';
   static override examples = ['mesoctl sso delete', 'mesoctl sso delete --yes'];

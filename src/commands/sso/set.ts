@@ -5,7 +5,6 @@ import { Flags } from '../../cli/oclif.js';
 const repeatable = (summary: string, helpValue: string) =>
   Flags.string({ summary: `${summary}; repeatable`, helpValue, multiple: true, multipleNonGreedy: true });
 
-/** Sets or changes the OpenID Connect provider. */
 export default class SsoSet extends BaseCommand {
   static override summary = 'Set the OpenID Connect provider at which people sign in.';
   static override description = [

@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Shows the single sign-on settings. */
 export default class SsoShow extends BaseCommand {
   static override summary = 'Show the single sign-on provider, and the audience for CI jobs.';
   static override examples = ['mesoctl sso show', 'mesoctl sso show --json'];

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/args/client
 import { BaseCommand } from '../../cli/base-command.js';
 import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
 
-/** Deletes keys from the masters' key-value store. */
 export default class StoreDelete extends BaseCommand {
   static override summary = 'Delete keys and their values.';
   static override description = [

@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { namespaceArgs } from '../../cli/store/store-flags.js';
 
-/** Lists the keys of a namespace in the masters' key-value store. */
 export default class StoreList extends BaseCommand {
   static override summary = 'List the keys that a framework stores on the masters, with their revisions.';
   static override examples = ['mesoctl store list chronos', 'mesoctl store list chronos job/ -o name'];

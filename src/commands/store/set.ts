@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/args/client
 import { BaseCommand } from '../../cli/base-command.js';
 import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
 
-/** Stores stdin as the value of a key. */
 export default class StoreSet extends BaseCommand {
   static override summary = 'Set a key to the raw bytes from stdin, up to 256 KiB.';
   static override description =

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { keyArgs } from '../../cli/store/store-flags.js';
 
-/** Prints the value of a key. */
 export default class StoreShow extends BaseCommand {
   static override summary = 'Print the raw value of a key.';
   static override description =

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Attaches to a running task's terminal. */
 export default class TaskAttach extends BaseCommand {
   static override summary = 'Attach to the terminal of a running task.';
   static override description = [

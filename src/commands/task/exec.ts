@@ -3,7 +3,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Runs a command inside a running task's container. */
 export default class TaskExec extends BaseCommand {
   static override summary = 'Run a command in a running task.';
   static override description = [

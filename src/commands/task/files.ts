@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.j
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Lists the files in a task's sandbox. */
 export default class TaskFiles extends BaseCommand {
   static override summary = 'List the sandbox files of a running or finished task.';
   static override examples = [

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Forwards local ports to a running task. */
 export default class TaskForward extends BaseCommand {
   static override summary = 'Forward local ports to a running task.';
   static override description = [

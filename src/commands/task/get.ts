@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Downloads files from a task's sandbox. */
 export default class TaskGet extends BaseCommand {
   static override summary = 'Copy files and directories from the sandbox of a task to this machine.';
   static override description = [

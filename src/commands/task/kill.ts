@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { buildListColumnsHelp } from '../../cli/list/list-columns.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Kills tasks of any framework. */
 export default class TaskKill extends BaseCommand {
   static override summary = 'Kill tasks of any framework, and wait for them to terminate.';
   static override description = [

@@ -5,7 +5,6 @@ import { loadTaskInputFromFlags, taskFlags, whereFlag } from '../../cli/launch/r
 import { Flags } from '../../cli/oclif.js';
 import { taskSecretFlags } from '../../cli/secret/secret-flags.js';
 
-/** Runs tasks on the cluster, in the foreground by default. */
 export default class TaskLaunch extends BaseCommand {
   static override summary = 'Run a command as a task, print its output, and exit with its status.';
   static override description = [

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, listFlags, watchFlags } from '../../cli/args/cl
 import { BaseCommand } from '../../cli/base-command.js';
 import { buildListColumnsHelp } from '../../cli/list/list-columns.js';
 
-/** Lists active and recently terminated tasks. */
 export default class TaskList extends BaseCommand {
   static override summary = 'List tasks: problems first, then newest.';
   static override examples = [

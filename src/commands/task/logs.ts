@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, logSinceFlag } from '../../cli/args/client-flag
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Prints a task's output. */
 export default class TaskLogs extends BaseCommand {
   static override summary = 'Print the stdout or stderr of a running or finished task.';
   static override description = [

@@ -2,7 +2,6 @@ import { longTimeoutFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Changes a running task's CPUs and memory. */
 export default class TaskResize extends BaseCommand {
   static override summary = 'Change the CPU and memory of a running task.';
   static override description = [

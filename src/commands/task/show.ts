@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.j
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Shows the details of a task. */
 export default class TaskShow extends BaseCommand {
   static override summary = 'Show a task: state and reason, resources and status history.';
   static override examples = [

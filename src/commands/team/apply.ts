@@ -2,7 +2,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { teamChangeFlags, teamFileArgs } from '../../cli/team/team-flags.js';
 
-/** Creates or replaces teams from files. */
 export default class TeamApply extends BaseCommand {
   static override summary = 'Create or replace teams from files.';
   static override description = [

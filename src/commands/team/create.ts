@@ -5,7 +5,6 @@ import { teamArgs, teamChangeFlags } from '../../cli/team/team-flags.js';
 
 const repeated = { multiple: true, multipleNonGreedy: true } as const;
 
-/** Creates a team from flags. */
 export default class TeamCreate extends BaseCommand {
   static override summary = 'Create a team with its own role, Unix user and members.';
   static override description = [

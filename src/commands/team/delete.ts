@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { teamArgs } from '../../cli/team/team-flags.js';
 
-/** Deletes a team that has no workloads or volumes. */
 export default class TeamDelete extends BaseCommand {
   static override summary = 'Delete a team that has no workloads or volumes, after confirmation.';
   static override examples = ['mesoctl team delete shop'];

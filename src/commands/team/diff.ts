@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { teamFileArgs } from '../../cli/team/team-flags.js';
 
-/** Compares team files with the cluster. */
 export default class TeamDiff extends BaseCommand {
   static override summary = 'Show how team files differ from the teams of the cluster.';
   static override examples = ['mesoctl team diff teams/'];

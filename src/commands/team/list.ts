@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Lists the teams that the caller may view. */
 export default class TeamList extends BaseCommand {
   static override summary = 'List the teams that you may view.';
   static override examples = ['mesoctl team list'];

@@ -3,7 +3,6 @@ import { Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { teamArgs } from '../../cli/team/team-flags.js';
 
-/** Prints a team's definition in the file format that `team apply` reads. */
 export default class TeamPrint extends BaseCommand {
   static override summary = 'Print a team as a file for "team apply".';
   static override examples = [

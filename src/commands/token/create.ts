@@ -3,7 +3,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Creates an access token or a join token. */
 export default class TokenCreate extends BaseCommand {
   static override summary = 'Create a user token or a join token for a secured cluster.';
   static override description = [

@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Revokes tokens. */
 export default class TokenDelete extends BaseCommand {
   static override summary = 'Delete tokens, revoking their access immediately.';
   static override examples = [

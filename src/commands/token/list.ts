@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.j
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Lists the valid tokens. */
 export default class TokenList extends BaseCommand {
   static override summary = 'List your tokens, or all tokens if you are an admin. Secrets are never shown.';
   static override examples = ['mesoctl token list', 'mesoctl token list --user ann'];

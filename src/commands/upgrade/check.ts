@@ -2,7 +2,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Shows the progress and the next step of a rolling upgrade. */
 export default class UpgradeCheck extends BaseCommand {
   static override summary = 'Show running versions, what to upgrade next, and whether a downgrade is possible.';
   static override description = [

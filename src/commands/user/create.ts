@@ -8,7 +8,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Creates a user account and its first token. */
 export default class UserCreate extends BaseCommand {
   static override summary = 'Create a user and an initial token in a secured cluster.';
   static override description = [

@@ -2,7 +2,6 @@ import { userArgs } from '../../cli/account/account-flags.js';
 import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Deletes a user account and its tokens. */
 export default class UserDelete extends BaseCommand {
   static override summary = 'Delete a user and all their tokens, after confirmation.';
   static override examples = ['mesoctl user delete ann', 'mesoctl user delete ann --yes'];

@@ -1,7 +1,6 @@
 import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Lists the user accounts. */
 export default class UserList extends BaseCommand {
   static override summary = 'List the users of a secured cluster and their permissions.';
   static override examples = [

@@ -3,7 +3,6 @@ import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Changes a user's permissions or password. */
 export default class UserSet extends BaseCommand {
   static override summary = "Update a user's permissions or password; omitted settings are unchanged.";
   static override examples = [

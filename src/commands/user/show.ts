@@ -2,7 +2,6 @@ import { userArgs } from '../../cli/account/account-flags.js';
 import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 
-/** Shows a user's permissions. */
 export default class UserShow extends BaseCommand {
   static override summary = 'Show a user of a secured cluster and their permissions.';
   static override examples = ['mesoctl user show ann'];

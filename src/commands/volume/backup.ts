@@ -3,7 +3,6 @@ import { Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { backupArgs } from '../../cli/volume/volume-flags.js';
 
-/** Runs backup jobs now. */
 export default class VolumeBackup extends BaseCommand {
   static override summary = 'Back up the volumes of a running app or project now.';
   static override description =

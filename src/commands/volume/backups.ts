@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { backupArgs, repositoryFlag } from '../../cli/volume/volume-flags.js';
 
-/** Lists the volume backups of an app or project. */
 export default class VolumeBackups extends BaseCommand {
   static override summary = 'List the backups of an app or project, newest first.';
   static override description = 'Needs restic on this machine. With --env-file, it needs no cluster.';

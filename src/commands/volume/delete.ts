@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { volumeAgentFlag, volumeArgs } from '../../cli/volume/volume-flags.js';
 
-/** Deletes volumes that no task uses. */
 export default class VolumeDelete extends BaseCommand {
   static override summary = 'Delete the volumes of a stopped instance, or an orphaned volume.';
   static override description =

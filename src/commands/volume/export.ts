@@ -3,7 +3,6 @@ import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { volumeAgentFlag, volumeArgs } from '../../cli/volume/volume-flags.js';
 
-/** Writes a volume as a tar archive. */
 export default class VolumeExport extends BaseCommand {
   static override summary = 'Write a volume as a tar archive.';
   static override description =

@@ -3,7 +3,6 @@ import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { volumeArgs } from '../../cli/volume/volume-flags.js';
 
-/** Fills a volume from a tar archive. */
 export default class VolumeImport extends BaseCommand {
   static override summary = 'Restore or move a volume from a tar archive.';
   static override description =

@@ -4,7 +4,6 @@ import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { volumeAgentFlag } from '../../cli/volume/volume-flags.js';
 
-/** Lists persistent volumes. */
 export default class VolumeList extends BaseCommand {
   static override summary = 'List the persistent volumes of apps and other frameworks.';
   static override description =

@@ -3,7 +3,6 @@ import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { backupArgs, repositoryFlag } from '../../cli/volume/volume-flags.js';
 
-/** Restores the volumes of a stopped app or project from their backups. */
 export default class VolumeRestore extends BaseCommand {
   static override summary = 'Restore the volumes of a stopped app or project from backups.';
   static override description =

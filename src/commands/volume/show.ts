@@ -3,7 +3,6 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { volumeAgentFlag, volumeArgs } from '../../cli/volume/volume-flags.js';
 
-/** Shows one persistent volume. */
 export default class VolumeShow extends BaseCommand {
   static override summary = 'Show a persistent volume and its disk usage.';
   static override description = 'The agent measures the usage on request, which takes a while for millions of files.';

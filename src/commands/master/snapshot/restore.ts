@@ -2,7 +2,6 @@ import { irreversibleFlags } from '../../../cli/args/client-flags.js';
 import { BaseCommand, globalFlags } from '../../../cli/base-command.js';
 import { Args, Flags } from '../../../cli/oclif.js';
 
-/** Restores a snapshot as a new cluster after the quorum is lost. */
 export default class MasterSnapshotRestore extends BaseCommand {
   static override summary = "Restore a snapshot into a new cluster's work directory after quorum loss.";
   static override description = [

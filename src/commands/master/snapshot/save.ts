@@ -2,7 +2,6 @@ import { longTimeoutFlags } from '../../../cli/args/client-flags.js';
 import { BaseCommand } from '../../../cli/base-command.js';
 import { Args, Flags } from '../../../cli/oclif.js';
 
-/** Saves a backup of the registry. */
 export default class MasterSnapshotSave extends BaseCommand {
   static override summary = 'Save a registry snapshot to a local file while the masters keep running.';
   static override examples = [
