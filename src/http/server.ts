@@ -6,7 +6,7 @@
  * log line, never a crash. `close` leaves no socket or timer behind. Node's `requestTimeout` is off because it would
  * abort streaming requests; buffered bodies have their own timeout (http-limits.ts).
  */
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { getErrorMessage, MesoError } from '../base/error.js';
@@ -15,7 +15,7 @@ import type { Logger } from '../base/system/logger.js';
 import { maxConnections } from '../base/system/open-files.js';
 import { type Endpoint, hostAndPort } from '../net/address.js';
 import { unmapIpv4 } from '../net/ip.js';
-import { createHttpServer, listen, STATUS_CODES, serveHttpOnSocket } from '../net/listen.js';
+import { createHttpServer, IncomingMessage, listen, STATUS_CODES, serveHttpOnSocket } from '../net/listen.js';
 import type { TlsListenerConfig } from '../net/secure-port.js';
 import { ANONYMOUS_CALLER, type Caller } from '../security/caller.js';
 import { ALLOW_ALL_APPROVER, type Approver } from '../security/rules/approver.js';
@@ -36,7 +36,6 @@ import { HttpFastPath } from './fast-path/fast-path.js';
 import type { FastPathRule } from './fast-path/simple-head.js';
 import { DEFAULT_HTTP_LIMITS, type HttpLimits, LISTEN_BACKLOG } from './http-limits.js';
 import { IdleConnections } from './idle-connections.js';
-import { IncomingRequest } from './incoming-request.js';
 import { CallDecoder } from './large/call-decoder.js';
 import { findListeningProcess } from './listener-owner.js';
 import { NodeHttpConnectionTracker } from './node-connections.js';
@@ -500,4 +499,22 @@ function listenError(error: NodeJS.ErrnoException, at: Endpoint): MesoError {
 
 function destroySocket(this: Socket): void {
   this.destroy();
+}
+
+/**
+ * A request that ignores an offer to switch to HTTP/2. Java's HttpClient and `curl --http2` send `Upgrade: h2c` with
+ * ordinary requests, and Mesos serves them over HTTP/1.1. Node 20 gives every request with that header to the `upgrade`
+ * listener, without its body, and decides that by this property alone.
+ */
+class IncomingRequest extends IncomingMessage {
+  /** Declared without an initializer, because the base constructor sets it. */
+  declare private offersUpgrade: boolean | null;
+
+  get upgrade(): boolean {
+    return this.offersUpgrade === true && this.headers.upgrade?.toLowerCase() !== 'h2c';
+  }
+
+  set upgrade(value: boolean | null) {
+    this.offersUpgrade = value;
+  }
 }

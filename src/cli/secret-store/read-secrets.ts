@@ -8,13 +8,12 @@ import { parseSecretReference, type SecretReference } from '../../security/secre
 import type { SecretUse } from '../../services/api/reports.js';
 import { formatSecretUsers, secretDetails } from '../../views/fields/details/secret.js';
 import { callSecretsApi, unwrapSecretName } from '../../views/operations/secrets.js';
-import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
+import type { SecretInfo, SecretVersion } from '../../wire/gen/mesoctl-secrets.js';
 import { withSession } from '../cluster/session.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
 import { formatTable } from '../output/table.js';
 import type { ServicesSessionFlags } from '../services/services-session.js';
 import { formatDetails } from '../show/format-details.js';
-import { secretToJson } from './secret-records.js';
 import { fetchSecret, fetchSecretUsage, type SecretSession } from './secret-session.js';
 
 interface ReadSecretFlags extends ServicesSessionFlags {
@@ -104,4 +103,29 @@ async function fetchUsesOrWarn(
   if (!(usage instanceof MesoError)) return usage?.uses ?? [];
   session.console.printMessage(`warning: cannot list the apps and jobs that use secrets: ${usage.message}`);
   return undefined;
+}
+
+/**
+ * Returns a secret as the JSON of docs/schemas/secret-*.json. `uses` is undefined if the scheduler could not be
+ * queried.
+ */
+function secretToJson(
+  { name, roles = [], version, versions = [] }: SecretInfo,
+  uses: readonly SecretUse[] | undefined,
+) {
+  return { name, version, roles, versions: versions.map(versionToJson), used_by: uses?.map(useToJson) ?? null };
+}
+
+function versionToJson({ created_at, created_by, from_version, lost, version }: SecretVersion) {
+  return {
+    version,
+    created_at: new Date(created_at * 1000).toISOString(),
+    created_by: created_by ?? null,
+    from_version: from_version ?? null,
+    lost: lost ?? false,
+  };
+}
+
+function useToJson({ id, kind, onChange, role, running, update }: SecretUse) {
+  return { kind, id, role, on_change: onChange, running, update: update?.state ?? null };
 }

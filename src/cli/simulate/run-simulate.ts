@@ -25,7 +25,6 @@ import { mergeLiveCluster, readLiveCluster } from './live-cluster.js';
 import { loadScenario, type RawScenario, readScenarioFile } from './read-scenario.js';
 import type { ScenarioIssue } from './scenario-error.js';
 import { causesIssue, setFields } from './set-field.js';
-import { formatSimulationCsv } from './simulation-csv.js';
 import { simulationToJson } from './simulation-record.js';
 import { formatSimulation } from './simulation-text.js';
 
@@ -155,4 +154,21 @@ async function writeCsv(path: string, result: SimulationResult): Promise<void> {
   } catch (error) {
     throw new MesoError('BAD_INPUT', `cannot write ${path}: ${getErrorMessage(error)}`, { cause: error });
   }
+}
+
+/**
+ * Formats a simulation's time series as CSV (RFC 4180), with one row per sample time and one column per resource and
+ * framework.
+ */
+function formatSimulationCsv({ timesMs, resources, frameworks, fairness }: SimulationResult): string {
+  const columns: readonly (readonly [name: string, series: readonly number[]])[] = [
+    ['time_seconds', timesMs.map((ms) => ms / 1000)],
+    ...resources.map(({ name, series }) => [`used_${name}`, series] as const),
+    ['fairness_error', fairness.series],
+    ...frameworks.map(({ name, shares }) => [`share_${name}`, shares] as const),
+    ...frameworks.map(({ name, idealShares }) => [`ideal_share_${name}`, idealShares] as const),
+  ];
+  const head = columns.map(([name]) => name).join(',');
+  const lines = timesMs.map((_, row) => columns.map(([, series]) => Number((series[row] ?? 0).toFixed(6))).join(','));
+  return [head, ...lines, ''].join('\n');
 }

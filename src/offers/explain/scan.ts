@@ -13,8 +13,7 @@ import { type AgentClientPair, type ExplainQueryContext, resourceRequestForClien
 import { buildReasonDetail } from './detail.js';
 import { FairShareOrder } from './fair-share-order.js';
 import { requestFitRatio } from './resource-request.js';
-import type { AbsentAgent, ExplainReasonCode, ReasonDetail } from './types.js';
-import { visibleDetail } from './visible-detail.js';
+import type { AbsentAgent, ExplainReasonCode, ExplainViewer, ReasonDetail } from './types.js';
 
 const DEFAULT_LISTED = 20;
 /** Budget of agent-client pairs per query, roughly 100 ms of work. */
@@ -473,5 +472,32 @@ export class ExplainScan {
       own: compared[0]?.own,
       ...(this.#order.isDrawn ? { isDrawn: true } : {}),
     };
+  }
+}
+
+/**
+ * Removes information about other teams from a blocking reason before it is formatted. What remains is the state of
+ * agents, which every account may view, and the amounts of the viewer's own roles.
+ */
+function visibleDetail(detail: ReasonDetail, viewer: ExplainViewer | undefined): ReasonDetail {
+  if (viewer === undefined) return detail;
+  const holders = detail.holders?.filter(({ frameworkId, role }) =>
+    frameworkId === undefined ? viewer.seesRole(role) : viewer.seesOffer({ frameworkId, role }),
+  );
+  switch (detail.code) {
+    case 'OFFERED':
+      return { ...detail, holders, sinceUnixMs: holders?.[0]?.sinceUnixMs };
+    case 'HEADROOM':
+      return { ...detail, holders: holders?.filter(({ role }) => viewer.seesQuota(role)) };
+    case 'QUOTA_LIMIT':
+      // Hide the limit and consumption unless the viewer may see the limiting role. That role can be an ancestor, whose
+      // consumption includes other subroles.
+      return detail.role === undefined || (viewer.seesRole(detail.role) && viewer.seesQuota(detail.role))
+        ? detail
+        : { ...detail, shortages: detail.shortages?.map(({ limit: _, consumed: __, ...shortage }) => shortage) };
+    case 'DRF_ORDER':
+      return { code: detail.code, isDrawn: detail.isDrawn };
+    default:
+      return holders === undefined ? detail : { ...detail, holders };
   }
 }

@@ -44,8 +44,9 @@ import { directoriesToCreate } from './container-volumes.js';
 import { DockerContainer, type DockerContainerDeps, removeContainer } from './docker-container.js';
 import type { EngineContainer, EngineInfo } from './engine/engine.js';
 import { buildDockerContainerCheckpoint } from './engine-checkpoint.js';
-import { toMesosNetworkInfos } from './network-infos.js';
+import { sharesNetwork } from './network-mode.js';
 import { populateVolumes } from './populate-volumes.js';
+import { publishedMappings } from './published-ports.js';
 import { DockerReconnector, dockerTimeoutSignal, isDockerUnavailable } from './reconnect.js';
 import { chownToContainerUser } from './secret-file-owner.js';
 import { isAtPidsLimit, parseDockerStatistics, parseUnreclaimableMemoryBytes } from './statistics.js';
@@ -405,4 +406,29 @@ async function createLaunchFiles(
   const { gid, uid } = await stat(sandboxDir);
   await createMountPoints({ sandboxDir, volumes: directoriesToCreate(spec), mounts: true, owner: { uid, gid } });
   return secrets.writeAll(spec, { uid, gid });
+}
+
+/** Returns the container's networks, or undefined if it shares the network of the host or another container. */
+function toMesosNetworkInfos(
+  { HostConfig: { NetworkMode }, NetworkSettings }: EngineContainer,
+  requestedInfo: mesos.ContainerInfo | undefined,
+): readonly mesos.NetworkInfo[] | undefined {
+  if (sharesNetwork(NetworkMode)) return undefined;
+  if (NetworkMode === 'none') return [];
+  const [first] = Object.values(NetworkSettings.Networks ?? {});
+  const { GlobalIPv6Address, IPAddress } = NetworkSettings.Networks?.[NetworkMode] ?? first ?? NetworkSettings;
+  const addresses: readonly mesos.NetworkInfo_IPAddress[] = [
+    ...(IPAddress ? [{ protocol: 'IPv4', ip_address: IPAddress } as const] : []),
+    ...(GlobalIPv6Address ? [{ protocol: 'IPv6', ip_address: GlobalIPv6Address } as const] : []),
+  ];
+  const name = NetworkMode === 'default' ? 'bridge' : NetworkMode;
+  const port_mappings = publishedMappings(requestedInfo);
+  return [
+    {
+      name,
+      ...requestedInfo?.network_infos?.[0],
+      ip_addresses: [...addresses],
+      ...(port_mappings.length === 0 ? {} : { port_mappings: [...port_mappings] }),
+    },
+  ];
 }

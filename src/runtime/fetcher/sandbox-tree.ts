@@ -7,6 +7,7 @@
  * small calls.
  */
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import {
   constants,
   fchmodSync,
@@ -25,10 +26,13 @@ import { DiskReserve } from '../archive/disk-reserve.js';
 import { invalidFileNameError, quoteTruncatedPath, splitEntryPath } from '../archive/entry-path.js';
 import { isSameFile, resolveDirectorySymlinks } from '../archive/links.js';
 import { encodeRawPath } from '../archive/raw-name.js';
+import { captureStderrTail, startProcess } from '../process/start-process.js';
 import { describeSystemError } from '../util/system-error.js';
 import { FetchFailure } from './fetch-failure.js';
 import { hintGarbageCollection } from './gc-hint.js';
-import { makeFifo } from './make-fifo.js';
+
+const MKFIFO_TIMEOUT_MS = 60_000;
+const MAX_STDERR_CHARS = 200;
 
 const SANDBOX = 'sandbox';
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = constants;
@@ -166,4 +170,23 @@ function splitPath(path: string): readonly [parents: readonly string[], name: st
   const name = components.at(-1);
   if (name === undefined) throw invalidFileNameError(path);
   return [components.slice(0, -1), name];
+}
+
+/**
+ * Creates the FIFO `name` in the open `directory`, for which Node has no API. Uses `mkfifo` because the task's user may
+ * not have access to the supervisor binary. Throws FetchFailure.
+ */
+async function makeFifo(directory: number, name: string, mode: number): Promise<void> {
+  const child = startProcess('mkfifo', ['-m', mode.toString(8), `/proc/self/fd/3/${name}`], {
+    stdio: ['ignore', 'ignore', 'pipe', directory],
+    environment: { PATH: process.env.PATH ?? '/usr/bin:/bin' },
+  });
+  const stderr = captureStderrTail(child, MAX_STDERR_CHARS);
+  try {
+    await once(child, 'close', { signal: AbortSignal.timeout(MKFIFO_TIMEOUT_MS) });
+  } catch (error) {
+    child.kill('SIGKILL');
+    throw new FetchFailure(`cannot run mkfifo to create a FIFO: ${describeSystemError(error)}`, error);
+  }
+  if (child.exitCode !== 0) throw new FetchFailure(`cannot create a FIFO: ${stderr()}`);
 }

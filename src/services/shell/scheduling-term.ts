@@ -11,11 +11,14 @@ import type { Core } from '../../base/core.js';
 import { MesoError } from '../../base/error.js';
 import { deferred } from '../../base/system/deferred.js';
 import type { Logger } from '../../base/system/logger.js';
+import { pause } from '../../base/system/pause.js';
 import { removeListenerLimit } from '../../base/system/shared-signal.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import type { SchedulerClientOptions } from '../../client/scheduler-client.js';
 import type { Lease } from '../../client/store.js';
 import { splitAddress } from '../../net/address.js';
+import type { Usage_Workload } from '../../wire/gen/mesoctl-usage.js';
+import { MIN_USAGE_INTERVAL_MS } from '../../wire/usage.js';
 import type { ServicesView } from '../core/model/view.js';
 import type { JobsView } from '../core/protocol/job-protocol.js';
 import type { ServicesEffect, ServicesEvent, StoredRecord } from '../core/protocol/protocol.js';
@@ -38,7 +41,6 @@ import type { ActiveScheduler } from './services.js';
 import { SymptomReporter } from './symptom-reporter.js';
 import { watchTeams } from './team-watcher.js';
 import { TermStore, type TermStoreOptions } from './term-store.js';
-import { pollUsage } from './usage-poller.js';
 
 /** The services core and its read-only views. */
 export interface ServicesCoreWithViews {
@@ -300,4 +302,23 @@ function frameworkIdIn(records: readonly StoredRecord[]): string | undefined {
 
 function lostLease(cause: unknown): MesoError {
   return new MesoError('NOT_LEADER', 'lost the scheduler lease', { cause });
+}
+
+/**
+ * Passes the workloads' usage to `onUsage` periodically, until the signal aborts. The list is empty if the leader does
+ * not respond, or predates GET_USAGE.
+ */
+async function pollUsage(
+  operator: Pick<OperatorClient, 'callExtension'>,
+  signal: AbortSignal,
+  onUsage: (workloads: readonly Usage_Workload[]) => void,
+): Promise<void> {
+  await pause(MIN_USAGE_INTERVAL_MS, signal);
+  while (!signal.aborted) {
+    const response = await operator
+      .callExtension({ type: 'GET_USAGE' }, { signal: AbortSignal.timeout(MIN_USAGE_INTERVAL_MS) })
+      .catch(() => undefined);
+    if (!signal.aborted) onUsage(response?.usage?.workloads ?? []);
+    await pause(Math.max(MIN_USAGE_INTERVAL_MS, 1000 * (response?.usage?.interval_seconds ?? 0)), signal);
+  }
 }

@@ -15,7 +15,6 @@ import {
   withCallErrorPrefix,
 } from './call-shape.js';
 import { validateClaimCall } from './claim-call.js';
-import { validateHistoryCall } from './history-call.js';
 import { validateMasterCall } from './master-call.js';
 import { validateOfferConstraints } from './offer-constraints.js';
 import { DEFAULT_ROLE, validateRole } from './roles.js';
@@ -24,6 +23,9 @@ import { validateSecurityCall } from './security-call.js';
 import { validateStoreCall } from './store-call.js';
 import { validateKillPolicy } from './task.js';
 import { validateTeam } from './team-call.js';
+
+const RECEIVER_FORMATS: readonly string[] = ['slack', 'ntfy', 'alertmanager'];
+const MAX_HISTORY_ITEMS = 1_000;
 
 export const MAX_ENTITY_REFERENCE_CHARS = 512;
 export const MAX_FIND_LIMIT = 100;
@@ -222,4 +224,24 @@ function validateFind({ kind, reference, limit, framework_id }: api.Call_Find): 
   if (framework_id !== undefined && kind !== 'TASKS' && kind !== 'OFFERS')
     return reject('invalid', "Expecting 'find.framework_id' only for TASKS and OFFERS");
   return undefined;
+}
+
+/** Validates the calls of mesoctl/history.proto. */
+function validateHistoryCall(call: api.Call): Rejection | undefined {
+  const { add_receiver, get_history, record_changes, remove_receiver, test_receiver } = call;
+  const { changes_since = 0, limit = 1, since = 0, until = since } = get_history ?? {};
+  const { changes = [] } = record_changes ?? {};
+  if (![changes_since, since, until, ...changes.map(({ time }) => time)].every(Number.isFinite) || until < since)
+    return reject('invalid', "Expecting finite times, and 'until' not before 'since'");
+  if (limit < 1 || Math.max(limit, changes.length) > MAX_HISTORY_ITEMS)
+    return reject('invalid', `Expecting 'limit' and the number of 'changes' to be 1 to ${MAX_HISTORY_ITEMS}`);
+  if (add_receiver !== undefined && !RECEIVER_FORMATS.includes(add_receiver.format))
+    return reject('invalid', `Expecting 'add_receiver.format' to be one of ${RECEIVER_FORMATS.join(', ')}`);
+  const named = add_receiver ?? remove_receiver ?? test_receiver;
+  if (named !== undefined && !/^[A-Za-z0-9][\w.-]{0,62}$/.test(named.name))
+    return reject(
+      'invalid',
+      "Expecting the receiver's name to be 1 to 63 letters, digits, dots, dashes and underscores",
+    );
+  return named?.role === undefined ? undefined : validateRole(named.role);
 }

@@ -30,7 +30,6 @@ import {
   resolveProcessUser,
   resolveTaskWorkingDir,
 } from './container-spec.js';
-import { runAllOrAbort } from './run-all-or-abort.js';
 import type { CreateSandboxRequest, Sandboxes } from './sandboxes.js';
 import { taskEnvironment } from './task-environment.js';
 import { requireUriOutputsNotShadowed, type TaskVolumes } from './task-volumes.js';
@@ -224,4 +223,18 @@ function runIdsOf(location: TaskContainerContext & Pick<LaunchRequest, 'executor
     parentId: within?.containerId,
     taskId,
   };
+}
+
+/**
+ * Runs launch steps concurrently, and aborts the rest when one fails. Waits for all steps to stop. Rejects with the
+ * first error.
+ */
+async function runAllOrAbort(
+  steps: readonly ((signal: AbortSignal) => Promise<unknown>)[],
+  signal: AbortSignal,
+): Promise<void> {
+  const failure = new AbortController();
+  const either = AbortSignal.any([signal, failure.signal]);
+  await Promise.all(steps.map((work) => work(either).catch((error: unknown) => failure.abort(error))));
+  failure.signal.throwIfAborted();
 }

@@ -4,6 +4,8 @@
  *
  * Only the isolator persists allocations; `recover` restores them.
  */
+
+import { readFile } from 'node:fs/promises';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import {
   formatSubnet,
@@ -16,13 +18,21 @@ import {
   parseSubnet,
   type Subnet,
 } from '../../../base/subnet.js';
-import type { AttachedInterface, AttachRequest, InterfaceRequest, Network, RecoveredInterface } from '../network.js';
+import { requireFreePorts } from '../free-ports.js';
+import type {
+  AttachedInterface,
+  AttachRequest,
+  InterfaceRequest,
+  Network,
+  PortMapping,
+  RecoveredInterface,
+} from '../network.js';
+import { isToolError, runNetworkTool } from '../network-tool.js';
 import { BridgeMonitor, type BridgeMonitorOptions, listPublishedPorts } from './bridge-monitor.js';
 import { type BridgeAttachmentPlan, parseBridgeAttachmentPlan } from './bridge-plan.js';
 import { connectContainerToBridge, deleteVethPair } from './connect.js';
 import { diagnoseBridge } from './diagnose-bridge.js';
 import { portKey } from './nat-rules.js';
-import { checkPortConflicts } from './port-conflicts.js';
 import { countDroppedPackets, requirePrivateRuleSupport } from './private-rules.js';
 
 /** Allowed prefix lengths. Smaller subnets fit no container, and larger ones are not private. */
@@ -213,4 +223,27 @@ function requireScopeRules({ scopes = [] }: BridgeAttachmentPlan, error: string 
   if (error === undefined || scopes.length <= 1) return;
   const message = `network bridge: cannot install the rules of scopes, which need Linux 5.9 or later: ${error}`;
   throw new MesoError('LAUNCH_FAILED', message);
+}
+
+/**
+ * Detects published ports that another process or agent on the host already uses. Throws LAUNCH_FAILED on a port
+ * conflict. Call it after publishing, so that at least one of two racing agents sees the other.
+ */
+async function checkPortConflicts(bridge: string, ports: readonly PortMapping[]): Promise<void> {
+  if (ports.length === 0) return;
+  const devices = await readFile('/proc/net/dev', 'utf8');
+  const others = (devices.match(/\bmesoctl\d+(?=:)/g) ?? []).filter((name) => name !== bridge);
+  await requireFreePorts(ports, (port) => findPublisher(others, port));
+}
+
+async function findPublisher(bridges: readonly string[], port: PortMapping): Promise<string | undefined> {
+  for (const bridge of bridges) {
+    try {
+      await runNetworkTool('nft', ['get', 'element', 'ip', bridge, 'ports', `{ ${portKey(port)} }`]);
+      return `a container of another agent (bridge ${bridge})`;
+    } catch (error) {
+      if (!isToolError(error, 'ENOENT')) throw error;
+    }
+  }
+  return undefined;
 }

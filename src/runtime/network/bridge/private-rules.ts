@@ -2,6 +2,8 @@
  * Generates the nft rules of private ports (DESIGN.md#private-ports). The rules are constant, and only their sets
  * change.
  */
+
+import { statSync } from 'node:fs';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
 import { isLoopback } from '../../../net/ip.js';
@@ -9,9 +11,15 @@ import type { PrivatePortRules } from '../../../wire/gen/mesoctl-scopes.js';
 import { runNetworkTool } from '../network-tool.js';
 import { agentScopeKey } from '../scope-store.js';
 import { type BridgeAttachmentPlan, hardwareAddressFor } from './bridge-plan.js';
-import { buildCgroupMatches } from './cgroup-match.js';
 import { NAME_PREFIX } from './firewall-chains.js';
 import { hostAddresses } from './scope-rules.js';
+
+/**
+ * The deepest level at which the rules look for the cgroup. They try every level, because a cgroup namespace hides the
+ * real depth.
+ */
+const MAX_CGROUP_LEVEL = 16;
+const HASH_BITS = 30;
 
 /** The nft table family and the element type of each set. */
 const SETS = {
@@ -250,4 +258,26 @@ export async function countDroppedPackets(bridge: string): Promise<ReadonlyMap<n
   return new Map(
     Array.from(text.matchAll(/(\d+) counter packets (\d+)/g), ([, port, count]) => [Number(port), Number(count)]),
   );
+}
+
+/**
+ * Matches a socket's cgroup in nft by a hash of its id. nft lists a direct match as a path, and refuses a whole file if
+ * that path is missing. A host that saved its ruleset would then boot without a firewall. Returns nft expressions, one
+ * of which matches each socket in or below the cgroup. Throws if `path` is missing.
+ */
+function buildCgroupMatches(path: string): string[] {
+  // A cgroup's id is its inode number. For `mod`, the kernel scales the hash down, which keeps its highest bits.
+  const hash = jhash(statSync(path, { bigint: true }).ino) >>> (32 - HASH_BITS);
+  return Array.from(
+    { length: MAX_CGROUP_LEVEL },
+    (_, i) => `jhash socket cgroupv2 level ${i + 1} mod ${2 ** HASH_BITS} seed 0 == ${hash}`,
+  );
+}
+
+/** Computes the kernel's jhash (Jenkins's lookup3) of an eight-byte, little-endian number, with the seed 0. */
+function jhash(value: bigint): number {
+  const initial = 0xdeadbeef + 8;
+  let [a, b, c] = [initial + Number(value & 0xffffffffn), initial + Number(value >> 32n), initial];
+  for (const bits of [14, 11, 25, 16, 4, 14, 24]) [a, b, c] = [b, (c ^ b) - ((b << bits) | (b >>> (32 - bits))), a];
+  return b >>> 0;
 }

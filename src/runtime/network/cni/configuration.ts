@@ -1,8 +1,9 @@
 /** Parses a CNI network configuration with a single plugin or a plugin list. Pure. */
 import { isJsonObject } from '../../../base/json-object.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
-import { expandMesosPortMapper } from './mesos-port-mapper.js';
 import { type JsonObject, type PluginConfiguration, requiredPluginExecutables } from './plugin-configuration.js';
+
+const PORT_MAPPER = 'mesos-cni-port-mapper';
 
 export interface NetworkConfiguration {
   readonly name: string;
@@ -55,4 +56,18 @@ function versionsOf({ cniVersion, cniVersions }: JsonObject): readonly string[] 
 
 function invalid(configError: string): Rejection {
   return reject('invalid', configError);
+}
+
+/**
+ * Expands `mesos-cni-port-mapper` into its delegate plugin followed by `portmap`, so that existing files keep working,
+ * and returns other plugins unchanged. The iptables chain names become those of `portmap`.
+ */
+function expandMesosPortMapper(plugin: PluginConfiguration): readonly unknown[] {
+  if (plugin.type !== PORT_MAPPER) return [plugin];
+  const { delegate, excludeDevices = [] } = plugin;
+  // Mesos honored only the last device, as an iptables rule does.
+  const device = Array.isArray(excludeDevices) ? excludeDevices.at(-1) : undefined;
+  const conditions = typeof device === 'string' ? ['!', '-i', device] : undefined;
+  const excluding = conditions && { conditionsV4: conditions, conditionsV6: conditions };
+  return [delegate, { type: 'portmap', capabilities: { portMappings: true }, ...excluding }];
 }

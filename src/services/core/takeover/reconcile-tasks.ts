@@ -8,12 +8,14 @@
 
 import type { TaskDigest } from '../../../wire/gen/mesoctl-digests.js';
 import { liveTaskIds } from '../../api/records/instances.js';
+import { routableAddressesOf } from '../../placement/task/task-addresses.js';
+import { beginProbes } from '../instances/probes.js';
 import type { TaskToReconcile } from '../protocol/protocol.js';
 import type { ServicesContext } from '../step/context.js';
 import { confirmTasks } from './confirm-tasks.js';
 import { reconcileRetryDelayMs } from './reconcile-retry.js';
-import { probeUnconfirmed } from './unconfirmed-tasks.js';
 
+const PROBES_PER_STEP = 1_000;
 const TASKS_PER_CALL = 1000;
 const INSTANCES_PER_STEP = 5000;
 
@@ -105,4 +107,25 @@ function scheduleRetry(context: ServicesContext, hasDigests: boolean, round: num
     // Reset the phase, so that the next timer retries if the request for more digests was lost.
     if (context.reconciliationPhase === 'continuing') context.reconciliationPhase = 'waiting';
   });
+}
+
+/**
+ * Probes the tasks that no status update has confirmed since a takeover. A new leading master reports nothing about an
+ * agent until that agent re-registers or times out, which takes ten minutes. Without probes, the instances on a dead
+ * agent would stay ready and published for that long.
+ */
+function* probeUnconfirmed(context: ServicesContext): Generator<void, void> {
+  let seen = 0;
+  for (const id of context.unanswered) {
+    if (++seen % PROBES_PER_STEP === 0) yield;
+    const instance = context.state.instance(id);
+    if (instance?.phase !== 'running' || instance.task !== undefined || instance.hasBeenReady !== true) continue;
+    const appEntry = context.state.appEntry(instance.appId);
+    const spec = appEntry?.appOf(instance.configId)?.spec;
+    if (appEntry === undefined || spec === undefined || spec.healthChecks.length === 0) continue;
+    // The target of a port number may be the task's own address, which only a status update reports.
+    const needsAddress =
+      routableAddressesOf(spec, undefined) === undefined && spec.healthChecks.some(({ port }) => port !== undefined);
+    if (!needsAddress) beginProbes(context, appEntry, instance);
+  }
 }

@@ -1,9 +1,12 @@
 /** Route table of `/mesoctl/v1`, the extension API for everything that Marathon's lacks. The CLI and the UIs use it. */
 
+import type { WorkloadNeeds } from '../../api/reports.js';
 import { absoluteId } from '../../spec/app-id.js';
+import { routesOf } from '../../spec/network/routes.js';
 import { supportedDefinitionFeatures } from '../../spec/rules/definition-features.js';
 import type { ApiRequest } from '../api-request.js';
 import { change } from '../change.js';
+import { forEachInTimeSlices } from '../in-slices.js';
 import { updateApps } from '../marathon/app-changes.js';
 import { matchRoute, type RouteTable } from '../match-route.js';
 import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
@@ -21,7 +24,6 @@ import {
   showJob,
   startRun,
 } from './jobs.js';
-import { listNeeds } from './needs.js';
 import { listProblems } from './problems.js';
 import { listQueue } from './queue.js';
 import { listRoutes } from './routes.js';
@@ -98,4 +100,20 @@ async function controlRollout(request: ApiRequest, id: string): Promise<Reply> {
     if (app === undefined || !request.permissions.maySee(app.spec)) return appNotFoundReply(id);
     return { type: 'rollout', appId: id, action };
   });
+}
+
+/**
+ * GET /mesoctl/v1/needs: lists the permissions that each app and job requires from its team's policy. `team apply`
+ * checks a new policy against this list.
+ */
+async function listNeeds({ permissions, services: { jobs, view } }: ApiRequest): Promise<Reply> {
+  const all = [
+    ...Array.from(view.apps.values(), ({ spec }) => ({ name: `app ${spec.id}`, spec, routes: routesOf(spec) })),
+    ...Array.from(jobs.jobs.values(), ({ spec }) => ({ name: `job ${spec.id}`, spec: spec.run, routes: [] })),
+  ];
+  const workloads: WorkloadNeeds[] = [];
+  await forEachInTimeSlices(all, ({ name, routes, spec }) => {
+    if (permissions.maySee(spec)) workloads.push({ name, role: spec.role, needs: permissions.needsOf(spec), routes });
+  });
+  return jsonReply({ workloads });
 }
