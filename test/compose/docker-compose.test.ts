@@ -1,9 +1,11 @@
 /** Compares the converter with `docker-compose config`, which needs no Docker Engine. In the samples, `%` stands for a dollar sign. */
+
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, test } from 'vitest';
 import { findComposeFiles } from '../../src/cli/compose/convert-compose.js';
+import { diskFiles } from '../../src/cli/project/disk-files.js';
 import { installFromConda } from '../harness/conda.js';
 import { convertFile, writeProject } from '../unit/compose/compose-directory.js';
 
@@ -127,7 +129,7 @@ secrets: {password: {file: ./password}, outer: {external: true}}`;
 async function expectSameMerge(compose: string, files: Record<string, string>): Promise<Record<string, unknown>> {
   const texts = Object.entries(files).map(([name, text]) => [name, dollars(text)]);
   const cwd = dirname(writeProject(dollars(compose), Object.fromEntries(texts)));
-  const ours = await convertFile(findComposeFiles({}, env, cwd), { env });
+  const ours = await convertFile(findComposeFiles(diskFiles, {}, env, cwd), { env });
   const merged = join(cwd, 'merged.yaml');
   writeFileSync(merged, (await execa(program, ['config'], { cwd, env, extendEnv: false })).stdout);
   const theirs = await convertFile(merged, { isPiped: true, env });

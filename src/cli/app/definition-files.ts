@@ -5,22 +5,15 @@
 
 import { dirname } from 'node:path';
 import { MesoError } from '../../base/error.js';
-import { type ParsedYamlDocument, parseYamlDocuments } from '../../base/text/yaml-text.js';
-import { type LocatedDefinition, parseDefinitions, type Warn } from '../../views/operations/parse-definitions.js';
+import { parseYamlDocuments } from '../../base/text/yaml-text.js';
+import {
+  type DefinitionSource,
+  type LocatedDefinition,
+  parseDefinitions,
+  type Warn,
+} from '../../views/operations/parse-definitions.js';
 import { FileInliner } from '../config-files/inline-files.js';
 import { readFlagInput, STDIN } from '../input/flag-file.js';
-
-export interface DefinitionSource {
-  /** File name for messages. */
-  readonly file: string;
-  readonly documents: readonly ParsedYamlDocument[];
-  /** The directory of relative paths. For a pipe, it is the current one. */
-  readonly directory: string;
-  /** True for stdin, and for a pipe such as `<(COMMAND)`. */
-  readonly isPiped: boolean;
-  /** The directory in which the search for this file began. Undefined if the command line names the file. */
-  readonly searchedFrom?: string;
-}
 
 /** Reads the files, where `-` means stdin. Throws BAD_INPUT. */
 export async function readDefinitionSources(paths: readonly string[]): Promise<readonly DefinitionSource[]> {

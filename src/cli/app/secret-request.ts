@@ -1,6 +1,5 @@
 /** Applies the secret and file flags to the document of an app or job. Pure. */
-import type { FileMap, FileSpec } from '../../services/api/definitions.js';
-import { directoryPrefix } from '../config-files/local-files.js';
+import { directoryPrefix, type FileMap, type FileSpec } from '../../services/api/definitions.js';
 import { requireImageForPullSecret, type SecretInput } from '../secret/secret-input.js';
 import { foreignSetting, setForeignSetting, type Workload } from './foreign-settings.js';
 

@@ -17,7 +17,7 @@ export interface AppSetFlags extends AppChangeFlags {
 /** Updates an app from the flags of `app set` and returns the exit status. */
 export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): Promise<number> {
   const edit = parseAppEdit(input, process.env);
-  const rules = readDeployRules();
+  const rules = readDeployRules(process.env);
   return changeAppAndWait(name, flags, async ({ id, project, state }, session, signal, interrupt) => {
     const shown = appDisplayName(id);
     if (state === 'deleting') throw new MesoError('NOT_FOUND', `${shown} is being deleted`);

@@ -12,7 +12,7 @@ export interface DeployRules {
 }
 
 /** Throws BAD_INPUT for an unknown value. */
-export function readDeployRules({ MESOCTL_COMPOSE_RULES: value = '' } = process.env): DeployRules {
+export function readDeployRules({ MESOCTL_COMPOSE_RULES: value = '' }: NodeJS.ProcessEnv): DeployRules {
   if (value === '' || value === '0.2.0') return { hasEarlierRules: value !== '' };
   throw new MesoError(
     'BAD_INPUT',

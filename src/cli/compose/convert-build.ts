@@ -2,8 +2,7 @@
 import { relative, resolve } from 'node:path';
 import { mapValues } from '../../base/map-values.js';
 import { type FieldPath, withoutEmpty } from '../../services/api/definitions.js';
-import { SIZE, valueAt } from '../../services/api/documents.js';
-import { isRemoteContext } from '../image/build-arguments.js';
+import { isRemoteContext, SIZE, valueAt } from '../../services/api/documents.js';
 import { BUILD, EXTENSION_KEY, type Json } from './compose-schema.js';
 import { type Diagnostics, readValue } from './diagnostics.js';
 import type { Project, Service, ServiceContext } from './project.js';

@@ -1,21 +1,19 @@
-/** Converts Compose files to a project document. It reads local files, and contacts no cluster. */
-import { existsSync } from 'node:fs';
+/** Converts Compose files to a project document. It contacts no cluster. */
 import { delimiter, dirname, join, relative, resolve } from 'node:path';
 import { MesoError } from '../../base/error.js';
+import { replaceControlChars } from '../../base/text/sanitize.js';
 import { yamlErrorAtOffset } from '../../base/text/yaml-text.js';
 import { parseDefinitionDocument } from '../../services/api/definition-formats.js';
 import { type FieldPath, formatWarning } from '../../services/api/definitions.js';
-import type { SourceDocument } from '../../views/operations/parse-definitions.js';
-import { replaceControlChars } from '../../views/text/width.js';
+import type { DefinitionSource, SourceDocument } from '../../views/operations/parse-definitions.js';
 import { validateRole } from '../../wire/validation/roles.js';
-import type { DefinitionSource } from '../app/definition-files.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import type { DeployRules } from '../args/deploy-rules.js';
 import { type ChangedRule, findChangedRules } from './changed-rules.js';
 import { convertProject } from './convert-project.js';
 import { type Diagnostic, Diagnostics } from './diagnostics.js';
 import { type Project, readProject } from './project.js';
-import { type EnvFileGroups, listEnvFiles, readVariables } from './user-files.js';
+import { type EnvFileGroups, listEnvFiles, readVariables, type UserFiles } from './user-files.js';
 
 export interface ComposeFlags extends DeployRules {
   readonly project?: string | undefined;
@@ -80,12 +78,18 @@ const OVERRIDE_FILES = ['compose', 'docker-compose'].flatMap((name) => [
  * Returns the Compose files to read when the user names none. Uses COMPOSE_FILE if set, and otherwise searches upward
  * from `start` for a default file and its override file. Throws BAD_INPUT if no file is found.
  */
-export function findComposeFiles(flags: ComposeFlags, environment = process.env, start = '.'): readonly string[] {
-  const variables = readVariables(toMap(environment), chooseEnvFiles(flags, environment, [start]), new Diagnostics());
+export function findComposeFiles(
+  files: UserFiles,
+  flags: ComposeFlags,
+  environment: NodeJS.ProcessEnv,
+  start: string,
+): readonly string[] {
+  const envFiles = chooseEnvFiles(flags, environment, [start]);
+  const variables = readVariables(files, toMap(environment), envFiles, new Diagnostics());
   const listed = variables.get('COMPOSE_FILE')?.split(variables.get('COMPOSE_PATH_SEPARATOR') || delimiter);
   if (listed?.[0]) return listed.map((path) => relative('.', resolve(start, path)));
   for (let directory = resolve(start); ; directory = dirname(directory)) {
-    const find = (names: readonly string[]) => names.map((name) => join(directory, name)).find(existsSync);
+    const find = (names: readonly string[]) => names.map((name) => join(directory, name)).find(files.exists);
     const main = find(DEFAULT_FILES);
     if (main !== undefined) return [main, find(OVERRIDE_FILES) ?? []].flat().map((path) => relative('.', path));
     if (directory === dirname(directory))
@@ -98,9 +102,10 @@ export function findComposeFiles(flags: ComposeFlags, environment = process.env,
 
 /** Merges the files in their order, and converts the result. Throws BAD_INPUT with all errors and their lines. */
 export function convertCompose(
+  files: UserFiles,
   sources: readonly DefinitionSource[],
   flags: ComposeFlags,
-  environment = process.env,
+  environment: NodeJS.ProcessEnv,
 ): ComposeConversion {
   const invalidRole = flags.role === undefined ? undefined : validateRole(flags.role);
   if (invalidRole !== undefined) throw invalidFlagError('--role', invalidRole.message);
@@ -108,7 +113,7 @@ export function convertCompose(
   const { hasEarlierRules } = flags;
   const envFiles = chooseEnvFiles(flags, hasEarlierRules ? {} : environment, [searchedFrom, directory]);
   const options = {
-    ...{ name: flags.project, profiles: flags.profile, envFiles, hasEarlierRules },
+    ...{ name: flags.project, profiles: flags.profile, files, envFiles, hasEarlierRules },
     ...{ environment: toMap(environment), directory: resolve(directory), isPiped, prefersBuild: flags.build },
   };
   const report = new Diagnostics();

@@ -4,17 +4,18 @@ import { isAbsolute, join, posix, relative, resolve } from 'node:path';
 import { isRejection } from '../../base/rejection.js';
 import {
   ANONYMOUS_VOLUME_PREFIX,
+  directoryPrefix,
+  type FileEntry,
   isGitPlaceholder,
   LOCAL_VOLUME_PREFIX,
   withoutEmpty,
 } from '../../services/api/definitions.js';
 import { printTmpfs, SIZE, valueAt } from '../../services/api/documents.js';
-import { directoryPrefix, type FileEntry } from '../config-files/local-files.js';
 import { type ComposeService, EXTENSION_KEY, type Json } from './compose-schema.js';
 import { instancesOf, isSpread } from './convert-deploy.js';
 import type { Diagnostics } from './diagnostics.js';
 import type { Project, Service, ServiceContext } from './project.js';
-import { expandHome, modeOf, readEntries, readSecretFile, typeOfPath } from './user-files.js';
+import { expandHome } from './user-files.js';
 
 type Mount = NonNullable<ComposeService['volumes']>[number] & {
   readonly report: Diagnostics;
@@ -58,7 +59,7 @@ export class MountConverter {
     this.#mounts = new Map(project.services.map((service) => [service, readMounts(service, project, root)]));
     this.#directories = [...this.#mounts.values()]
       .flat()
-      .filter(({ isStateless, local }) => !isStateless && local && typeOfPath(local) !== 'file');
+      .filter(({ isStateless, local }) => !isStateless && local && project.options.files.typeOf(local) !== 'file');
   }
 
   convert(context: ServiceContext): { readonly volumes: Json; readonly files: Json } {
@@ -111,7 +112,7 @@ export class MountConverter {
   }
 
   #isVolume({ isStateless, local: path }: Mount): boolean {
-    if (isStateless || path === undefined || typeOfPath(path) === 'file') return false;
+    if (isStateless || path === undefined || this.#project.options.files.typeOf(path) === 'file') return false;
     return this.#directories.some(({ local = '', read_only }) => !read_only && isWithin(path, local));
   }
 
@@ -158,7 +159,7 @@ export class MountConverter {
 
   #localEntries(mount: Mount, local: string): readonly FileEntry[] | undefined {
     const { bind, read_only, report, source, target } = mount;
-    const type = typeOfPath(local);
+    const type = this.#project.options.files.typeOf(local);
     const isVolume = this.#isVolume(mount);
     if (type === undefined && bind?.create_host_path === false)
       return report.fail(`${source} does not exist: create it, or correct the path`);
@@ -249,7 +250,7 @@ function readMounts(service: Service, project: Project, root: Diagnostics): read
     const { source, target, type } = written;
     const report = root.at('services', name, 'volumes', i);
     const isLocal = !isAbsolute(source) || (isPiped && directory !== '/' && isWithin(source, directory));
-    const path = expandHome(source, environment);
+    const path = expandHome(project.options.files, source, environment);
     const local =
       type === 'bind' && source !== '' && isLocal ? resolve(project.originOf(report.path).directory, path) : undefined;
     return { ...written, target: posix.resolve(target), report, local, isStateless };
@@ -286,13 +287,12 @@ function hostVolume(path: string, { read_only, report }: Mount, { project, servi
 /** Returns the absolute path of the `file` of a top-level config or secret. */
 function pathOf(section: 'configs' | 'secrets', key: string, project: Project): string | undefined {
   const file = project[section].get(key)?.file;
-  return (
-    file && resolve(project.originOf([section, key, 'file']).directory, expandHome(file, project.options.environment))
-  );
+  const { environment, files } = project.options;
+  return file && resolve(project.originOf([section, key, 'file']).directory, expandHome(files, file, environment));
 }
 
 function copyFiles(path: string, target: string, project: Project, fail: Diagnostics['fail']) {
-  const entries = readEntries(target, path);
+  const entries = project.options.files.readEntries(target, path);
   if (isRejection(entries)) return fail(entries.message);
   const copied = new Set(entries.map(([own]) => resolve(path, posix.relative(target, own))));
   for (const [key, { environment }] of project.secrets) {
@@ -337,7 +337,7 @@ function secretEntries(
     return report.fail(`the secret ${source} is not defined: add it to the top-level "secrets"`);
   const { external, name = typeof external === 'object' ? external.name : source } = secret;
   const file = pathOf('secrets', source, project);
-  const mode = (file && !project.options.hasEarlierRules && modeOf(file)) || '0444';
+  const mode = (file && !project.options.hasEarlierRules && project.options.files.modeOf(file)) || '0444';
   return [[posix.resolve('/run/secrets', target), { secret: external ? name : `${project.name}/${source}`, mode }]];
 }
 
@@ -346,7 +346,7 @@ export function readSecretValue(key: string, project: Project, { fail }: Diagnos
   const { environment, file } = project.secrets.get(key) ?? {};
   const path = pathOf('secrets', key, project);
   if (path) {
-    const value = readSecretFile(path);
+    const value = project.options.files.readSecret(path);
     return isRejection(value)
       ? fail(`cannot read ${file}: ${value.message}. Create the file, or correct "file"`)
       : value;

@@ -13,7 +13,6 @@ import {
   withoutEmpty,
 } from '../../services/api/definitions.js';
 import { DURATION, SIZE, valueAt } from '../../services/api/documents.js';
-import { FileInliner } from '../config-files/inline-files.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
 import { convertBuild } from './convert-build.js';
 import { convertPlacement, convertResources, convertUpdates, instancesOf } from './convert-deploy.js';
@@ -113,7 +112,8 @@ function convertService(context: ServiceContext, mounts: MountConverter): Json {
       },
     }),
   };
-  const inliner = new FileInliner(project.originOf([...report.path, EXTENSION_KEY, 'files']).directory);
+  const { directory } = project.originOf([...report.path, EXTENSION_KEY, 'files']);
+  const inliner = project.options.files.createInliner(directory);
   const overrides = inliner.inline(given) as Json;
   for (const { at, why } of inliner.errors) report.at(EXTENSION_KEY, ...at).fail(why);
   return merge(withPublishedPorts(withOverrides(converted, overrides, context), context), {
@@ -201,13 +201,14 @@ function convertEnvironment({ project, report, service }: ServiceContext): Json 
   const own = new Map(Object.entries(environment).map(([name, value]) => [name, value ?? inherit(name)]));
   const files = env_file.map((file, i) => ({
     ...file,
-    path: expandHome(file.path, project.options.environment),
+    path: expandHome(project.options.files, file.path, project.options.environment),
     directory: originOf('env_file', i).directory,
   }));
   // As in Compose, a repeated file keeps its first position and its last options.
   const distinct = new Map(files.map((file) => [`${file.directory}\0${file.path}`, file]));
   const lookUp = (name: string) => project.variables.get(name) ?? own.get(name);
-  const all = new Map([...readEnvFiles([...distinct.values()], lookUp, report.at('env_file')), ...own]);
+  const listed = readEnvFiles(project.options.files, [...distinct.values()], lookUp, report.at('env_file'));
+  const all = new Map([...listed, ...own]);
   return Object.fromEntries([...all].filter(([, value]) => value !== undefined));
 }
 

@@ -4,10 +4,10 @@ import { isRejection } from '../../base/rejection.js';
 import { isMap } from '../../base/text/yaml.js';
 import { parseYamlDocuments } from '../../base/text/yaml-text.js';
 import type { FieldPath } from '../../services/api/definitions.js';
-import type { DefinitionSource } from '../app/definition-files.js';
+import type { DefinitionSource } from '../../views/operations/parse-definitions.js';
 import { EXTENDS, INCLUDE } from './compose-schema.js';
 import { type Diagnostics, readValue } from './diagnostics.js';
-import { listEnvFiles, readText, readVariables } from './user-files.js';
+import { listEnvFiles, readVariables, type UserFiles } from './user-files.js';
 import { interpolate } from './variables.js';
 import { type FileContext, type Located, type Origin, plainValueOf, readNode, withoutTags } from './yaml-values.js';
 
@@ -28,12 +28,14 @@ const LISTED = /^(dns(_opt|_search)?|env_file|tmpfs|(build )?extra_hosts)$/;
 const APPENDED = /^(volumes|tmpfs|configs|(build )?secrets|env_file)$/;
 
 export class FileMerger {
+  readonly #files: UserFiles;
   readonly #report: Diagnostics;
   /** Cache of the `services` of files that `extends` names, by the extending file's variables and then by path. */
   readonly #bases = new Map<FileContext['variables'], Map<string, Located | undefined>>();
   #filesLeft = MAX_FILES;
 
-  constructor(report: Diagnostics) {
+  constructor(files: UserFiles, report: Diagnostics) {
+    this.#files = files;
     this.#report = report;
   }
 
@@ -63,7 +65,7 @@ export class FileMerger {
   #open(path: string, { fail }: Diagnostics): Source | undefined {
     const file = relative('.', path);
     if (--this.#filesLeft < 0) return fail(`a project can read at most ${MAX_FILES} files: include each one only once`);
-    const text = readText(path);
+    const text = this.#files.readText(path);
     if (isRejection(text)) return fail(`cannot read ${file}: ${text.message}`);
     if (text !== undefined) return { file, documents: parseYamlDocuments(text, file) };
     return fail(`the file ${file} does not exist: correct the path, or download the file if it is a remote one`);
@@ -83,7 +85,8 @@ export class FileMerger {
           return at.fail('the file includes itself, directly or through other files: remove this entry') ?? own;
         const home = resolve(directory, project_directory ?? dirname(paths[0] ?? ''));
         const envFiles = env_file?.length ? env_file.map((one) => resolve(directory, one)) : undefined;
-        const context = { directory: home, variables: readVariables(variables, [listEnvFiles(envFiles, home)], at) };
+        const groups = [listEnvFiles(envFiles, home)];
+        const context = { directory: home, variables: readVariables(this.#files, variables, groups, at) };
         const sources = paths.flatMap((one) => this.#open(one, at) ?? []);
         return mergeValues(without(this.merge(sources, context, including), 'name'), own, []);
       },

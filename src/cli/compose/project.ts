@@ -7,7 +7,7 @@ import { isJsonObject } from '../../base/json-object.js';
 import { findNearest } from '../../base/text/nearest.js';
 import type { Node } from '../../base/text/yaml.js';
 import { type FieldPath, isEmpty, toIdSegment, validateAppId } from '../../services/api/definitions.js';
-import type { DefinitionSource } from '../app/definition-files.js';
+import type { DefinitionSource } from '../../views/operations/parse-definitions.js';
 import type { DeployRules } from '../args/deploy-rules.js';
 import {
   CONFIG_KEYS,
@@ -24,12 +24,13 @@ import {
 } from './compose-schema.js';
 import { type Diagnostics, readValue } from './diagnostics.js';
 import { childOf, expand, FileMerger } from './merge-files.js';
-import { type EnvFileGroups, readVariables } from './user-files.js';
+import { type EnvFileGroups, readVariables, type UserFiles } from './user-files.js';
 import { type Origin, originAt, originsIn, plainValueOf, readNode } from './yaml-values.js';
 
 export interface ProjectOptions extends DeployRules {
   readonly name: string | undefined;
   readonly profiles: readonly string[] | undefined;
+  readonly files: UserFiles;
   /** The files with the variables for interpolation. */
   readonly envFiles: EnvFileGroups;
   readonly environment: ReadonlyMap<string, string>;
@@ -79,8 +80,8 @@ export function readProject(
   options: ProjectOptions,
   report: Diagnostics,
 ): Project {
-  const { directory } = options;
-  const variables = readVariables(options.environment, options.envFiles, report);
+  const { directory, files } = options;
+  const variables = readVariables(files, options.environment, options.envFiles, report);
   const context = { directory, variables };
   // The project name is read first, because other values can refer to it as a variable.
   const written = sources.flatMap(({ documents, file }) =>
@@ -99,7 +100,7 @@ export function readProject(
   const name = toIdSegment(composeName);
   if (name === '') report.at('name').fail('the project name needs a letter from a-z or a digit: set it with --project');
   variables.set('COMPOSE_PROJECT_NAME', composeName);
-  const root = new FileMerger(report).merge(sources, context);
+  const root = new FileMerger(files, report).merge(sources, context);
   if (root === undefined)
     throw new MesoError(
       'BAD_INPUT',

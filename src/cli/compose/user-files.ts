@@ -1,53 +1,27 @@
-/** Reads the local files that a Compose file names. */
-import { statSync } from 'node:fs';
-import { homedir } from 'node:os';
+/** The converter's access to the user's files, and the reading of env files through it. */
 import { join, resolve } from 'node:path';
-import { getErrorMessage } from '../../base/error.js';
-import { isRejection, type Rejection, reject } from '../../base/rejection.js';
-import { readTextFileSync } from '../../base/system/read-text.js';
-import { SECRET_LIMITS } from '../../security/secrets/secret-rules.js';
-import { type FileEntry, readLocalFiles } from '../config-files/local-files.js';
-import { readFileUpTo } from '../input/read-bytes.js';
+import { isRejection, type Rejection } from '../../base/rejection.js';
+import type { FileEntry } from '../../services/api/definitions.js';
+import type { Inliner } from '../../views/operations/parse-definitions.js';
 import type { Diagnostics } from './diagnostics.js';
 import { type DotenvContext, type Interpolation, parseDotenv } from './variables.js';
 
-function attempt<T>(read: () => T): T | Rejection {
-  try {
-    return read();
-  } catch (error) {
-    return reject('invalid', getErrorMessage(error));
-  }
-}
-
-/**
- * Returns the type of `path`, or undefined if it is missing. After any other error it returns `file`, so that the
- * caller tries to read the path and reports that error.
- */
-export function typeOfPath(path: string): 'directory' | 'file' | undefined {
-  const isDirectory = attempt(() => statSync(path, { throwIfNoEntry: false })?.isDirectory());
-  if (isDirectory === undefined) return undefined;
-  return isDirectory === true ? 'directory' : 'file';
-}
-
-/** Reads a text file. Returns undefined if it is missing or a directory, such as a Python environment named .env. */
-export function readText(path: string): string | undefined | Rejection {
-  return typeOfPath(path) === 'file' ? attempt(() => readTextFileSync(path)) : undefined;
-}
-
-export function readSecretFile(path: string): Uint8Array | Rejection {
-  const { valueBytes } = SECRET_LIMITS;
-  return attempt(() => readFileUpTo(path, valueBytes) ?? reject('invalid', `it exceeds ${valueBytes / 1024} KiB`));
-}
-
-/** Returns the permission bits of a regular file in octal. */
-export function modeOf(path: string): string | undefined {
-  const stats = attempt(() => statSync(path));
-  return !isRejection(stats) && stats.isFile() ? (stats.mode & 0o777).toString(8).padStart(4, '0') : undefined;
-}
-
-/** Reads the file `path`, or the files below it, as entries at `target`. Executable files stay executable. */
-export function readEntries(target: string, path: string): readonly FileEntry[] | Rejection {
-  return readLocalFiles(target, path, { allowsEmpty: true, keepsExecutable: true });
+export interface UserFiles {
+  homeDirectory(): string;
+  exists(path: string): boolean;
+  /**
+   * Returns the type of `path`, or undefined if it is missing. After any other error it returns `file`, so that the
+   * caller tries to read the path and reports that error.
+   */
+  typeOf(path: string): 'directory' | 'file' | undefined;
+  /** Returns the permission bits of a regular file in octal. */
+  modeOf(path: string): string | undefined;
+  /** Returns undefined if the file is missing or a directory, such as a Python environment named .env. */
+  readText(path: string): string | undefined | Rejection;
+  readSecret(path: string): Uint8Array | Rejection;
+  /** Reads the file `path`, or the files below it, as entries at `target`. Executable files stay executable. */
+  readEntries(target: string, path: string): readonly FileEntry[] | Rejection;
+  createInliner(directory: string): Inliner;
 }
 
 export interface EnvFile {
@@ -68,30 +42,32 @@ export function listEnvFiles(paths: readonly string[] | undefined, directory: st
 
 /** Reads the variables of `groups` and merges them with `given`, which takes precedence. */
 export function readVariables(
+  files: UserFiles,
   given: ReadonlyMap<string, string>,
   groups: EnvFileGroups,
   report: Diagnostics,
 ): Map<string, string> {
   const known = new Map(given);
-  for (const files of groups)
-    for (const [name, value] of readEnvFiles(files, (one) => known.get(one), report))
+  for (const group of groups)
+    for (const [name, value] of readEnvFiles(files, group, (one) => known.get(one), report))
       if (!known.has(name)) known.set(name, value);
   return known;
 }
 
 /** Replaces a leading `~` with the user's home directory. */
-export function expandHome(path: string, environment: ReadonlyMap<string, string>): string {
-  return path.startsWith('~') ? join(environment.get('HOME') ?? homedir(), path.slice(1)) : path;
+export function expandHome(files: UserFiles, path: string, environment: ReadonlyMap<string, string>): string {
+  return path.startsWith('~') ? join(environment.get('HOME') ?? files.homeDirectory(), path.slice(1)) : path;
 }
 
 export function readEnvFiles(
+  files: UserFiles,
   list: readonly EnvFile[],
   lookUp: Interpolation['lookUp'],
   { fail, limit, warn }: Diagnostics,
 ): Map<string, string> {
   const values = new Map<string, string>();
   for (const { directory, format, path, required } of list) {
-    const text = readText(resolve(directory, path));
+    const text = files.readText(resolve(directory, path));
     const context: DotenvContext = {
       lookUp,
       limit,

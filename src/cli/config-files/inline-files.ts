@@ -3,8 +3,8 @@
 import { isAbsolute } from 'node:path';
 import { isJsonObject } from '../../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
-import type { FieldError, FieldPath } from '../../services/api/definitions.js';
-import { directoryPrefix, type FileEntry, readLocalFiles } from './local-files.js';
+import { directoryPrefix, type FieldError, type FieldPath, type FileEntry } from '../../services/api/definitions.js';
+import { readLocalFiles } from './local-files.js';
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -3,11 +3,9 @@
 import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { getErrorMessage } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
-import { type FileSpec, MAX_FILE_CONTENT_BYTES, MAX_FILES } from '../../services/api/definitions.js';
+import { directoryPrefix, type FileEntry, MAX_FILE_CONTENT_BYTES, MAX_FILES } from '../../services/api/definitions.js';
 import { isText } from '../../services/api/messages/describe-files.js';
 import { readFileUpTo } from '../input/read-bytes.js';
-
-export type FileEntry = readonly [path: string, file: FileSpec];
 
 /** Ends the traversal of a tree that has many directories but few files. */
 const MAX_DIRECTORIES = 1_000;
@@ -55,9 +53,4 @@ export function readLocalFiles(
     return reject('invalid', getErrorMessage(error));
   }
   return entries.length === 0 && !allowsEmpty ? reject('invalid', 'the directory contains no files') : entries;
-}
-
-/** Returns the text that the paths below a directory start with. */
-export function directoryPrefix(path: string): string {
-  return path.endsWith('/') ? path : `${path}/`;
 }

@@ -20,7 +20,7 @@ import { withServicesSession } from '../services/services-session.js';
 
 /** Deploys the files and returns the exit status. */
 export async function deployFiles(paths: readonly string[], given: ProjectDeployFlags): Promise<number> {
-  const flags = { ...given, ...readDeployRules() };
+  const flags = { ...given, ...readDeployRules(process.env) };
   const sources = await readDefinitionSources(paths);
   if (sources.some((source) => isComposeSource(source) || isProjectSource(source)))
     return (await import('../project/deploy-project.js')).deployProject(sources, flags, { isAppDeploy: true });

@@ -15,14 +15,9 @@ import {
 import { DEFAULT_RESIDENT_ROLE, servicePortsOf } from '../../services/api/definition-rules.js';
 import { type AppSpec, isDeepEqual, isSpecErrors } from '../../services/api/definitions.js';
 import { readNativeDocument, toNativeDocument } from '../../services/api/documents.js';
-import { plainValue } from '../../views/operations/parse-definitions.js';
+import { type DefinitionSource, plainValue } from '../../views/operations/parse-definitions.js';
 import { replaceControlChars } from '../../views/text/width.js';
-import {
-  type DefinitionSource,
-  definitionsOf,
-  isComposeSource,
-  readDefinitionSources,
-} from '../app/definition-files.js';
+import { definitionsOf, isComposeSource, readDefinitionSources } from '../app/definition-files.js';
 import type { ComposeFlags } from '../compose/convert-compose.js';
 import { openConsole } from '../output/console.js';
 import { formatJsonOrYaml } from '../output/output-format.js';

@@ -1,16 +1,12 @@
 /** Translates a document's `build` settings to command-line options for docker, podman or buildah. */
+
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { mapValues } from '../../base/map-values.js';
-import type { BuildKeys } from '../../services/api/documents.js';
+import { type BuildKeys, isRemoteContext } from '../../services/api/documents.js';
 
 /** A builder's command-line dialect. Any program other than podman and buildah is treated as `docker`. */
 export type BuilderKind = 'docker' | 'podman' | 'buildah';
-
-/** Whether the builder fetches the context itself, as for a Git URL or `docker-image://NAME`. */
-export function isRemoteContext(context: string): boolean {
-  return /^([a-z][\w+-]*:\/\/|git@|github\.com\/)/.test(context);
-}
 
 /**
  * Makes every local path absolute. The Dockerfile is resolved against the build context, and the other paths against

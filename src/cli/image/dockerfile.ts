@@ -2,8 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { ownPlatform } from '../../runtime/provision/platform.js';
-import type { BuildKeys } from '../../services/api/documents.js';
-import { isRemoteContext } from './build-arguments.js';
+import { type BuildKeys, isRemoteContext } from '../../services/api/documents.js';
 
 interface DockerfileInfo {
   /** The path of a local Dockerfile. As in Compose, `Dockerfile` is preferred, unlike in podman and buildah. */

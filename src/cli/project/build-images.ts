@@ -7,11 +7,18 @@ import { formatBytes } from '../../base/text/format.js';
 import { parseImageConfig } from '../../runtime/provision/image-config.js';
 import type { PlanRequest } from '../../services/api/changes.js';
 import { scalarTextOf } from '../../services/api/definition-formats.js';
-import { type BuildTarget, findBuilds, readBuildKeys, valueAt, withBuiltImage } from '../../services/api/documents.js';
+import {
+  type BuildTarget,
+  findBuilds,
+  isRemoteContext,
+  readBuildKeys,
+  valueAt,
+  withBuiltImage,
+} from '../../services/api/documents.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { formatClusterImageName } from '../../wire/cluster-images.js';
 import { invalidFlagError } from '../args/bad-flag.js';
-import { isRemoteContext, withAbsolutePaths } from '../image/build-arguments.js';
+import { withAbsolutePaths } from '../image/build-arguments.js';
 import { type Builder, type BuilderFlags, withBuilder } from '../image/builder.js';
 import { findAgents } from '../image/call-agents.js';
 import { describeLocalImage, pushLocalImage } from '../image/local-image.js';

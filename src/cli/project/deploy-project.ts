@@ -9,6 +9,7 @@ import type { PlanResponse, ProjectChangeResponse } from '../../services/api/cha
 import { isPrivatePort } from '../../services/api/definitions.js';
 import { findBuilds, type ProjectDocument } from '../../services/api/documents.js';
 import type { ReleaseResource } from '../../services/api/projects.js';
+import type { DefinitionSource } from '../../views/operations/parse-definitions.js';
 import {
   type AppDeployFlags,
   applyDocuments,
@@ -17,7 +18,6 @@ import {
   printWarnings,
 } from '../app/apply-documents.js';
 import type { AppDeleteFlags } from '../app/change-apps.js';
-import type { DefinitionSource } from '../app/definition-files.js';
 import { waitForChanges } from '../app/rollout/wait-for-changes.js';
 import { printBridgeWarning, printTaskWarnings } from '../app/rollout/wait-reports.js';
 import { describeChangedRules } from '../compose/changed-rules.js';

@@ -1,4 +1,5 @@
 /** Reads a project from Compose files or from a project file. It contacts no cluster. */
+
 import { resolve } from 'node:path';
 import { assert } from '../../base/assert.js';
 import { MesoError } from '../../base/error.js';
@@ -7,8 +8,8 @@ import { sh } from '../../base/text/shell-word.js';
 import type { ProjectChangeResponse } from '../../services/api/changes.js';
 import { COMPOSE_PROJECT_LABEL } from '../../services/api/definitions.js';
 import type { ProjectDocument } from '../../services/api/documents.js';
-import { parseDefinitionFile } from '../../views/operations/parse-definitions.js';
-import { type DefinitionSource, isProjectSource, readDefinitionSources } from '../app/definition-files.js';
+import { type DefinitionSource, parseDefinitionFile } from '../../views/operations/parse-definitions.js';
+import { isProjectSource, readDefinitionSources } from '../app/definition-files.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import {
   type ComposeConversion,
@@ -16,10 +17,9 @@ import {
   convertCompose,
   findComposeFiles,
 } from '../compose/convert-compose.js';
-import { readSecretFile } from '../compose/user-files.js';
-import { FileInliner } from '../config-files/inline-files.js';
 import { type Console, openConsole } from '../output/console.js';
 import { formatJsonOrYaml } from '../output/output-format.js';
+import { diskFiles } from './disk-files.js';
 
 export interface ProjectFileFlags extends ComposeFlags {
   readonly file?: readonly string[] | undefined;
@@ -33,14 +33,14 @@ export async function readProjectSources(
   searchedFrom = '.',
 ): Promise<readonly DefinitionSource[]> {
   if (flags.file !== undefined) return readDefinitionSources(flags.file);
-  const sources = await readDefinitionSources(findComposeFiles(flags, process.env, searchedFrom));
+  const sources = await readDefinitionSources(findComposeFiles(diskFiles, flags, process.env, searchedFrom));
   return sources.map((source) => ({ ...source, searchedFrom }));
 }
 
 /** Parses a project file, or converts Compose files. Throws BAD_INPUT with all errors and their lines. */
 export function readProject(sources: readonly DefinitionSource[], flags: ComposeFlags): LocalProject {
   const native = sources.find(isProjectSource);
-  if (native === undefined) return convertCompose(sources, flags);
+  if (native === undefined) return convertCompose(diskFiles, sources, flags, process.env);
   const flag = (['project', 'profile', 'env-file', 'role'] as const).find((name) => flags[name]);
   if (flag !== undefined) throw invalidFlagError(`--${flag}`, 'applies only to a Compose file: remove the flag');
   if (sources.flatMap(({ documents }) => documents).length > 1)
@@ -48,11 +48,8 @@ export function readProject(sources: readonly DefinitionSource[], flags: Compose
       'BAD_INPUT',
       `${native.file}: a project cannot be combined with other files or documents: deploy them separately`,
     );
-  const [source] = parseDefinitionFile(
-    native.documents,
-    native.file,
-    undefined,
-    () => new FileInliner(native.directory),
+  const [source] = parseDefinitionFile(native.documents, native.file, undefined, () =>
+    diskFiles.createInliner(native.directory),
   ).projects;
   assert(source !== undefined, 'the file has a project');
   const { name, secrets: declared = {} } = source.value as ProjectDocument;
@@ -60,7 +57,7 @@ export function readProject(sources: readonly DefinitionSource[], flags: Compose
   const errors: string[] = [];
   for (const [key, { env, from }] of Object.entries(declared)) {
     const value =
-      from === undefined ? env && readVariable(env) : readSecretFile(resolve(native.directory, String(from)));
+      from === undefined ? env && readVariable(env) : diskFiles.readSecret(resolve(native.directory, String(from)));
     if (isRejection(value))
       errors.push(source.locate(['secrets', key], `cannot read ${from ?? 'the variable'}: ${value.message}`));
     else if (value) secrets.set(key, value);

@@ -1,9 +1,10 @@
 /** Parses `--secret`, `--secret-file`, `--config-file` and `--pull-secret`, and reads the configuration files. */
 import { isRejection } from '../../base/rejection.js';
 import { parseSecretReference } from '../../security/secrets/secret-rules.js';
+import type { FileEntry } from '../../services/api/definitions.js';
 import { parseFileMode } from '../../wire/file-modes.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
-import { type FileEntry, readLocalFiles } from '../config-files/local-files.js';
+import { readLocalFiles } from '../config-files/local-files.js';
 import { invalidFlagFileError } from '../input/flag-file.js';
 
 export interface TaskSecretFlags {

@@ -33,7 +33,7 @@ export {
   volumeMountPathOf,
 } from '../spec/app-traits.js';
 export { backupMountsOf, warnOfUncoveredMounts } from '../spec/backup-coverage.js';
-export type { FileMap, FileSpec, SecretDeclarations } from '../spec/common-spec.js';
+export type { FileEntry, FileMap, FileSpec, SecretDeclarations } from '../spec/common-spec.js';
 export { isDeepEqual } from '../spec/configuration.js';
 export { describeDockerEngineRequirement, dockerEngineOnlyFields } from '../spec/images/docker-requirements.js';
 export { type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
@@ -69,7 +69,14 @@ export {
   projectNameOf,
 } from '../spec/project-spec.js';
 export { maxLatenessMs } from '../spec/schedule/job-due-time.js';
-export { hasFiles, MAX_FILE_CONTENT_BYTES, MAX_FILES, mapFiles, withoutContent } from '../spec/secrets/file-map.js';
+export {
+  directoryPrefix,
+  hasFiles,
+  MAX_FILE_CONTENT_BYTES,
+  MAX_FILES,
+  mapFiles,
+  withoutContent,
+} from '../spec/secrets/file-map.js';
 export { type SpecWithSecrets, secretReferencesOf, secretSourceOf } from '../spec/secrets/secret-references.js';
 export { keyOfDockerVolume } from '../spec/shared-volumes.js';
 export { type FieldError, type FieldPath, isSpecErrors, SpecErrors } from '../spec/spec-errors.js';

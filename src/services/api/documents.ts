@@ -5,7 +5,7 @@ import type { NativeDocument } from '../spec/native/document-schema.js';
 import type { FieldPath } from '../spec/spec-errors.js';
 
 export { volumeNameOfPath } from '../spec/apps/short-forms.js';
-export { type BuildTarget, findBuilds, readBuildKeys, withBuiltImage } from '../spec/native/builds.js';
+export { type BuildTarget, findBuilds, isRemoteContext, readBuildKeys, withBuiltImage } from '../spec/native/builds.js';
 export type {
   AppDocument,
   BuildKeys,

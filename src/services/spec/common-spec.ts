@@ -22,6 +22,7 @@ export interface FileSpec {
 
 /** Files by path. A relative path is in the sandbox. This is a mesoctl extension, which Marathon's and Metronome's responses omit. */
 export type FileMap = Readonly<Record<string, FileSpec>>;
+export type FileEntry = readonly [path: string, file: FileSpec];
 
 export interface ResourceLimits {
   readonly cpus?: number | 'unlimited' | undefined;

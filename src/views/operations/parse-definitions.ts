@@ -11,6 +11,18 @@ import {
 import { type FieldError, type FieldPath, formatWarning } from '../../services/api/definitions.js';
 import { valueAt } from '../../services/api/documents.js';
 
+export interface DefinitionSource {
+  /** File name for messages. */
+  readonly file: string;
+  readonly documents: readonly ParsedYamlDocument[];
+  /** The directory of relative paths. For a pipe, it is the current one. */
+  readonly directory: string;
+  /** True for stdin, and for a pipe such as `<(COMMAND)`. */
+  readonly isPiped: boolean;
+  /** The directory in which the search for this file began. Undefined if the command line names the file. */
+  readonly searchedFrom?: string;
+}
+
 /** A document for `plan` and `apply`, together with the text or the flags from which it came. */
 export interface SourceDocument {
   readonly value: Readonly<Record<string, unknown>>;
@@ -28,7 +40,7 @@ export type Warn = (warning: string) => void;
 export const MAX_REPORTED_ERRORS = 50;
 
 /** Replaces each `{from: PATH}` in the `files` of one document. Only commands have one that reads files. */
-interface Inliner {
+export interface Inliner {
   readonly errors: readonly FieldError[];
   inline(value: unknown): unknown;
   /** Maps a field path in the result to the one in the document. */

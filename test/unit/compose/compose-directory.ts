@@ -1,4 +1,5 @@
 /** A temporary project directory named `shop`, whose Compose file is converted without a cluster. */
+
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
@@ -6,6 +7,7 @@ import { onTestFinished } from 'vitest';
 import { readDefinitionSources } from '../../../src/cli/app/definition-files.js';
 import type { Json } from '../../../src/cli/compose/compose-schema.js';
 import { type ComposeFlags, convertCompose } from '../../../src/cli/compose/convert-compose.js';
+import { diskFiles } from '../../../src/cli/project/disk-files.js';
 
 export type Files = Readonly<Record<string, string | Uint8Array>>;
 
@@ -32,6 +34,7 @@ export async function convertFile(
 ) {
   const sources = await readDefinitionSources([paths].flat());
   const result = convertCompose(
+    diskFiles,
     sources.map((source) => ({ ...source, file: basename(source.file), isPiped })),
     flags,
     env,

@@ -1,7 +1,9 @@
 /** The errors of merged files, and the search for files. The tier `compose` compares the merged values with docker-compose itself. */
+
 import { dirname, join, relative, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { convertCompose, findComposeFiles } from '../../../src/cli/compose/convert-compose.js';
+import { diskFiles } from '../../../src/cli/project/disk-files.js';
 import { readProjectSources } from '../../../src/cli/project/read-project.js';
 import { convertFile, errorsOf, writeProject } from './compose-directory.js';
 
@@ -53,7 +55,7 @@ test('limits the files that repeated includes read', async () => {
 test('finds the default file in a parent directory with its override file, unless COMPOSE_FILE names others', () => {
   const directory = dirname(writeProject('', { 'docker-compose.override.yml': '', 'sub/a': '' }));
   const find = (env: Record<string, string>) =>
-    findComposeFiles({}, env, join(directory, 'sub')).map((path) => relative(directory, resolve(path)));
+    findComposeFiles(diskFiles, {}, env, join(directory, 'sub')).map((path) => relative(directory, resolve(path)));
   expect(find({})).toEqual(['compose.yaml', 'docker-compose.override.yml']);
   expect(find({ COMPOSE_FILE: 'a,../b', COMPOSE_PATH_SEPARATOR: ',' })).toEqual(['sub/a', 'b']);
 });
@@ -75,7 +77,7 @@ test('chooses the env files as docker-compose does', async () => {
   );
   const [a, b] = [join(directory, 'a.env'), join(directory, 'b.env')];
   const convert = async (env: NodeJS.ProcessEnv, flags = {}) =>
-    convertCompose(await readProjectSources(flags, directory), flags, env).source.value;
+    convertCompose(diskFiles, await readProjectSources(flags, directory), flags, env).source.value;
   const project = (name: string, tag: string) => ({ name, services: { web: { image: `web:v.${tag}` } } });
   const file = [join(directory, 'deploy/compose.yaml')];
   expect(await convert({})).toMatchObject(project('staging', 'outer.after-outer'));

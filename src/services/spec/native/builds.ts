@@ -59,3 +59,8 @@ export function withBuiltImage(document: Json, { at: [step, ...at] }: Pick<Build
   const { build: _, ...others } = document;
   return { ...others, image };
 }
+
+/** Whether the builder fetches the context itself, as for a Git URL or `docker-image://NAME`. */
+export function isRemoteContext(context: string): boolean {
+  return /^([a-z][\w+-]*:\/\/|git@|github\.com\/)/.test(context);
+}

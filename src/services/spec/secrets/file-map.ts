@@ -64,3 +64,8 @@ export function withoutContent({ content: _, ...file }: FileSpec): FileSpec {
 export function nonEmptyFiles(files: FileMap | undefined): FileMap | undefined {
   return Object.keys(files ?? {}).length === 0 ? undefined : files;
 }
+
+/** Returns the text that the paths below a directory start with. */
+export function directoryPrefix(path: string): string {
+  return path.endsWith('/') ? path : `${path}/`;
+}
