@@ -9,7 +9,7 @@ import { createDaemonLogger } from '../daemon/terminal-logger.js';
 import { givenServicesAddress } from '../services/services-session.js';
 import { Ingress } from './ingress.js';
 import { lockWorkDir } from './ingress-files.js';
-import { type IngressFlags, parseIngressFlags } from './ingress-options.js';
+import { type IngressFlags, parseIngressFlags } from './ingress-flags.js';
 import { findTraefik, requireFreePorts, superviseTraefik, traefikArgsOf } from './traefik-process.js';
 
 interface StartFlags extends ClusterFlags, IngressFlags {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { repairAcmeStorage } from '../../../src/cli/ingress/acme-storage.js';
-import { parseIngressFlags } from '../../../src/cli/ingress/ingress-options.js';
+import { parseIngressFlags } from '../../../src/cli/ingress/ingress-flags.js';
 import { traefikArgsOf } from '../../../src/cli/ingress/traefik-process.js';
 
 const NOW_MS = 1_000;

@@ -1,7 +1,7 @@
 /** What a request gets from the Traefik configuration of the ingress, and from `matchRequest`, which must agree. */
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { parseIngressFlags } from '../../../src/cli/ingress/ingress-options.js';
+import { parseIngressFlags } from '../../../src/cli/ingress/ingress-flags.js';
 import { buildTraefikConfig } from '../../../src/cli/ingress/traefik-config.js';
 import { matchRequest } from '../../../src/services/spec/network/match-request.js';
 import { forwardRequest } from '../../harness/traefik-model.js';

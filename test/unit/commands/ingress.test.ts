@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { createTerminalLogger } from '../../../src/cli/daemon/terminal-logger.js';
 import { CertificateDirectory } from '../../../src/cli/ingress/certificate-directory.js';
-import { type IngressFlags, parseIngressFlags } from '../../../src/cli/ingress/ingress-options.js';
+import { type IngressFlags, parseIngressFlags } from '../../../src/cli/ingress/ingress-flags.js';
 import { buildTraefikConfig } from '../../../src/cli/ingress/traefik-config.js';
 import { identityOf, newAuthority } from '../../harness/identities.js';
 
