@@ -133,6 +133,15 @@ step('prints the runs of a job, the containers of a pod and the services of a pr
   expect((await logs('project', 'shop')).stdout).toMatch(/^api \w{8} \| api\n$/);
 });
 
+step('prints and follows the current tasks of a project without --since', async ({ onTestFinished }) => {
+  expect(await mesoctl('project', 'logs', 'shop')).toMatchObject({ status: 0, stdout: 'api | api\n' });
+  const run = new CliRun(['project', 'logs', 'shop', '-f'], { MESOCTL_MASTER: cluster.master.address });
+  onTestFinished(() => void run.child.kill('SIGKILL'));
+  await run.shows('stdout', 'api\n');
+  run.child.kill('SIGINT');
+  expect(await run.done).toMatchObject({ status: 130, stdout: 'api | api\n' });
+});
+
 step('reports rotated output, an unreachable agent and invalid times', async () => {
   await apply({ ...web('b', 'seq 20000; exec sleep 1000'), name: 'noisy' });
   await untilPrinted('noisy', '20000');
