@@ -20,7 +20,6 @@ import { buildClaimRequest, type ClaimFacts, claimStateOf, factsOf, pinsIn, wait
 import { type Claimant, listSteeringClaimants, toClaimant, withSteering } from './claimants.js';
 import { listAppClaimCandidates, listAppTaskPriorities } from './demand.js';
 import type { PlanManager } from './plan-manager.js';
-import { countAllowedTasks, nextThrottle } from './run-throttle.js';
 
 /** How long work other than a gang waits before it claims. */
 const CLAIM_AFTER_MS = 5_000;
@@ -129,10 +128,11 @@ export class ClaimManager implements ClaimHandler {
     const gang = this.#recovering?.get(role);
     if (gang !== undefined) return { key: gang.key, priority: gang.priority, maxRunTasks: 0 };
     const all = this.#claims.get(role) ?? [];
-    const claim = all.find(({ throttle }) => throttle !== undefined) ?? all[0];
+    const claim = all.find(({ throttle }) => throttle.isActive) ?? all[0];
     if (claim === undefined) return undefined;
     const { key, priority } = claim.candidate;
-    return { key, priority, maxRunTasks: countAllowedTasks(context, claim), limited: claim.throttle?.limited };
+    const maxRunTasks = claim.throttle.countAllowedTasks(context, claim.candidate);
+    return { key, priority, maxRunTasks, limited: claim.throttle.limited };
   }
 
   readFacts(context: ServicesContext, role: string): (candidate: ClaimCandidate) => ClaimFacts {
@@ -144,7 +144,7 @@ export class ClaimManager implements ClaimHandler {
       if (isHeldBack(candidate) || (nodes !== undefined && lacksClaims)) return { refusal: 'always' };
       const status = this.#skipped.get(key)?.status ?? (claim && statusForPlanOf(claim));
       const isAtLimit = claim !== undefined && status?.state === 'WAITING' && status.reason === 'QUOTA_LIMIT';
-      return { ...factsOf(status), isThrottling: isAtLimit || claim?.throttle !== undefined };
+      return { ...factsOf(status), isThrottling: isAtLimit || claim?.throttle.isActive === true };
     };
   }
 
@@ -172,8 +172,10 @@ export class ClaimManager implements ClaimHandler {
     if (claim === undefined || traits === undefined) return;
     claim.progressAt = now.monotonicMs;
     claim.readySince = undefined;
-    if (claim.throttle !== undefined) offerManager.reconsiderOffers([spec.role]);
-    claim.throttle = undefined;
+    if (claim.throttle.isActive) {
+      claim.throttle.state = 'off';
+      offerManager.reconsiderOffers([spec.role]);
+    }
     claim.preempt = true;
     claim.steersTo &&= '';
     // The release travels on another connection. It must not overtake the ACCEPTs, or a rescind could split the gang.
@@ -390,7 +392,7 @@ export class ClaimManager implements ClaimHandler {
     else this.#claims.set(role, after);
     for (const { id, throttle } of before.filter((claim) => !after.includes(claim))) {
       if (!after.some((claim) => claim.id === id)) this.#send(context, { role, id });
-      if (throttle !== undefined) context.offerManager.reconsiderOffers([role]);
+      if (throttle.isActive) context.offerManager.reconsiderOffers([role]);
       this.#plans.invalidate();
     }
   }
@@ -429,7 +431,7 @@ export class ClaimManager implements ClaimHandler {
   }
 
   #skip({ now, options }: ServicesContext, claim: Claim, status: claims.ClaimStatus | undefined): void {
-    const wasCostly = claim.unusableAgents.size > 0 || claim.throttle !== undefined;
+    const wasCostly = claim.unusableAgents.size > 0 || claim.throttle.isActive;
     this.#skipped.set(claim.candidate.key, {
       candidate: claim.candidate,
       at: now.monotonicMs,
@@ -466,16 +468,16 @@ export class ClaimManager implements ClaimHandler {
   #digestOf(context: ServicesContext, claim: Claim): string {
     const { claimed = [], ...facts } = factsOf(statusForPlanOf(claim));
     const general = [claim.error, this.#unsupported, this.#recovering?.size, this.#skipped.size];
-    return JSON.stringify([[...claimed], facts, countAllowedTasks(context, claim), general]);
+    return JSON.stringify([[...claimed], facts, claim.throttle.countAllowedTasks(context, claim.candidate), general]);
   }
 
   #handleStatus(context: ServicesContext, claim: Claim, response: claims.ClaimStatus): void {
-    const keepsThrottle = claim.throttle !== undefined && response.reason === 'QUOTA_LIMIT';
+    const keepsThrottle = claim.throttle.isActive && response.reason === 'QUOTA_LIMIT';
     const isOutdated = claim.hasShrunk && !keepsThrottle && claimStateOf(response) === 'no-agents';
     const status: claims.ClaimStatus = isOutdated ? { ...response, reason: 'PENDING', message: undefined } : response;
     const { now, offerManager } = context;
     const { role } = claim.candidate.spec;
-    const before = countAllowedTasks(context, claim);
+    const before = claim.throttle.countAllowedTasks(context, claim.candidate);
     this.#maxClaims = Math.min(CLAIM_LIMITS.claimsPerRole, status.max_claims ?? 1);
     claim.error = undefined;
     if (!this.isSupported) offerManager.reconsiderOffers();
@@ -485,21 +487,18 @@ export class ClaimManager implements ClaimHandler {
     if (claim.steersTo !== undefined) return;
     claim.status = status;
     claim.pins = pinsIn(status);
-    const plan = this.#plans.byRole.get(role);
-    const isPlanned = claim.limitWait.isPlanned(context, plan?.limits, claim.candidate, claim.count);
-    claim.isWaitPlanned = isPlanned && status.state === 'WAITING' && status.reason === 'QUOTA_LIMIT';
     const [appEntry, reason] = [context.state.appEntry(claim.candidate.id), waitReasonOf(status)];
     if (appEntry !== undefined && claimStateOf(status) !== 'pending')
       appEntry.quotaLimit = reason.type === 'limit' ? (reason.message ?? '') : undefined;
-    claim.throttle = claim.isWaitPlanned ? undefined : nextThrottle(context, claim, status, plan);
-    if (countAllowedTasks(context, claim) !== before) offerManager.reconsiderOffers([role]);
+    claim.throttle.update(context, claim, status, this.#plans.byRole.get(role));
+    if (claim.throttle.countAllowedTasks(context, claim.candidate) !== before) offerManager.reconsiderOffers([role]);
     // A new leader's decision is provisional while agents are missing. The scheduler's list of them may be out of date.
     const lacksAgents = !context.capacity.isKnown || status.reason === 'TOO_LARGE';
     const state = lacksAgents && this.#recovering?.has(role) ? 'pending' : claimStateOf(status);
     if (state !== 'pending' && this.#recovering?.delete(role)) offerManager.reconsiderOffers([role]);
     if (state === 'pending') claim.repeatAt = Math.min(claim.repeatAt, now.monotonicMs + CONFIRM_MS);
     else this.#skipped.delete(claim.candidate.key);
-    if (claim.throttle?.state === 'failed') this.#skip(context, claim, status);
+    if (claim.throttle.state === 'failed') this.#skip(context, claim, status);
     else if (state === 'no-agents') this.#handleRefusal(context, claim, status);
     else if (state === 'holding') context.options.jobs?.claimDecided(claim.candidate.id, false);
     claim.readySince = status.state === 'READY' ? (claim.readySince ?? now.monotonicMs) : undefined;
@@ -521,7 +520,7 @@ export class ClaimManager implements ClaimHandler {
       return;
     }
     if (statusForPlanOf(claim) === undefined) return;
-    if (status.reason === 'AGENTS_CLAIMED' || claim.throttle?.state === 'draining') return;
+    if (status.reason === 'AGENTS_CLAIMED' || claim.throttle.state === 'draining') return;
     this.#skip(context, claim, status);
   }
 }

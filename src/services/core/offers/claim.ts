@@ -3,8 +3,8 @@ import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type { Pins } from '../../placement/backfill/slot-guard.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
-import { type Claimant, LimitWait } from './claimants.js';
-import type { RunThrottle } from './run-throttle.js';
+import type { Claimant } from './claimants.js';
+import { RunThrottle } from './run-throttle.js';
 
 export interface Claim {
   readonly id: number;
@@ -28,12 +28,9 @@ export interface Claim {
   readonly unusableAgents: Set<string>;
   /** False from the exclusion of an unusable agent until a launch, because more tasks would probably be killed in vain. */
   preempt: boolean;
-  throttle?: RunThrottle | undefined;
+  readonly throttle: RunThrottle;
   /** See `Claimant.steersTo`. The empty string means that a launch has used up the claim. */
   steersTo: string | undefined;
-  readonly limitWait: LimitWait;
-  /** True if a quota limit refuses the claim, and the plan knows until when. */
-  isWaitPlanned?: boolean;
   readySince?: number | undefined;
   status?: claims.ClaimStatus | undefined;
   /** Derived from `status`, because placement reads it for each offer. */
@@ -51,7 +48,7 @@ export function createClaim({ candidate, preferred, steersTo }: Claimant, id: nu
     maxCount: steersTo === undefined ? CLAIM_LIMITS.pieces : preferred.length,
     preempt: steersTo === undefined,
     steersTo,
-    limitWait: new LimitWait(),
+    throttle: new RunThrottle(),
     repeatAt: 0,
     progressAt,
     unusableAgents: new Set(),
@@ -59,11 +56,11 @@ export function createClaim({ candidate, preferred, steersTo }: Claimant, id: nu
 }
 
 export function hasProgressToLose({ status, throttle }: Claim): boolean {
-  return throttle !== undefined || status?.state === 'HOLDING' || status?.reason === 'ABOVE_FAIR_SHARE';
+  return throttle.isActive || status?.state === 'HOLDING' || status?.reason === 'ABOVE_FAIR_SHARE';
 }
 
 export function statusForPlanOf(claim: Claim): claims.ClaimStatus | undefined {
-  return claim.isWaitPlanned === true ? undefined : relevantStatusOf(claim);
+  return claim.throttle.state === 'planned' ? undefined : relevantStatusOf(claim);
 }
 
 /**

@@ -3,16 +3,12 @@
 import { hasGpus, type Slot, selectFrom } from '../../placement/backfill/planner.js';
 import type { Need, RoleLimits } from '../../placement/backfill/role-limits.js';
 import type { Pins } from '../../placement/backfill/slot-guard.js';
-import { isKnownTime } from '../../placement/backfill/timeline.js';
 import { isAgentLeaving } from '../../placement/open-offer.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
 import { narrowAgents, withoutAgents } from './claim-request.js';
 import type { PlanManager } from './plan-manager.js';
-
-/** How long a refusal may outlast its cause: two repeated calls, since each response describes the previous call. */
-const STALE_REFUSAL_MS = 12_000;
 
 /** Work that should have a claim, and the agents that it may claim. */
 export interface Claimant {
@@ -98,29 +94,6 @@ export function withSteering(
   return [...first, ...kept];
 }
 
-/** Decides whether the plan accounts for the refusals of one claim by a quota limit. */
-export class LimitWait {
-  /** When the scheduler's own tasks last explained a refusal, in monotonic ms. */
-  #explainedAt: number | undefined;
-
-  /**
-   * Whether the plan accounts for the claim's wait for quota. False if the quota is used by tasks that the plan cannot
-   * see, or that have no known end. Call this for each response.
-   */
-  isPlanned(
-    { now }: ServicesContext,
-    limits: RoleLimits | undefined,
-    candidate: ClaimCandidate,
-    count: number,
-  ): boolean {
-    if (limits?.appliesTo(candidate.profile) !== true) return false;
-    if (this.#explainedAt === undefined || !limits.hasRoom(needOf(candidate, count)))
-      this.#explainedAt = now.monotonicMs;
-    const start = limits.earliest(needOf(candidate, 1), 0, now.unixMs, Infinity);
-    return isKnownTime(start, now.unixMs) && now.monotonicMs - this.#explainedAt < STALE_REFUSAL_MS;
-  }
-}
-
-function needOf({ nodes, profile }: ClaimCandidate, count: number): Need {
+export function needOf({ nodes, profile }: ClaimCandidate, count: number): Need {
   return { amounts: profile.amounts, nodes: nodes ?? count };
 }

@@ -5,10 +5,12 @@
  * rose. No throttle applies if the plan already accounts for the wait for a limit.
  */
 import type { ClaimStatus } from '../../../wire/gen/mesoctl-claims.js';
+import { isKnownTime } from '../../placement/backfill/timeline.js';
 import { SCALAR_NAMES } from '../../placement/capacity.js';
 import type { RoleClaim } from '../../placement/placement.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
+import { needOf } from './claimants.js';
 import type { RolePlan } from './role-plan.js';
 
 /** How long a claimant above the fair share may be overtaken. Throttling can leave resources idle, so it starts late. */
@@ -17,60 +19,67 @@ const OVERTAKE_MS = 600_000;
 const STALL_MS = 3_600_000;
 /** The same once no task is left. It is not 0, because a response describes the previous call. */
 const EMPTY_STALL_MS = 10_000;
-
-export interface RunThrottle {
-  readonly state: 'draining' | 'capped' | 'failed';
-  /** The lowest number of tasks of runs while draining, and when it was reached, in monotonic ms. */
-  readonly tasks: number;
-  readonly since: number;
-  /**
-   * The resources whose quota limits block the claim, if the leader has named them. Runs that need none of them are not
-   * held back.
-   */
-  readonly limited: RoleClaim['limited'];
-}
+/** How long a refusal may outlast its cause: two repeated calls, since each response describes the previous call. */
+const STALE_REFUSAL_MS = 12_000;
 
 interface ThrottlingClaim {
   readonly candidate: ClaimCandidate;
+  readonly count: number;
   readonly progressAt: number;
-  readonly throttle?: RunThrottle | undefined;
 }
 
-/** Returns the claim's throttle after a response of the leader. */
-export function nextThrottle(
-  context: ServicesContext,
-  claim: ThrottlingClaim,
-  status: ClaimStatus,
-  plan: Pick<RolePlan, 'isContested'> | undefined,
-): RunThrottle | undefined {
-  const { candidate, progressAt, throttle } = claim;
-  const nowMs = context.now.monotonicMs;
-  // A claim that holds agents already receives the quota that tasks release.
-  const refusal = status.state === 'WAITING' ? status.reason : undefined;
-  const mustDrain = refusal === 'QUOTA_LIMIT' || (refusal === 'ABOVE_FAIR_SHARE' && nowMs - progressAt >= OVERTAKE_MS);
-  const named = SCALAR_NAMES.filter((name) => status.limited_resources?.includes(name));
-  const current = named.length > 0 ? named : undefined;
-  const limited = mustDrain ? current : throttle?.limited;
-  const live = { tasks: countLive(context, candidate), since: nowMs, limited };
-  if (throttle === undefined) {
-    // Above the fair share, the plan alone protects the claimant as long as no other role or framework uses its agents.
-    const isNeeded = mustDrain && (refusal === 'QUOTA_LIMIT' || plan?.isContested(candidate) !== false);
-    return isNeeded && mayHelp(context, candidate) ? { state: 'draining', ...live } : undefined;
+/** Decides how one claim waits for its role's quota or fair share. Times are monotonic ms. */
+export class RunThrottle {
+  /** `planned` means that a quota limit refuses the claim, and the plan knows until when. */
+  state: 'off' | 'planned' | 'draining' | 'capped' | 'failed' = 'off';
+  /** The resources whose quota limits block the claim, if the leader has named them. */
+  limited: RoleClaim['limited'];
+  /** The lowest number of tasks of runs while draining, and when it was reached. */
+  #lowest = { tasks: 0, since: 0 };
+  /** When the scheduler's own tasks last explained a refusal. */
+  #explainedAt: number | undefined;
+
+  get isActive(): boolean {
+    return this.state !== 'off' && this.state !== 'planned';
   }
-  const isDraining = throttle.state !== 'capped';
-  const { since, tasks } = (isDraining ? live.tasks < throttle.tasks : mustDrain) ? live : throttle;
-  const isStalled = nowMs - since >= (mustDrain && tasks === 0 ? EMPTY_STALL_MS : STALL_MS);
-  if (mustDrain) return { state: isStalled ? 'failed' : 'draining', tasks, since, limited };
-  return isStalled && status.expected_at === undefined ? undefined : { state: 'capped', tasks, since, limited };
-}
 
-/** Returns how many more tasks of runs may start, or undefined for any number. */
-export function countAllowedTasks(
-  context: ServicesContext,
-  { candidate, throttle }: ThrottlingClaim,
-): number | undefined {
-  if (throttle === undefined) return undefined;
-  return throttle.state === 'capped' ? Math.max(0, throttle.tasks - countLive(context, candidate)) : 0;
+  /** Returns how many more tasks of runs may start, or undefined for any number. */
+  countAllowedTasks(context: ServicesContext, candidate: ClaimCandidate): number | undefined {
+    if (!this.isActive) return undefined;
+    return this.state === 'capped' ? Math.max(0, this.#lowest.tasks - countLive(context, candidate)) : 0;
+  }
+
+  /** Call this for each response of the leader. */
+  update(context: ServicesContext, claim: ThrottlingClaim, status: ClaimStatus, plan: RolePlan | undefined): void {
+    const { candidate, progressAt } = claim;
+    const nowMs = context.now.monotonicMs;
+    // A claim that holds agents already receives the quota that tasks release.
+    const refusal = status.state === 'WAITING' ? status.reason : undefined;
+    const isAtLimit = refusal === 'QUOTA_LIMIT';
+    const mustDrain = isAtLimit || (refusal === 'ABOVE_FAIR_SHARE' && nowMs - progressAt >= OVERTAKE_MS);
+    const named = SCALAR_NAMES.filter((name) => status.limited_resources?.includes(name));
+    if (mustDrain) this.limited = named.length > 0 ? named : undefined;
+    const tasks = countLive(context, candidate);
+    const isDraining = this.isActive && this.state !== 'capped';
+    if (isDraining ? tasks < this.#lowest.tasks : mustDrain) this.#lowest = { tasks, since: nowMs };
+    const isStalled = nowMs - this.#lowest.since >= (mustDrain && this.#lowest.tasks === 0 ? EMPTY_STALL_MS : STALL_MS);
+    if (this.#checkPlan(context, claim, plan) && isAtLimit) this.state = 'planned';
+    else if (!this.isActive) {
+      // Above the fair share, the plan alone protects the claimant as long as no other role or framework uses its agents.
+      const isNeeded = mustDrain && (isAtLimit || plan?.isContested(candidate) !== false);
+      this.state = isNeeded && mayHelp(context, candidate) ? 'draining' : 'off';
+    } else if (mustDrain) this.state = isStalled ? 'failed' : 'draining';
+    else this.state = isStalled && status.expected_at === undefined ? 'off' : 'capped';
+  }
+
+  /** Returns false if the quota is used by tasks that the plan cannot see, or that have no known end. */
+  #checkPlan({ now }: ServicesContext, { candidate, count }: ThrottlingClaim, plan: RolePlan | undefined): boolean {
+    if (plan?.limits.appliesTo(candidate.profile) !== true) return false;
+    if (this.#explainedAt === undefined || !plan.limits.hasRoom(needOf(candidate, count)))
+      this.#explainedAt = now.monotonicMs;
+    const start = plan.limits.earliest(needOf(candidate, 1), 0, now.unixMs, Infinity);
+    return isKnownTime(start, now.unixMs) && now.monotonicMs - this.#explainedAt < STALE_REFUSAL_MS;
+  }
 }
 
 function countLive({ options }: ServicesContext, { spec }: ClaimCandidate): number {
