@@ -16,10 +16,11 @@ import { isRejection, type Rejection } from '../base/rejection.js';
 import { type Deferred, deferred } from '../base/system/deferred.js';
 import { type Address, formatAddress, parseAddresses } from '../net/address.js';
 import {
+  ACCEPT_BATCHES_HEADER,
   ACKNOWLEDGEMENT_BATCHES_HEADER,
   ExtendedCall,
   MAX_MORE_ACKNOWLEDGEMENTS,
-} from '../wire/acknowledgement-batches.js';
+} from '../wire/call-batches.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import * as scheduler from '../wire/gen/scheduler.js';
 import { OFFER_REQUESTS_HEADER } from '../wire/offer-requests.js';
@@ -71,6 +72,7 @@ interface Stream {
   readonly address: Address;
   readonly hasTaskDigests: boolean;
   readonly hasOfferRequests: boolean;
+  readonly hasAcceptBatches: boolean;
   readonly hasAcknowledgementBatches: boolean;
   readonly pipeline: CallPipeline;
   readonly failoverDetector: FailoverDetector | undefined;
@@ -153,6 +155,11 @@ export class SchedulerClient {
   /** Whether the master serves offer requests (docs/protocol.md#offer-requests). */
   get hasOfferRequests(): boolean {
     return this.#stream?.hasOfferRequests === true;
+  }
+
+  /** Whether `call` may send `more_accepts` (docs/protocol.md#accept-batches). Other masters ignore that field. */
+  get hasAcceptBatches(): boolean {
+    return this.#stream?.hasAcceptBatches === true;
   }
 
   /** The last known leader. */
@@ -342,7 +349,7 @@ export class SchedulerClient {
    * OUTCOME_UNKNOWN if the connection broke during the call, and BAD_INPUT, NOT_ALLOWED or NOT_LEADER if the master
    * rejects it.
    */
-  call(call: scheduler.Call): Promise<void> {
+  call(call: ExtendedCall): Promise<void> {
     return this.#send({ ...call, framework_id: this.#framework.id });
   }
 
@@ -408,6 +415,7 @@ export class SchedulerClient {
     this.#stream = {
       headers: { ...mediaHeaders(this.#format), 'Mesos-Stream-Id': id },
       address,
+      hasAcceptBatches: headers[ACCEPT_BATCHES_HEADER] === '1',
       hasAcknowledgementBatches: headers[ACKNOWLEDGEMENT_BATCHES_HEADER] === '1',
       hasOfferRequests: headers[OFFER_REQUESTS_HEADER] === '1',
       hasTaskDigests: headers[TASK_DIGESTS_HEADER] === '1',

@@ -3,7 +3,7 @@
 import { parentPort } from 'node:worker_threads';
 import { assertPresent } from '../../base/assert.js';
 import { isRejection } from '../../base/rejection.js';
-import { ExtendedCall } from '../../wire/acknowledgement-batches.js';
+import { ExtendedCall } from '../../wire/call-batches.js';
 import * as agent from '../../wire/gen/agent.js';
 import * as executor from '../../wire/gen/executor.js';
 import * as internal from '../../wire/gen/internal.js';

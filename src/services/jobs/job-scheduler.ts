@@ -209,7 +209,9 @@ export class JobScheduler implements JobSchedulerHooks {
         this.#tracker.put(endTask(run, { state: 'TASK_DROPPED' }, host.now.unixMs), host);
       else {
         // A gang's KILL could overtake this ACCEPT, so TASK_GONE would not prove that the member never starts.
-        if (isGang(run) && !mayRestart(run)) this.#tracker.put({ ...run, isSeen: true }, host);
+        // In a batch, no member can fail and cause that KILL before the others have arrived.
+        if (isGang(run) && !mayRestart(run) && event.isBatch !== true)
+          this.#tracker.put({ ...run, isSeen: true }, host);
         this.#unconfirmed.add(run.id);
         // The ACCEPT may still be in flight, so use the longest delay.
         this.#round = FIRST_ROUND_AT_MAX_BACKOFF;

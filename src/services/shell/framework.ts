@@ -18,13 +18,14 @@ import { SchedulerClient, type SchedulerClientOptions } from '../../client/sched
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import { sameList } from '../../offers/resources/resource-value.js';
 import { FRAMEWORK_ID_DIGITS, FRAMEWORK_ID_PREFIX } from '../../wire/app-reservations.js';
+import { fitsAcceptBatch } from '../../wire/call-batches.js';
 import { RECLAIMS_LABEL } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { toOfferBudgetRequest } from '../../wire/offer-budget.js';
 import { encodeOfferRequestUpdate, parseOfferReport } from '../../wire/offer-requests.js';
 import { parseTaskDigest } from '../../wire/task-digests.js';
 import { SERVICES_FRAMEWORK_NAME } from '../../wire/validation/store-call.js';
-import type { ServicesEvent } from '../core/protocol/protocol.js';
+import type { AcceptEffect, ServicesEvent } from '../core/protocol/protocol.js';
 import type { ShellEffect } from './event-loop.js';
 import { fetchRoleWhitelist } from './role-whitelist.js';
 
@@ -331,13 +332,22 @@ export class FrameworkConnection {
   }
 
   async #accept(
-    { offerIds, operations, taskIds }: Extract<FrameworkEffect, { readonly kind: 'accept' }>,
+    { offerIds, operations, parts, taskIds }: AcceptEffect,
     client: SchedulerClient | undefined,
   ): Promise<void> {
+    // The counts of requests limit offers, so the remainder needs no filter.
+    const filters = this.#usesRequests ? { refuse_seconds: 0 } : undefined;
+    const batch = parts?.map((part) => ({
+      offer_ids: idsOf(part.offerIds),
+      operations: [...part.operations],
+      filters,
+    }));
     try {
       if (client === undefined) throw new MesoError('CONNECTION_LOST', 'not subscribed yet');
-      // The counts of requests limit offers, so the remainder needs no filter.
-      await client.accept(idsOf(offerIds), operations, this.#usesRequests ? { refuse_seconds: 0 } : undefined);
+      if (batch === undefined) await client.accept(idsOf(offerIds), operations, filters);
+      else if (client.hasAcceptBatches && fitsAcceptBatch(batch))
+        await client.call({ type: 'ACCEPT', accept: batch[0], more_accepts: batch.slice(1) });
+      else for (const part of parts ?? []) void this.#accept(part, client);
     } catch (error) {
       if (this.#options.signal.aborted) return;
       const outcome = error instanceof MesoError && error.code === 'OUTCOME_UNKNOWN' ? 'unknown' : 'refused';
@@ -346,7 +356,7 @@ export class FrameworkConnection {
       // Decline the offers in case they are still outstanding. If the master did apply the ACCEPT, it ignores the
       // DECLINE.
       this.perform({ type: 'now', kind: 'decline', offerIds, refuseSeconds: REFUSE_SECONDS });
-      this.#options.post({ kind: 'not-accepted', taskIds, outcome, reason });
+      this.#options.post({ kind: 'not-accepted', taskIds, outcome, reason, isBatch: batch !== undefined });
     }
   }
 

@@ -4,7 +4,7 @@
  */
 
 import { type Rejection, reject } from '../../base/rejection.js';
-import { type ExtendedCall, MAX_MORE_ACKNOWLEDGEMENTS } from '../acknowledgement-batches.js';
+import { type ExtendedCall, MAX_MORE_ACCEPTS, MAX_MORE_ACKNOWLEDGEMENTS } from '../call-batches.js';
 import type * as mesos from '../gen/mesos.js';
 import type * as scheduler from '../gen/scheduler.js';
 import {
@@ -69,6 +69,10 @@ function validateSubscribe(call: scheduler.Call, principal: string | undefined):
 
 function payloadError(call: ExtendedCall, frameworkId: mesos.FrameworkID): Rejection | undefined {
   switch (call.type) {
+    case 'ACCEPT':
+      return (call.more_accepts?.length ?? 0) > MAX_MORE_ACCEPTS
+        ? reject('invalid', `Expecting at most ${MAX_MORE_ACCEPTS} entries in 'more_accepts'`)
+        : undefined;
     case 'ACKNOWLEDGE':
       return (call.acknowledge && validateUuid(call.acknowledge.uuid, 'acknowledge.uuid')) ?? validateBatch(call);
     case 'ACKNOWLEDGE_OPERATION_STATUS':

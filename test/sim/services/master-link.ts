@@ -60,9 +60,12 @@ export class MasterLink {
     const { scheduler } = this;
     if (scheduler.isClosed && ['request-offers', 'revive', 'suppress'].includes(effect.kind)) this.#early.push(effect);
     else if (effect.kind === 'accept') {
-      const offer_ids = effect.offerIds.map((value) => ({ value }));
-      const accept = { offer_ids, operations: [...effect.operations], filters: { refuse_seconds: 0 } };
-      scheduler.call({ type: 'ACCEPT', accept });
+      const [accept, ...more_accepts] = (effect.parts ?? [effect]).map(({ offerIds, operations }) => ({
+        offer_ids: offerIds.map((value) => ({ value })),
+        operations: [...operations],
+        filters: { refuse_seconds: 0 },
+      }));
+      scheduler.call({ type: 'ACCEPT', accept, more_accepts });
     } else if (effect.kind === 'decline') {
       const offer_ids = effect.offerIds.map((value) => ({ value }));
       scheduler.call({ type: 'DECLINE', decline: { offer_ids, filters: { refuse_seconds: effect.refuseSeconds } } });

@@ -29,7 +29,7 @@ export interface ServicesSimulationOptions {
   readonly cluster?: FakeCluster;
   /** Whether the master sends task digests. By default every other connection has them, depending on the seed. */
   readonly hasDigests?: boolean;
-  /** Whether the master serves offer requests, which only a real master core does. */
+  /** Whether the master serves offer requests and ACCEPT batches, which only a real master core does. */
   readonly hasRequests?: boolean;
   /** Creates the job scheduler of each process. Undefined disables jobs. */
   readonly jobs?: () => JobSchedulerHooks;
@@ -206,8 +206,11 @@ export class ServicesSimulation {
     }
     for (const effect of effects) {
       if (effect.type === 'persist') continue;
-      this.#see(effect);
-      this.#carryOut(effect);
+      const parts = effect.kind === 'accept' && !this.#options.hasRequests ? effect.parts : undefined;
+      for (const part of parts ?? [effect]) {
+        this.#see(part);
+        this.#carryOut(part);
+      }
     }
   }
 

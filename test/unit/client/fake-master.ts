@@ -2,6 +2,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { DEFAULT_HTTP_LIMITS } from '../../../src/http/http-limits.js';
+import { ExtendedCall } from '../../../src/wire/call-batches.js';
 import { decodeProtobuf } from '../../../src/wire/codec.js';
 import * as extension from '../../../src/wire/gen/mesoctl-api.js';
 import * as scheduler from '../../../src/wire/gen/scheduler.js';
@@ -83,7 +84,7 @@ export class FakeMaster {
 function callOf(body: Buffer, { headers, url }: IncomingMessage): Record<string, unknown> {
   if (headers['content-type'] === 'application/x-protobuf')
     return {
-      ...(url === '/api/mesoctl/v1' ? decodeProtobuf(extension.Call, body) : decodeProtobuf(scheduler.Call, body)),
+      ...(url === '/api/mesoctl/v1' ? decodeProtobuf(extension.Call, body) : decodeProtobuf(ExtendedCall, body)),
     };
   return body.length === 0 ? {} : JSON.parse(body.toString('utf8'));
 }

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { SchedulerClient, type SchedulerClientOptions } from '../../../src/client/scheduler-client.js';
 import type { SchedulerEvent } from '../../../src/client/scheduler-events.js';
-import { ACKNOWLEDGEMENT_BATCHES_HEADER, type ExtendedCall } from '../../../src/wire/acknowledgement-batches.js';
+import { ACKNOWLEDGEMENT_BATCHES_HEADER, type ExtendedCall } from '../../../src/wire/call-batches.js';
 import { until } from '../http/fixture.js';
 import { FakeMaster, type Handler, openStream, schedulerRecord, subscribedRecord } from './fake-master.js';
 

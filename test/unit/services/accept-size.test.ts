@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import { batchByGang } from '../../../src/services/core/offers/launches.js';
+import type { PlacedTask } from '../../../src/services/placement/placement.js';
 import { buildFileVolumes } from '../../../src/services/spec/secrets/secret-volumes.js';
 import { ServicesSimulation } from '../../sim/services/services-simulation.js';
 import { simpleMatch } from '../../sim/services/simple-match.js';
@@ -47,4 +49,13 @@ it('counts files at their size in base64 when it fills an ACCEPT', () => {
   });
   world.advance(60_000);
   expect(counts).toEqual([11, 6]);
+});
+
+it('puts gangs into one call only if they share an offer', () => {
+  const tasks = 'a1 x1 b2 c4 x4 a3 b3 c5'
+    .split(' ')
+    .map(([demandId, offerId]) => ({ demandId, offerId }) as PlacedTask);
+  const batches = batchByGang(tasks, new Map(Object.entries({ a: 2, b: 2, c: 2 })));
+  const names = batches.map((batch) => batch.map(({ demandId, offerId }) => demandId + offerId).join(' '));
+  expect(names).toEqual(['a1 x1 a3 b3 b2', 'c4 x4 c5']);
 });

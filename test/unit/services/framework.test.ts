@@ -4,8 +4,9 @@ import type { ServerResponse } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { deferred } from '../../../src/base/system/deferred.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
-import type { ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
+import type { AcceptEffect, ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
 import { FrameworkConnection } from '../../../src/services/shell/framework.js';
+import { ACCEPT_BATCHES_HEADER } from '../../../src/wire/call-batches.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as scheduler from '../../../src/wire/gen/scheduler.js';
 import {
@@ -99,6 +100,31 @@ test('declines the offers of a refused ACCEPT, and repeats a DECLINE that fails'
   await until('the second DECLINE', () => declines().length === 2);
   expect(declines()[1]).toMatchObject({ offer_ids: [{ value: 'o1' }] });
   expect(events.at(-1)).toMatchObject({ kind: 'not-accepted', taskIds: ['t1'], outcome: 'refused' });
+});
+
+test.for([
+  { name: 'in one call', header: '1', bytes: 1, calls: [['a', 'b']] },
+  { name: 'by agent to an earlier master', header: '', bytes: 1, calls: [['a'], ['b']] },
+  { name: 'by agent if one call cannot hold it', header: '1', bytes: 8 * 2 ** 20, calls: [['a'], ['b']] },
+])('sends a gang $name', async ({ bytes, calls, header }) => {
+  const { events, framework, master } = await subscribe({
+    headers: { [ACCEPT_BATCHES_HEADER]: header },
+    statuses: [503],
+  });
+  const operations = [{ id: { value: 'x'.repeat(bytes) } }];
+  const acceptOf = (...ids: string[]): AcceptEffect => ({
+    type: 'afterPersist',
+    kind: 'accept',
+    offerIds: ids,
+    operations,
+    taskIds: ids,
+  });
+  framework.perform({ ...acceptOf('a', 'b'), parts: [acceptOf('a'), acceptOf('b')] });
+  const sent = () =>
+    master.seen.flatMap(({ call }) => (call.accept ? [[call.accept, call.more_accepts ?? []].flat()] : []));
+  await until('the calls and the refusal', () => sent().length === calls.length && events.length > 1);
+  expect(sent()).toMatchObject(calls.map((ids) => ids.map((value) => ({ offer_ids: [{ value }] }))));
+  expect(events[1]).toMatchObject({ kind: 'not-accepted', taskIds: calls[0], isBatch: calls.length === 1 });
 });
 
 test('revives a role only after the master has stored a change of roles, which would otherwise undo it', async () => {

@@ -7,7 +7,7 @@
 import type { Rejection } from '../../../base/rejection.js';
 import type { Caller } from '../../../security/caller.js';
 import type { Teams } from '../../../security/rules/teams.js';
-import type { ExtendedCall } from '../../../wire/acknowledgement-batches.js';
+import type { ExtendedCall } from '../../../wire/call-batches.js';
 import type * as maintenance from '../../../wire/gen/maintenance.js';
 import type * as master from '../../../wire/gen/master.js';
 import type * as extension from '../../../wire/gen/mesoctl-api.js';

@@ -178,7 +178,7 @@ export class ClaimManager implements ClaimHandler {
     }
     claim.preempt = true;
     claim.steersTo &&= '';
-    // The release travels on another connection. It must not overtake the ACCEPTs, or a rescind could split the gang.
+    // The release travels on another connection. It must not overtake the ACCEPT, or a rescind could fail the launch.
     if (traits.gangId !== undefined) this.#notBefore = now.monotonicMs + REVIEW_MS;
   }
 

@@ -1,10 +1,12 @@
 /** Turns the placements of a pass into records and the operations of an ACCEPT. */
 
+import { groupBy } from '../../../base/group-by.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { appIdFromInstanceId, parseTaskId } from '../../api/records/instance-id.js';
 import { taskIdOf } from '../../api/records/instances.js';
 import type { PlacedTask } from '../../placement/placement.js';
 import { markInstancePlaced } from '../instances/instances.js';
+import type { AcceptEffect } from '../protocol/protocol.js';
 import type { ServicesContext } from '../step/context.js';
 import { listAwaitedHomes } from '../volumes/host-paths.js';
 import { recordReservation, recordSharedWrites } from '../volumes/reservations.js';
@@ -38,11 +40,42 @@ export function recordPlacements(context: ServicesContext, tasks: readonly Place
   if (ofJobs.length > 0) options.jobs?.placed(ofJobs, context.jobsHost);
 }
 
+/** Divides tasks into the smallest batches that split neither an offer nor one of `gangs`, whose keys are demand ids. */
+export function batchByGang(
+  tasks: readonly PlacedTask[],
+  gangs: ReadonlyMap<string, unknown>,
+): readonly PlacedTask[][] {
+  const byOffer = groupBy(tasks, ({ offerId }) => offerId);
+  const unvisited = groupBy(tasks, ({ demandId }) => demandId);
+  const take = (from: Map<string, PlacedTask[]>, key: string) => {
+    const taken = from.get(key) ?? [];
+    from.delete(key);
+    return taken;
+  };
+  return Array.from(byOffer.keys(), (firstId) => {
+    const batch = take(byOffer, firstId);
+    // The loop also visits the tasks that it appends.
+    for (const { demandId } of batch)
+      if (gangs.has(demandId))
+        for (const { offerId } of take(unvisited, demandId)) batch.push(...take(byOffer, offerId));
+    return batch;
+  });
+}
+
+/** Builds the call that launches `tasks`. `offerIdsOf` returns the ids of the offers that were merged into one. */
+export function buildAccept(tasks: readonly PlacedTask[], offerIdsOf: (id: string) => readonly string[]): AcceptEffect {
+  const byOffer = groupBy(tasks, ({ offerId }) => offerId);
+  const offerIds = [...byOffer.keys()].flatMap(offerIdsOf);
+  const taskIds = tasks.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
+  const parts = byOffer.size > 1 ? Array.from(byOffer.values(), (own) => buildAccept(own, offerIdsOf)) : undefined;
+  return { type: 'afterPersist', kind: 'accept', offerIds, operations: launchesOf(tasks), taskIds, parts };
+}
+
 /**
  * Builds the operations of an ACCEPT: volume operations first, then one LAUNCH for all app and job tasks, and one
  * LAUNCH_GROUP per pod instance.
  */
-export function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
+function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
   const task_infos = tasks.flatMap(({ group, task }) => (group === undefined ? [task] : []));
   const groups = tasks.flatMap(({ group }) => group ?? []);
   return [

@@ -18,7 +18,7 @@ import type { OfferHandler, ServicesContext, VolumeSearch } from '../step/contex
 import { limitHomeWait } from '../volumes/host-paths.js';
 import { ClaimManager } from './claim-manager.js';
 import { buildAppOfferDemand, buildAppPlacementDemands, listLaunchableConfigIds } from './demand.js';
-import { launchesOf, recordPlacements, selectLaunchable } from './launches.js';
+import { batchByGang, buildAccept, recordPlacements, selectLaunchable } from './launches.js';
 import { type MergedOffers, mergeOffers, roleOf } from './merge-offers.js';
 import { MAX_OFFERS, OfferRequester } from './offer-requester.js';
 import { PlanManager } from './plan-manager.js';
@@ -425,7 +425,7 @@ export class OfferManager implements OfferHandler {
     const byDemand = groupBy(tasks, ({ demandId }) => demandId);
     const whole = tasks.filter(({ demandId }) => (byDemand.get(demandId)?.length ?? 0) >= (sizes.get(demandId) ?? 0));
     if (whole.length < tasks.length) this.reconsiderOffers();
-    this.#accept(context, whole);
+    for (const batch of batchByGang(whole, sizes)) this.#accept(context, batch);
   }
 
   #launchable(context: ServicesContext, offerId: string, placed: readonly PlacedTask[]): readonly PlacedTask[] {
@@ -466,14 +466,11 @@ export class OfferManager implements OfferHandler {
   }
 
   #accept(context: ServicesContext, tasks: readonly PlacedTask[]): void {
+    if (tasks.length === 0) return;
     recordPlacements(context, tasks);
-    for (const [offerId, own] of groupBy(tasks, (task) => task.offerId)) {
-      const offerIds = this.#partsOf(offerId);
-      for (const id of offerIds) this.#held.delete(id);
-      const taskIds = own.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
-      const operations = launchesOf(own);
-      context.outbox.push({ type: 'afterPersist', kind: 'accept', offerIds, operations, taskIds });
-    }
+    const accept = buildAccept(tasks, (id) => this.#partsOf(id));
+    for (const id of accept.offerIds) this.#held.delete(id);
+    context.outbox.push(accept);
   }
 
   /**

@@ -132,6 +132,8 @@ export type ServicesEvent =
   /** An ACCEPT was not applied (`refused`), or its outcome is unknown. */
   | {
       readonly kind: 'not-accepted';
+      /** True if the call had all members of its gangs. */
+      readonly isBatch?: boolean | undefined;
       readonly taskIds: readonly string[];
       readonly outcome: 'refused' | 'unknown';
       readonly reason: string;
@@ -339,13 +341,7 @@ export type AppChangeResult =
 export type ServicesEffect =
   | { readonly type: 'persist'; readonly kind: 'put'; readonly record: StoredRecord }
   | { readonly type: 'persist'; readonly kind: 'remove'; readonly name: StoredRecordId }
-  | {
-      readonly type: 'afterPersist';
-      readonly kind: 'accept';
-      readonly offerIds: readonly string[];
-      readonly operations: readonly mesos.Offer_Operation[];
-      readonly taskIds: readonly string[];
-    }
+  | AcceptEffect
   | {
       readonly type: 'afterPersist';
       readonly kind: 'kill';
@@ -488,4 +484,14 @@ export interface WorkloadChange {
   readonly text: string;
   readonly author?: string | undefined;
   readonly isScaling?: boolean;
+}
+
+export interface AcceptEffect {
+  readonly type: 'afterPersist';
+  readonly kind: 'accept';
+  readonly offerIds: readonly string[];
+  readonly operations: readonly mesos.Offer_Operation[];
+  readonly taskIds: readonly string[];
+  /** For gangs, the same launches divided by agent. The master should get all or none of them. */
+  readonly parts?: readonly AcceptEffect[] | undefined;
 }

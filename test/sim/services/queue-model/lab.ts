@@ -3,6 +3,7 @@ import { assertPresent } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';
 import { Timers } from '../../../../src/base/timers.js';
 import type { MasterToAgentMessage } from '../../../../src/daemon/master/core/protocol.js';
+import type { AcceptEffect } from '../../../../src/services/core/protocol/protocol.js';
 import { ServicesCore } from '../../../../src/services/core/services-core.js';
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
 import { measureOffers } from '../../../../src/services/placement/capacity.js';
@@ -75,6 +76,8 @@ export class Lab {
   readonly tasks = new Map<string, Task>();
   readonly world: ServicesSimulation;
   readonly harness: Harness;
+  /** Lets a test inject a fault around an ACCEPT, or lose it by not calling `send`. */
+  onAccept = (_accept: AcceptEffect, send: () => void): void => send();
   readonly #link: MasterLink;
   readonly #timers = new Timers<() => void>();
   readonly #jobs = new Map<string, Job>();
@@ -111,6 +114,7 @@ export class Lab {
       jobs: () => new product.JobScheduler({ random: seededRandom(1), nextDue }),
       onEffect: (effect) => {
         if (effect.kind === 'roles') this.#link.setRoles(effect.roles);
+        else if (effect.kind === 'accept') this.onAccept(effect, () => this.#link.perform(effect));
         else this.#link.perform(effect);
       },
     });
@@ -154,6 +158,13 @@ export class Lab {
   takeOver(): void {
     this.#link.scheduler.disconnect();
     this.world.restart();
+    this.#connect();
+  }
+
+  reconnect(): void {
+    this.#link.scheduler.disconnect();
+    this.world.post({ kind: 'disconnected' });
+    this.world.connect();
     this.#connect();
   }
 

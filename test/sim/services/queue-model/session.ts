@@ -29,6 +29,7 @@ export type Invariant =
   | 'eventual start'
   | 'limits'
   | 'exactly once'
+  | 'whole gang'
   | 'estimate'
   | 'useful preemption';
 
@@ -175,6 +176,11 @@ export class Session {
       this.#fail('exactly once', `${nameOf(task)} starts once too often`);
     this.#checkDeadlines(run);
     this.#checkLimits(task);
+    if (job.nodes !== undefined && unit.live === 1)
+      this.lab.after(0, () => {
+        if (unit.live + unit.fates.length < (job.nodes ?? 0))
+          this.#fail('whole gang', `${job.id} starts only ${unit.live} of its members`);
+      });
     this.counts.tasks++;
     this.counts.usefulPreemptions += this.#dropVictimsOf(job);
     if (run.estimate !== undefined) this.counts.keptEstimates++;

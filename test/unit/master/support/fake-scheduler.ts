@@ -7,6 +7,7 @@ import type {
   RequestId,
 } from '../../../../src/daemon/master/core/protocol.js';
 import { ANONYMOUS_CALLER, type Caller } from '../../../../src/security/caller.js';
+import type { ExtendedCall } from '../../../../src/wire/call-batches.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import type * as scheduler from '../../../../src/wire/gen/scheduler.js';
 import { cpusMem, type Harness } from './harness.js';
@@ -81,7 +82,7 @@ export class FakeScheduler {
   }
 
   /** Sends a call and returns its request ID for `Harness.outcome`. */
-  post(call: Omit<scheduler.Call, 'framework_id'>, headers: { streamId?: string | undefined } = this): RequestId {
+  post(call: Omit<ExtendedCall, 'framework_id'>, headers: { streamId?: string | undefined } = this): RequestId {
     const requestId = this.#harness.newId();
     this.#harness.send({
       kind: 'scheduler-call',
@@ -93,7 +94,7 @@ export class FakeScheduler {
     return requestId;
   }
 
-  call(call: Omit<scheduler.Call, 'framework_id'>): HttpOutcome | undefined {
+  call(call: Omit<ExtendedCall, 'framework_id'>): HttpOutcome | undefined {
     return this.#harness.outcome(this.post(call));
   }
 

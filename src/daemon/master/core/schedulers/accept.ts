@@ -18,13 +18,28 @@ import { lostUnlessPartitionAware } from '../tasks/status.js';
 import { resolveSchedulerCaller } from '../validation/authorization.js';
 import { TaskNormalizer } from '../validation/normalization.js';
 import { type AcceptCallContext, flushLaunchAccounting } from './accept-scope.js';
-import { tasksLaunchedBy } from './call-summary.js';
+import { mergeAccepts, tasksLaunchedBy } from './call-summary.js';
 import { applyResourceOperation } from './convert.js';
 import { launchTasks, refuseLaunch } from './launch.js';
 import { launchGroup } from './launch-group.js';
 import { refuseOperation } from './operation-feedback.js';
 
-export function handleAccept(
+/** Applies the entries of a call in one step, or none of them if any has invalid offers. */
+export function handleAccepts(
+  context: Context,
+  framework: FrameworkRecord,
+  accepts: readonly scheduler.Call_Accept[],
+  caller: Caller,
+): void {
+  const seen = new Set<string>();
+  const resolve = ({ offer_ids = [] }: scheduler.Call_Accept) => resolveOffers(context, framework, offer_ids, seen);
+  const invalid = accepts.length === 1 ? undefined : accepts.map(resolve).find(isRejection);
+  if (invalid !== undefined) refuse(context, framework, mergeAccepts(accepts), invalid);
+  // Each entry looks up its offers again, because an earlier DESTROY can rescind those with a shared volume.
+  else for (const accept of accepts) handleAccept(context, framework, accept, caller);
+}
+
+function handleAccept(
   context: Context,
   framework: FrameworkRecord,
   accept: scheduler.Call_Accept,
@@ -68,9 +83,9 @@ function resolveOffers(
   context: Context,
   framework: FrameworkRecord,
   offerIds: readonly mesos.OfferID[],
+  seen = new Set<string>(),
 ): readonly [OfferRecord, ...OfferRecord[]] | Rejection {
   const offers: OfferRecord[] = [];
-  const seen = new Set<string>();
   for (const { value } of offerIds) {
     if (seen.has(value)) return reject('invalid', `duplicate offer ${value}`);
     seen.add(value);

@@ -1,4 +1,6 @@
 /** Summarizes a scheduler call as a few ids for the call log. */
+
+import type { ExtendedCall } from '../../../../wire/call-batches.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { type CallSummary, summarizeCallSubjects } from '../model/call-log.js';
@@ -12,12 +14,20 @@ const taskOf = ({ task_id }: { readonly task_id: Id }) => task_id.value;
 const operationOf = ({ operation_id }: { readonly operation_id: Id }) => operation_id.value;
 
 /** Summarizes `call`, which has passed validation (wire/validation). */
-export function summarizeCall(call: scheduler.Call): CallSummary {
+export function summarizeCall(call: ExtendedCall): CallSummary {
   const { type = 'UNKNOWN' } = call;
-  if (type === 'ACCEPT') return summarizeAccept(call.accept ?? {});
+  if (type === 'ACCEPT') return summarizeAccept(mergeAccepts([call.accept ?? {}, ...(call.more_accepts ?? [])]));
   const answered = call.decline ?? call.accept_inverse_offers ?? call.decline_inverse_offers;
   const about = namedBy(call);
   return { type, named: about, parts: about[0]?.total ?? 0, refuseSeconds: answered?.filters?.refuse_seconds };
+}
+
+/** Returns the offers and operations of a whole batch, with the filters of its first entry. */
+export function mergeAccepts(accepts: readonly scheduler.Call_Accept[]): scheduler.Call_Accept {
+  const [first = {}] = accepts;
+  if (accepts.length === 1) return first;
+  const offer_ids = accepts.flatMap((accept) => accept.offer_ids ?? []);
+  return { offer_ids, operations: accepts.flatMap(({ operations = [] }) => operations), filters: first.filters };
 }
 
 function summarizeAccept({ offer_ids, operations = [], filters }: scheduler.Call_Accept): CallSummary {

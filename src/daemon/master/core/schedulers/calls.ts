@@ -5,6 +5,7 @@
  */
 import { isRejection, type Rejection, type RejectionCode, reject } from '../../../../base/rejection.js';
 import type { Caller } from '../../../../security/caller.js';
+import type { ExtendedCall } from '../../../../wire/call-batches.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { removeFramework } from '../frameworks/removal.js';
 import { CALL_METRIC_NAMES } from '../metrics/framework-counts.js';
@@ -12,7 +13,7 @@ import type { FrameworkRecord } from '../model/framework.js';
 import type { MasterEvent } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import { validateFrameworkPrincipal } from '../validation/authorization.js';
-import { handleAccept } from './accept.js';
+import { handleAccepts } from './accept.js';
 import { summarizeCall } from './call-summary.js';
 import {
   checkRequest,
@@ -122,12 +123,14 @@ function given<T>(message: T | undefined, handle: (message: T) => void): Handler
  * Returns the call's handler. Validation has ensured that the field for the call's type is set, so 'incomplete' is only
  * a safety net.
  */
-function handlerOf(context: Context, framework: FrameworkRecord, caller: Caller, call: scheduler.Call): Handler {
+function handlerOf(context: Context, framework: FrameworkRecord, caller: Caller, call: ExtendedCall): Handler {
   switch (call.type) {
     case 'TEARDOWN':
       return () => teardown(context, framework);
     case 'ACCEPT':
-      return given(call.accept, (accept) => handleAccept(context, framework, accept, caller));
+      return given(call.accept, (accept) =>
+        handleAccepts(context, framework, [accept, ...(call.more_accepts ?? [])], caller),
+      );
     case 'DECLINE':
       return given(call.decline, (decline) => handleDecline(context, framework, decline));
     case 'REVIVE':

@@ -7,7 +7,7 @@ import { isRejection, type Rejection, reject } from '../../../../base/rejection.
 import { randomUuid } from '../../../../base/system/random.js';
 import type { Exchange } from '../../../../http/exchange.js';
 import type { FastPathRule } from '../../../../http/fast-path/simple-head.js';
-import { ACKNOWLEDGEMENT_BATCHES_HEADER, ExtendedCall } from '../../../../wire/acknowledgement-batches.js';
+import { ACCEPT_BATCHES_HEADER, ACKNOWLEDGEMENT_BATCHES_HEADER, ExtendedCall } from '../../../../wire/call-batches.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { type MessageFormat, negotiateFormat } from '../../../../wire/media-type.js';
 import { OFFER_REQUESTS_HEADER } from '../../../../wire/offer-requests.js';
@@ -94,6 +94,7 @@ function postToCore(
     const wantsBatches = exchange.header(ACKNOWLEDGEMENT_BATCHES_HEADER) === '1';
     const headers = {
       'Mesos-Stream-Id': streamId,
+      [ACCEPT_BATCHES_HEADER]: '1',
       [OFFER_REQUESTS_HEADER]: '1',
       ...(wantsDigests && { [TASK_DIGESTS_HEADER]: '1' }),
       ...(wantsBatches && { [ACKNOWLEDGEMENT_BATCHES_HEADER]: '1' }),

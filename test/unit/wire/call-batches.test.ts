@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ExtendedCall } from '../../../src/wire/acknowledgement-batches.js';
+import { ExtendedCall, fitsAcceptBatch } from '../../../src/wire/call-batches.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../src/wire/codec.js';
 import { Call } from '../../../src/wire/gen/scheduler.js';
 import { validateSchedulerCall } from '../../../src/wire/validation/scheduler-call.js';
@@ -21,4 +21,13 @@ it('rejects a batch that is too long or has a malformed UUID', () => {
   expect(validateSchedulerCall(batchOf(100))).toBeUndefined();
   expect(validateSchedulerCall(batchOf(101))?.message).toContain('at most 100');
   expect(validateSchedulerCall(batchOf(1, new Uint8Array(4)))?.message).toContain("'more_acknowledgements.uuid'");
+});
+
+it.for([
+  [2_000, true],
+  [2_001, false],
+] as const)('agrees with the sender on whether %i more accepts fit', ([length, fits]) => {
+  const more_accepts = Array.from({ length }, () => ({}));
+  const error = validateSchedulerCall({ type: 'ACCEPT', framework_id: { value: 'f' }, accept: {}, more_accepts });
+  expect([error === undefined, fitsAcceptBatch([{}, ...more_accepts])]).toEqual([fits, fits]);
 });
