@@ -50,7 +50,7 @@ const folderLayers = {
     'maintenance migrate notify offer quota security simulate single-executable store team top upgrade',
   ].join(' '),
   daemon: 'config metrics lifecycle libprocess link http auth master agent emulator dev',
-  services: 'spec api placement plan compat core jobs store auth shell dns http .',
+  services: 'spec api placement diagnosis plan compat core jobs store auth shell dns http .',
   'services/spec': '. schedule secrets images schemas network rules apps jobs native files',
   'services/placement': '. backfill task matching',
   'services/core':
@@ -106,7 +106,7 @@ module.exports = {
       name: 'core-is-pure',
       severity: 'error',
       from: {
-        path: '^src/(offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|plan|jobs|spec|api/(records|messages)))/',
+        path: '^src/(offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|diagnosis|plan|jobs|spec|api/(records|messages)))/',
       },
       to: { dependencyTypes: ['core'] },
     },
@@ -114,7 +114,7 @@ module.exports = {
       name: 'core-knows-no-system',
       severity: 'error',
       from: {
-        path: '^src/(wire|offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|plan|jobs|spec|api/(records|messages)))/',
+        path: '^src/(wire|offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|diagnosis|plan|jobs|spec|api/(records|messages)))/',
       },
       to: { path: '^src/(base/system|net/(?!address))' },
     },

@@ -9,10 +9,10 @@ import { parseTaskId } from '../api/records/instance-id.js';
 import type { EndedTask, FailureStreak } from '../api/records/instances.js';
 import { findDecidingRun } from '../api/records/jobs.js';
 import type { AppReport, InstanceReport, JobReport, RunReport } from '../api/reports.js';
-import { isLiveInstance } from '../plan/app-obstacle.js';
-import { rolloutFailureOf } from '../plan/app-verdict.js';
-import { DEFAULT_STABILITY_PERIOD_MS, extendStreak, isInCrashLoop } from '../plan/failure-streak.js';
-import { verdictOf } from '../plan/verdict.js';
+import { isLiveInstance } from '../diagnosis/app-obstacle.js';
+import { rolloutFailureOf } from '../diagnosis/app-verdict.js';
+import { DEFAULT_STABILITY_PERIOD_MS, extendStreak, isInCrashLoop } from '../diagnosis/failure-streak.js';
+import { verdictOf } from '../diagnosis/verdict.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 
 type EarlierAppReport = Omit<AppReport, 'verdict'>;

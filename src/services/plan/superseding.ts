@@ -1,8 +1,8 @@
 /** Decides whether a corrected document may replace an app's deployment without `force`. Pure. */
 import type { VerdictCode } from '../api/verdict.js';
-import type { AppFacts } from './app-obstacle.js';
-import { currentStreakOf } from './failure-streak.js';
-import { verdictOf } from './verdict.js';
+import type { AppFacts } from '../diagnosis/app-obstacle.js';
+import { currentStreakOf } from '../diagnosis/failure-streak.js';
+import { verdictOf } from '../diagnosis/verdict.js';
 
 /** Verdict codes of a pending deployment that is blocked, and will not finish just by waiting. */
 const OBSTACLES: ReadonlySet<VerdictCode> = new Set<VerdictCode>([

@@ -45,8 +45,8 @@ import type {
   ServicesEffect,
 } from '../../../src/services/core/protocol/protocol.js';
 import { appStatusOf } from '../../../src/services/core/read/problems.js';
+import { verdictOf } from '../../../src/services/diagnosis/verdict.js';
 import { buildAppReport } from '../../../src/services/http/extension/apps.js';
-import { verdictOf } from '../../../src/services/plan/verdict.js';
 import type { AppSpec, RolloutSpec } from '../../../src/services/spec/app-spec.js';
 import { toRollbackSpec } from '../../../src/services/spec/apps/rollback-spec.js';
 import type { Constraint } from '../../../src/services/spec/common-spec.js';

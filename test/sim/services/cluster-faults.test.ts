@@ -1,7 +1,7 @@
 /** Faults of the cluster are not charged to the user, and a user's mistakes are not charged to an agent. */
 import { describe, expect, it } from 'vitest';
 import { listAgentProblems } from '../../../src/services/core/read/problems.js';
-import { judgeRun } from '../../../src/services/plan/run-verdict.js';
+import { judgeRun } from '../../../src/services/diagnosis/run-verdict.js';
 import { failureCauseLabel } from '../../../src/wire/failure-cause.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { MasterSimulation } from './master-simulation.js';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { describeJob } from '../../../src/cli/job/show-job.js';
-import { verdictOf } from '../../../src/services/plan/verdict.js';
+import { verdictOf } from '../../../src/services/diagnosis/verdict.js';
 import { jobSpec, schedule } from '../../sim/services/job-simulation.js';
 import { VERSION } from './fixtures.js';
 

@@ -4,7 +4,7 @@ import { formatAppSpecDiff } from '../../../src/services/api/messages/describe-c
 import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { withAppVerdict } from '../../../src/services/compat/add-verdicts.js';
-import { adviseOnReservation } from '../../../src/services/plan/app-advice.js';
+import { adviseOnReservation } from '../../../src/services/diagnosis/app-advice.js';
 import { describeObject } from '../../../src/services/plan/describe-plan.js';
 import { compareApp } from '../../../src/services/plan/plan-app.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';

@@ -2,7 +2,7 @@
 
 import { findLastHealthyVersion, withVersionNumbers } from '../../api/records/app-versions.js';
 import type { App, ChangeFailure } from '../../api/records/apps.js';
-import { isInCrashLoop } from '../../plan/failure-streak.js';
+import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
 import { recordNewVersion } from '../events/record-events.js';
 import { storeBackendAddresses } from '../instances/instances.js';
 import type { AppEntry } from '../state/app-entry.js';

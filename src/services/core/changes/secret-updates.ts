@@ -5,7 +5,7 @@
 
 import { describeSecretChanges } from '../../api/messages/secret-messages.js';
 import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
-import { LOOP_FAILURES } from '../../plan/failure-streak.js';
+import { LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import { storeApp } from '../apps/history.js';
 import { publishEvent } from '../events/publish.js';

@@ -3,8 +3,8 @@
 import { canUpdateWithoutRestart } from '../../api/messages/describe-change.js';
 import { isRunFinished } from '../../api/records/jobs.js';
 import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
+import { verdictOf } from '../../diagnosis/verdict.js';
 import { nameOf } from '../../plan/planner.js';
-import { verdictOf } from '../../plan/verdict.js';
 import { needsNewTasks } from '../../spec/configuration.js';
 import type { NeedCondition, ServiceSpec } from '../../spec/project-spec.js';
 import { needsOf, prerequisitesOf, runsMigrations, targetOf } from '../model/releases.js';

@@ -7,8 +7,8 @@
 import { formatDuration } from '../../../base/text/duration.js';
 import type { TimerHandle } from '../../../base/timers.js';
 import { isReleaseActive, type Release, type ReleaseFailure } from '../../api/records/projects.js';
+import { findAwaitedVerdict } from '../../diagnosis/release-verdict.js';
 import { nameOf } from '../../plan/planner.js';
-import { findAwaitedVerdict } from '../../plan/release-verdict.js';
 import { isResidentApp, isSingleInstance } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { markConfigurationHealthy } from '../apps/history.js';

@@ -3,10 +3,10 @@
 import type { FailureStreak } from '../../api/records/instances.js';
 import type { Release, ReleaseFailure } from '../../api/records/projects.js';
 import type { Verdict } from '../../api/verdict.js';
-import { findLongestStreak } from '../../plan/app-verdict.js';
+import { findLongestStreak } from '../../diagnosis/app-verdict.js';
+import { verdictOf } from '../../diagnosis/verdict.js';
 import { nameOf } from '../../plan/planner.js';
 import { isFailing } from '../../plan/superseding.js';
-import { verdictOf } from '../../plan/verdict.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';

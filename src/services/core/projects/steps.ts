@@ -3,7 +3,7 @@
 import { simplifyFailureMessage } from '../../api/messages/plain-cause.js';
 import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
 import type { Reservation } from '../../api/records/reservations.js';
-import { LOOP_FAILURES } from '../../plan/failure-streak.js';
+import { LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
 import { nameOf } from '../../plan/planner.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServiceSpec } from '../../spec/project-spec.js';

@@ -2,8 +2,8 @@
 
 import { type App, isRolloutActive } from '../../api/records/apps.js';
 import { type Instance, isCompleted } from '../../api/records/instances.js';
-import { type AppFacts, isLiveInstance } from '../../plan/app-obstacle.js';
-import { isInCrashLoop } from '../../plan/failure-streak.js';
+import { type AppFacts, isLiveInstance } from '../../diagnosis/app-obstacle.js';
+import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent-agents.js';
 import { findHeldInstance } from '../decisions/restart-blockers.js';

@@ -2,8 +2,8 @@
 
 import type { App } from '../../api/records/apps.js';
 import type { Instance } from '../../api/records/instances.js';
-import { RECENT_FAILURE_MS } from '../../plan/app-obstacle.js';
-import { currentStreakOf } from '../../plan/failure-streak.js';
+import { RECENT_FAILURE_MS } from '../../diagnosis/app-obstacle.js';
+import { currentStreakOf } from '../../diagnosis/failure-streak.js';
 import { isAgentDisconnected } from '../decisions/absent-agents.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
 

@@ -3,7 +3,7 @@
 import { findDecidingRun, type Job, type Run } from '../../api/records/jobs.js';
 import type { WaitReason } from '../../api/records/queues.js';
 import { runIdFromTaskId } from '../../api/records/run-id.js';
-import type { JobFacts, RunFacts } from '../../plan/run-verdict.js';
+import type { JobFacts, RunFacts } from '../../diagnosis/run-verdict.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 
 export const HIDDEN_WORK = 'work that you may not see';

@@ -17,9 +17,9 @@ import { type AppState, SEVERITIES, type ServiceProblem } from '../../api/record
 import type { Project } from '../../api/records/projects.js';
 import { dataHoldOf } from '../../api/records/reservations.js';
 import type { Verdict } from '../../api/verdict.js';
-import { type AppFacts, findObstacle, isLiveInstance, RECENT_FAILURE_MS } from '../../plan/app-obstacle.js';
-import { isInCrashLoop } from '../../plan/failure-streak.js';
-import { verdictOf } from '../../plan/verdict.js';
+import { type AppFacts, findObstacle, isLiveInstance, RECENT_FAILURE_MS } from '../../diagnosis/app-obstacle.js';
+import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
+import { verdictOf } from '../../diagnosis/verdict.js';
 import { dataHostPathsOf } from '../../spec/app-traits.js';
 import { serviceNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';

@@ -3,9 +3,9 @@
 import type { ProjectSummary, ReleaseResource } from '../../api/projects.js';
 import { isReleaseActive, type Project, type Release, type ReleaseStep } from '../../api/records/projects.js';
 import type { Verdict } from '../../api/verdict.js';
+import type { ReleaseFacts } from '../../diagnosis/release-verdict.js';
+import { verdictOf } from '../../diagnosis/verdict.js';
 import { nameOf } from '../../plan/planner.js';
-import type { ReleaseFacts } from '../../plan/release-verdict.js';
-import { verdictOf } from '../../plan/verdict.js';
 import { formatRoute } from '../../spec/network/routes.js';
 import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { findService, imagesOfService, needsOf, rollbackTargetOf, runsMigrations } from '../model/releases.js';

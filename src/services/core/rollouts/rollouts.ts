@@ -10,7 +10,7 @@ import { formatFailedCheckCause } from '../../api/messages/failed-check.js';
 import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { App, ChangeFailure, Rollout, RolloutState } from '../../api/records/apps.js';
 import { type Instance, taskIdOf } from '../../api/records/instances.js';
-import { LOOP_FAILURES } from '../../plan/failure-streak.js';
+import { LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
 import { toRollbackSpec } from '../../spec/apps/rollback-spec.js';

@@ -5,7 +5,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { uuidOf } from '../../api/records/instance-id.js';
 import type { ReleasePlan } from '../../api/records/projects.js';
 import type { Reservation } from '../../api/records/reservations.js';
-import { listMoveCommands } from '../../plan/app-advice.js';
+import { listMoveCommands } from '../../diagnosis/app-advice.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasDockerSemantics, hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import type { RunSpec } from '../../spec/job-spec.js';

@@ -4,8 +4,8 @@
  */
 
 import type { ReleasePlan } from '../../api/records/projects.js';
-import type { Obstacle } from '../../plan/app-obstacle.js';
-import { findCreationObstacle, findLostVolume } from '../../plan/shared-volume-obstacle.js';
+import type { Obstacle } from '../../diagnosis/app-obstacle.js';
+import { findCreationObstacle, findLostVolume } from '../../diagnosis/shared-volume-obstacle.js';
 import type { ProjectSpec } from '../../spec/project-spec.js';
 import type { AppChangeResult } from '../protocol/protocol.js';
 import type { ServicesState } from '../state/services-state.js';

@@ -7,7 +7,7 @@ import { appFactsOf } from '../../core/read/app-facts.js';
 import { jobFactsOf, runFactsOf } from '../../core/read/job-facts.js';
 import { projectSummaryOf, releaseResourceOf } from '../../core/read/project-reports.js';
 import { findProject, listProjects } from '../../core/state/projects.js';
-import { verdictOf } from '../../plan/verdict.js';
+import { verdictOf } from '../../diagnosis/verdict.js';
 import type { ActiveScheduler } from '../../shell/services.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { buildAppReport } from '../extension/apps.js';

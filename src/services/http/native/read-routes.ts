@@ -8,6 +8,7 @@ import type { Verdict } from '../../api/verdict.js';
 import { ownerOfRelease } from '../../auth/permissions.js';
 import { projectSummaryOf, releaseResourceOf } from '../../core/read/project-reports.js';
 import { listProjects } from '../../core/state/projects.js';
+import { verdictOf } from '../../diagnosis/verdict.js';
 import {
   MAX_RUNS_IN_JOB,
   toAppResource,
@@ -18,7 +19,6 @@ import {
   toRunSummary,
   toVolumeResource,
 } from '../../plan/to-resource.js';
-import { verdictOf } from '../../plan/verdict.js';
 import { absoluteId, jobIdOfName } from '../../spec/app-id.js';
 import { toProjectDocument } from '../../spec/native/print-project.js';
 import type { ApiRequest } from '../api-request.js';

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import type { ServicesChange } from '../../../../src/services/core/protocol/protocol.js';
 import { appFactsOf } from '../../../../src/services/core/read/app-facts.js';
-import { findObstacle } from '../../../../src/services/plan/app-obstacle.js';
+import { findObstacle } from '../../../../src/services/diagnosis/app-obstacle.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { DEFAULT_RELEASE_SETTINGS, type ServiceSpec } from '../../../../src/services/spec/project-spec.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';

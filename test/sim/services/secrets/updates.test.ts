@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { describeApp } from '../../../../src/cli/app/show-app.js';
 import { withAppVerdict } from '../../../../src/services/compat/add-verdicts.js';
-import { verdictOf } from '../../../../src/services/plan/verdict.js';
+import { verdictOf } from '../../../../src/services/diagnosis/verdict.js';
 import { podKeys } from '../specs.js';
 import { DB, rollout, SecretSimulation, using, webSpec } from './secret-simulation.js';
 

@@ -8,7 +8,7 @@ import { assertPresent } from '../../../../src/base/assert.js';
 import type { ProbeResult, ProbeTarget } from '../../../../src/services/core/protocol/protocol.js';
 import { buildScope } from '../../../../src/services/core/read/build-scope.js';
 import { listBackupSubjects, planBackups } from '../../../../src/services/core/state/backup-jobs.js';
-import { DEFAULT_STABILITY_PERIOD_MS } from '../../../../src/services/plan/failure-streak.js';
+import { DEFAULT_STABILITY_PERIOD_MS } from '../../../../src/services/diagnosis/failure-streak.js';
 import { Prober } from '../../../../src/services/shell/prober.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type { GroupSettings } from '../../../../src/services/spec/apps/read-group.js';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { ClusterReleases } from '../../../../src/cli/upgrade/cluster-releases.js';
 import { checkDowngrades } from '../../../../src/cli/upgrade/downgrade-check.js';
-import { DEFAULT_STABILITY_PERIOD_MS } from '../../../../src/services/plan/failure-streak.js';
+import { DEFAULT_STABILITY_PERIOD_MS } from '../../../../src/services/diagnosis/failure-streak.js';
 import { explainAppState } from '../../../../src/views/explain/explain-app.js';
 import { serviceProblemList } from '../../../../src/views/fields/health/problems.js';
 import { POD, startSimulatedPort, WEB } from './simulated-port.js';

@@ -1,5 +1,5 @@
 /** Builders for the facts from which the verdict of an app is derived. The current configuration is `v2`. */
-import type { AppFacts } from '../../../../src/services/plan/app-obstacle.js';
+import type { AppFacts } from '../../../../src/services/diagnosis/app-obstacle.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { appSpec } from '../../../sim/services/specs.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { findObstacle } from '../../../../src/services/plan/app-obstacle.js';
-import { findCreationObstacle } from '../../../../src/services/plan/shared-volume-obstacle.js';
+import { findObstacle } from '../../../../src/services/diagnosis/app-obstacle.js';
+import { findCreationObstacle } from '../../../../src/services/diagnosis/shared-volume-obstacle.js';
 import { httpCheck } from '../../../sim/services/specs.js';
 import {
   factsOf,

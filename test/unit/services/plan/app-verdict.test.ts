@@ -1,7 +1,7 @@
 /** The rules of docs/verdicts.md for apps and their changes. */
 import { describe, expect, it } from 'vitest';
-import { judgeApp, judgeChange, rolloutFailureOf } from '../../../../src/services/plan/app-verdict.js';
-import { extendStreak, isInCrashLoop, preemptionDelayMs } from '../../../../src/services/plan/failure-streak.js';
+import { judgeApp, judgeChange, rolloutFailureOf } from '../../../../src/services/diagnosis/app-verdict.js';
+import { extendStreak, isInCrashLoop, preemptionDelayMs } from '../../../../src/services/diagnosis/failure-streak.js';
 import { podKeys } from '../../../sim/services/specs.js';
 import { factsOf, failure, instances, NOW, policy, rollout, spec, streak, TASK, wait } from './app-facts.js';
 

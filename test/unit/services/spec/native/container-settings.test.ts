@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../../src/base/random.js';
 import { validateRunOptions } from '../../../../../src/runtime/docker-semantics/run-options.js';
+import { adviseOnPlacement } from '../../../../../src/services/diagnosis/app-advice.js';
 import { lacksCapabilityFor, resourceProfileOf } from '../../../../../src/services/placement/resource-profile.js';
 import { buildTaskInfo } from '../../../../../src/services/placement/task/task-info.js';
-import { adviseOnPlacement } from '../../../../../src/services/plan/app-advice.js';
 import type { AppSpec } from '../../../../../src/services/spec/app-spec.js';
 import { featureLevelOf, newFeaturesOfApp } from '../../../../../src/services/spec/rules/definition-features.js';
 import { dockerSemanticsLabels } from '../../../../../src/wire/docker-semantics.js';
