@@ -11,8 +11,9 @@ import { findDecidingRun } from '../api/records/jobs.js';
 import type { AppReport, InstanceReport, JobReport, RunReport } from '../api/reports.js';
 import { isLiveInstance } from '../diagnosis/app-obstacle.js';
 import { rolloutFailureOf } from '../diagnosis/app-verdict.js';
+import { assessApp } from '../diagnosis/assess-app.js';
 import { DEFAULT_STABILITY_PERIOD_MS, extendStreak, isInCrashLoop } from '../diagnosis/failure-streak.js';
-import { verdictOf } from '../diagnosis/verdict.js';
+import { judgeJob, judgeRun } from '../diagnosis/run-verdict.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 
 type EarlierAppReport = Omit<AppReport, 'verdict'>;
@@ -50,13 +51,13 @@ export function withAppVerdict(report: EarlierAppReport, now: number): AppReport
     isFirstVersion: versions.length === 1,
     instances: live.map((instance) => ({ ...instance, configId: instance.version })),
   };
-  const verdict = verdictOf({ kind: 'app', app: { ...report, ...derived }, now });
+  const verdict = assessApp({ ...report, ...derived }, now).verdict;
   return { ...report, instances, ready, versions, verdict };
 }
 
 export function withJobVerdict(report: EarlierJobReport): JobReport {
-  const runs = report.runs.map((run) => ({ ...run, verdict: verdictOf({ kind: 'run', run }) }));
-  return { ...report, runs, verdict: verdictOf({ kind: 'job', job: { ...report, run: findDecidingRun(runs) } }) };
+  const runs = report.runs.map((run) => ({ ...run, verdict: judgeRun(run) }));
+  return { ...report, runs, verdict: judgeJob({ ...report, run: findDecidingRun(runs) }) };
 }
 
 /**

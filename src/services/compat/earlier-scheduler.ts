@@ -26,7 +26,7 @@ import type { AppReport, JobReport } from '../api/reports.js';
 import type { AppResource, InfoResource, JobResource } from '../api/resources.js';
 import { lockedError } from '../api/services-error.js';
 import type { Verdict } from '../api/verdict.js';
-import { verdictOf } from '../diagnosis/verdict.js';
+import { judgeChange } from '../diagnosis/app-verdict.js';
 import { describeObject, describePlannedObject, describeWarnings } from '../plan/describe-plan.js';
 import type { PlannedApp, PlannedJob, PlannedObject } from '../plan/plan-state.js';
 import { nameOf, type Plan, Planner } from '../plan/planner.js';
@@ -75,7 +75,7 @@ export class EarlierScheduler implements NativeClient {
   async app({ name, version, waitMs }: AppReadRequest, signal: AbortSignal): Promise<AppResource | undefined> {
     const read = async () => {
       const app = await this.reports.app(absoluteId(name), signal);
-      return app && version !== undefined ? { ...app, verdict: verdictOf({ kind: 'change', app, version }) } : app;
+      return app && version !== undefined ? { ...app, verdict: judgeChange(app, version) } : app;
     };
     const report = await poll(read, waitMs, signal);
     return report && toAppResource(report);

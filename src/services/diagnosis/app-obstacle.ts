@@ -7,7 +7,7 @@ import { describeOfferRejections, formatFullAgents } from '../api/messages/offer
 import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import { describeResize, describeRestartBlocker, describeVolumeWait } from '../api/messages/reservation-messages.js';
 import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secret-messages.js';
-import { effectiveHealthChecks, type Instance, isQueued, taskIdOf } from '../api/records/instances.js';
+import { effectiveHealthChecks, type Instance, isCompleted, isQueued, taskIdOf } from '../api/records/instances.js';
 import type { OrphanedCopy, SharedVolumeStatus } from '../api/records/reservations.js';
 import type { AppReport } from '../api/reports.js';
 import type { Advice, VerdictCode } from '../api/verdict.js';
@@ -23,6 +23,7 @@ import {
   adviseOnResize,
 } from './app-advice.js';
 import { currentStreakOf } from './failure-streak.js';
+import { GRACE_MS } from './grace-periods.js';
 import { findMountObstacle } from './shared-volume-obstacle.js';
 
 type InstanceFacts = Instance & { readonly isAgentAway?: true | undefined };
@@ -70,17 +71,17 @@ export interface Obstacle {
   readonly advice?: Advice | undefined;
 }
 
-/** How long an instance waits for an agent before it counts as unplaced. Most are placed sooner. */
-const UNPLACED_AFTER_MS = 3_000;
-/** How long a task failure is reported. */
-export const RECENT_FAILURE_MS = 60_000;
-
 /**
  * Whether the instance counts towards the app's status. Excludes stopping instances, and unreachable instances of an
  * `instances: all` app.
  */
 export function isLiveInstance({ allAgents }: AppFacts['spec'], { phase }: Pick<Instance, 'phase'>): boolean {
   return phase !== 'stopping' && !(phase === 'unreachable' && allAgents === true);
+}
+
+/** Whether the instance counts as ready. This includes a completed instance, which needs no replacement. */
+export function isReadyInstance(instance: Instance): boolean {
+  return (instance.isReady && instance.phase === 'running') || isCompleted(instance);
 }
 
 /**
@@ -148,12 +149,12 @@ function findSharedVolumeObstacle({
   reservations = [],
   sharedVolumes = [],
 }: AppFacts): Obstacle | undefined {
-  const idle = instances.filter(isIdle);
+  const idle = sharedVolumes.length === 0 ? [] : instances.filter(isIdle);
   // Moving an unfinished import or an outdated copy would not help. `findVolumeObstacle` explains those.
   const own = reservations
     .filter(({ isImporting, isOutdated, place }) => place.volumes?.length && !isImporting && !isOutdated)
     .filter(({ instanceId }) => idle.some(({ id }) => id === instanceId));
-  return idle.length === 0 || sharedVolumes.length === 0 ? undefined : findMountObstacle(sharedVolumes, own);
+  return idle.length === 0 ? undefined : findMountObstacle(sharedVolumes, own);
 }
 
 function isIdle({ finished, isAgentAway, isReady, phase }: InstanceFacts): boolean {
@@ -169,7 +170,7 @@ function findVolumeObstacle({
   wait,
 }: AppFacts): Obstacle | undefined {
   const code = 'volume-unavailable';
-  const idle = new Set(instances.filter(isIdle).map(({ id }) => id));
+  const idle = new Set(reservations.length === 0 ? [] : instances.filter(isIdle).map(({ id }) => id));
   for (const reservation of reservations.filter(({ instanceId }) => idle.has(instanceId))) {
     const cause = describeVolumeWait(reservation);
     if (cause !== undefined) return { code, cause, advice: adviseOnReservation(reservation) };
@@ -249,7 +250,7 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
   // Measure the wait for an agent from the end of the launch backoff (`notBefore`).
   const waiting = instances.filter(isQueued);
   const starts = waiting.map(({ notBefore = wait.since }) => Math.max(wait.since, notBefore));
-  const isOverdue = (starts.length === 0 ? [wait.since] : starts).some((at) => now - at >= UNPLACED_AFTER_MS);
+  const isOverdue = (starts.length === 0 ? [wait.since] : starts).some((at) => now - at >= GRACE_MS.unplacedVerdict);
   if (!isOverdue) return findRecentFailure(app, now) ?? { code: 'starting', cause };
   if (homeHosts.length > 0)
     return {
@@ -346,7 +347,7 @@ function findRecentFailure(app: AppFacts, now: number): Obstacle | undefined {
     if (streak !== undefined)
       return { code: 'starting', cause: streak.message, taskId: streak.taskId, advice: adviseOnFailure(app) };
   }
-  if (lastFailure === undefined || now - lastFailure.at >= RECENT_FAILURE_MS) return undefined;
+  if (lastFailure === undefined || now - lastFailure.at >= GRACE_MS.recentFailure) return undefined;
   const isInUse = [rollout?.to, ...instances.map(({ configId }) => configId)].includes(lastFailure.version);
   return isInUse ? toFailureObstacle(app, lastFailure) : undefined;
 }

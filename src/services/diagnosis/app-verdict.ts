@@ -1,4 +1,4 @@
-/** The verdicts of an app and of its changes. Use them through `verdictOf`. Pure. */
+/** The verdicts of an app and of its changes. Pure. */
 
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -9,10 +9,17 @@ import type { AppReport } from '../api/reports.js';
 import { type Advice, STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../api/verdict.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 import { adviseOnFailure, GENERAL_ADVICE, lacksClusterImage } from './app-advice.js';
-import { type AppFacts, findObstacle } from './app-obstacle.js';
-import { currentStreakOf, LOOP_FAILURES } from './failure-streak.js';
+import type { AppFacts, Obstacle } from './app-obstacle.js';
+import { LOOP_FAILURES } from './failure-streak.js';
 
-export type ChangeFacts = Pick<AppReport, 'rollout' | 'verdict' | 'versions'>;
+export interface ExaminedApp extends AppFacts {
+  readonly now: number;
+  readonly obstacle: Obstacle | undefined;
+  /** Defined while tasks of the current configuration keep failing. */
+  readonly streak: FailureStreak | undefined;
+}
+
+type ChangeFacts = Pick<AppReport, 'rollout' | 'verdict' | 'versions'>;
 
 /**
  * A verdict without the app's name. `toVerdict` puts the name before `text`, and adds it to `commands` such as
@@ -35,10 +42,10 @@ const LOOP_TEXTS: Readonly<Record<Exclude<TaskFailureCode, 'run-failed'>, (count
   unhealthy: (count) => `does not become ready: ${count} tasks in a row were killed`,
 };
 
-export function judgeApp(app: AppFacts, now: number): Verdict {
+export function judgeApp(app: ExaminedApp): Verdict {
   const finding = app.isDeleting
     ? ({ code: 'stopping', text: ' is being deleted.' } as const)
-    : (judgeHaltedRollout(app) ?? judgeLoop(app, now) ?? judgeCanaries(app) ?? judgeProgress(app, now));
+    : (judgeHaltedRollout(app) ?? judgeLoop(app) ?? judgeCanaries(app) ?? judgeProgress(app));
   const name = app.spec.id.slice(1);
   const verdict = toVerdict(name, finding);
   const { projectUndo } = app;
@@ -149,24 +156,8 @@ function judgeHaltedRollout(app: AppFacts): Finding | undefined {
   return { ...describeFailure(failure, '', remediesOf(app)), ...(advice && { advice }) };
 }
 
-/**
- * Returns the longest failure streak of the current configuration's instances. A `run-failed` streak is returned
- * regardless of its length, because it is final.
- */
-export function findLongestStreak({ instances, rollout }: AppFacts, now: number): FailureStreak | undefined {
-  let longest: FailureStreak | undefined;
-  for (const instance of instances) {
-    const streak =
-      instance.configId === (rollout?.to ?? instance.configId) ? currentStreakOf(instance, now) : undefined;
-    if (streak?.code === 'run-failed') return streak;
-    if (streak !== undefined && streak.count > (longest?.count ?? 0)) longest = streak;
-  }
-  return longest;
-}
-
-function judgeLoop(app: AppFacts, now: number): Finding | undefined {
-  const { rollout, spec } = app;
-  const streak = findLongestStreak(app, now);
+function judgeLoop(app: ExaminedApp): Finding | undefined {
+  const { rollout, spec, streak } = app;
   if (streak === undefined) return undefined;
   const { code, count, message, taskId } = streak;
   if (code === 'run-failed') {
@@ -206,14 +197,13 @@ function judgeCanaries({ rollout, spec }: AppFacts): Finding | undefined {
   return { code: 'awaiting-promotion', text, commands: ['app promote', 'app abort'] };
 }
 
-function judgeProgress(app: AppFacts, now: number): Finding {
-  const { instances, isUnproven, outdated = 0, ready, rollout, spec, wait, wanted } = app;
+function judgeProgress(app: ExaminedApp): Finding {
+  const { instances, isUnproven, obstacle, outdated = 0, ready, rollout, spec, streak, wait, wanted } = app;
   const count = `${ready} of ${formatCountWithNoun(wanted, 'instance')} ready`;
   // For an `instances: all` app, do not require instances on agents that lack the capacity for one.
   const placeable = wanted - (wait?.fullAgents?.count ?? 0);
   // Check `outdated` too, because `ready` can include an old instance that has returned from an unreachable agent.
   if (ready < placeable || outdated > 0 || isRolloutActive(rollout)) {
-    const obstacle = findObstacle(app, now);
     const advice = obstacle?.advice;
     const unready = instances.find(({ isReady, phase }) => phase === 'running' && !isReady);
     const details = {
@@ -237,7 +227,6 @@ function judgeProgress(app: AppFacts, now: number): Finding {
     return { code: 'completed', text: ' has completed.', task: instances[0]?.finished?.taskId, commands: ['app logs'] };
   // A version that has passed its stability period is reported as stabilizing again only after more than one
   // consecutive failure.
-  const streak = findLongestStreak(app, now);
   if ((isUnproven && ready > 0) || (streak?.count ?? 0) > 1) {
     const last = streak === undefined ? '' : ` Last failure${because(streak.message)}`;
     const text = ` has ${count}, and must stay ready for the stability period.${last}`;
@@ -251,7 +240,7 @@ function judgeProgress(app: AppFacts, now: number): Finding {
   }
   // Replacements can be waiting even though all instances are ready, because an instance that must leave its agent
   // keeps running until it is replaced.
-  const waiting = wait !== undefined && spec.allAgents !== true ? findObstacle(app, now) : undefined;
+  const waiting = wait !== undefined && spec.allAgents !== true ? obstacle : undefined;
   if (waiting?.code === 'unplaced' || waiting?.code === 'over-quota')
     return {
       code: 'ready',

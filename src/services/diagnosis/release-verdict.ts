@@ -1,4 +1,4 @@
-/** The verdicts of a release and of its project. Use them through `verdictOf`. Pure. */
+/** The verdicts of a release and of its project. Pure. */
 
 import { sh } from '../../base/text/shell-word.js';
 import { isReleaseActive, type Release, type ReleaseFailure } from '../api/records/projects.js';

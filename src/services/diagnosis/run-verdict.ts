@@ -1,4 +1,4 @@
-/** The verdicts of a run and of its job. Use them through `verdictOf`. Pure. */
+/** The verdicts of a run and of its job. Pure. */
 
 import { sh } from '../../base/text/shell-word.js';
 import { simplifyFailureMessage } from '../api/messages/plain-cause.js';

@@ -1,8 +1,7 @@
 /** Decides whether a corrected document may replace an app's deployment without `force`. Pure. */
 import type { VerdictCode } from '../api/verdict.js';
-import type { AppFacts } from '../diagnosis/app-obstacle.js';
+import type { AppAssessment } from '../diagnosis/assess-app.js';
 import { currentStreakOf } from '../diagnosis/failure-streak.js';
-import { verdictOf } from '../diagnosis/verdict.js';
 
 /** Verdict codes of a pending deployment that is blocked, and will not finish just by waiting. */
 const OBSTACLES: ReadonlySet<VerdictCode> = new Set<VerdictCode>([
@@ -22,9 +21,8 @@ export function isObstacle(code: VerdictCode): boolean {
  * Whether the app's deployment is failing or blocked. One task failure is enough, so that the user can deploy a fix
  * before the whole deployment is declared failed.
  */
-export function isFailing(app: AppFacts, now: number): boolean {
-  const { code, state } = verdictOf({ kind: 'app', app, now });
-  if (state === 'failed' || OBSTACLES.has(code)) return true;
-  const deployed = app.instances.filter(({ configId }) => configId === app.rollout?.to);
+export function isFailing({ instances, now, rollout, verdict }: AppAssessment): boolean {
+  if (verdict.state === 'failed' || OBSTACLES.has(verdict.code)) return true;
+  const deployed = instances.filter(({ configId }) => configId === rollout?.to);
   return deployed.some((instance) => instance.isHealthy === false || currentStreakOf(instance, now) !== undefined);
 }

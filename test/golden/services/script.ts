@@ -45,7 +45,7 @@ import type {
   ServicesEffect,
 } from '../../../src/services/core/protocol/protocol.js';
 import { appStatusOf } from '../../../src/services/core/read/problems.js';
-import { verdictOf } from '../../../src/services/diagnosis/verdict.js';
+import { judgeChange } from '../../../src/services/diagnosis/app-verdict.js';
 import { buildAppReport } from '../../../src/services/http/extension/apps.js';
 import type { AppSpec, RolloutSpec } from '../../../src/services/spec/app-spec.js';
 import { toRollbackSpec } from '../../../src/services/spec/apps/rollback-spec.js';
@@ -198,7 +198,7 @@ export class ServicesScript implements GoldenScript {
     const { view } = world.core;
     const app = buildAppReport(view, assertPresent(view.apps.get(id), id), world.unixMs);
     const version = app.versions.find((one) => String(one.number) === number)?.version;
-    const { code, message } = version === undefined ? app.verdict : verdictOf({ kind: 'change', app, version });
+    const { code, message } = version === undefined ? app.verdict : judgeChange(app, version);
     const label = version === undefined ? `${app.state}, ${app.ready} ready` : `v${number}`;
     this.#trace.push(`${code} (${label}): ${message}`);
   }

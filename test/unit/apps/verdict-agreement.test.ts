@@ -7,7 +7,7 @@ import type { AppReport } from '../../../src/services/api/reports.js';
 import { STATE_OF_VERDICT_CODE, type VerdictCode } from '../../../src/services/api/verdict.js';
 import { withAppVerdict, withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
 import type { AppFacts } from '../../../src/services/diagnosis/app-obstacle.js';
-import { judgeApp } from '../../../src/services/diagnosis/app-verdict.js';
+import { assessApp } from '../../../src/services/diagnosis/assess-app.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { explainJobState } from '../../../src/views/explain/explain-job.js';
 import { appRow, jobRow } from '../../../src/views/fields/services/app-rows.js';
@@ -254,7 +254,7 @@ test('an app without its pushed image is advised to push it, and not to change i
   const report = assertPresent(await fixture.services.app('/web', signal), 'the app must exist');
   const judge = (image: string) => {
     const spec = { ...report.spec, container: { type: 'MESOS', docker: { image }, volumes: [] } };
-    return judgeApp({ ...report, spec, isFirstVersion: true } as unknown as AppFacts, Date.now());
+    return assessApp({ ...report, spec, isFirstVersion: true } as unknown as AppFacts, Date.now()).verdict;
   };
   expect(judge('cluster.internal/web:1')).toMatchObject({
     advice: expect.stringContaining('push it again'),

@@ -18,7 +18,7 @@ function createApps() {
   return { assessed, services, startAll };
 }
 
-it('assesses only the apps that can have a symptom', () => {
+it('finds symptoms with one assessment of each app that is not steady', () => {
   const { assessed, services, startAll } = createApps();
   startAll();
   services.instances.delete('/app1');
@@ -26,7 +26,7 @@ it('assesses only the apps that can have a symptom', () => {
   const now = Date.parse(services.nextVersion()) + 3_600_000;
   const symptoms = [...generateSymptoms(services.view, services.jobs as never, now)];
   expect(symptoms.flatMap((one) => one?.code ?? [])).toEqual(['down', 'backup-stale']);
-  expect([...new Set(assessed.mock.calls.map(([{ id }]) => id))]).toEqual(['/app1', '/app2']);
+  expect(assessed.mock.calls.map(([{ id }]) => id)).toEqual(['/app1']);
 });
 
 it('limits the verdicts that no client reads, but records every version, and catches up for a reader', async () => {

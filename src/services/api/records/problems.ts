@@ -42,15 +42,15 @@ export const SEVERITIES = {
   /** A stopped app has a volume that is lost, or that awaits a restore. */
   'volume-unavailable': 'waiting',
   outdated: 'waiting',
-  /** A deployment has made no progress for `STALLED_MS`. */
+  /** A deployment has made no progress for `GRACE_MS.stalled`. */
   stalled: 'waiting',
-  /** An instance, or a run that can never fit, has waited for an agent for `PLACEMENT_GRACE_MS`. */
+  /** An instance, or a run that can never fit, has waited for an agent for `GRACE_MS.unplacedProblem`. */
   unplaced: 'waiting',
-  /** A task failed within `RECENT_FAILURE_MS`, although enough instances are ready now. */
+  /** A task failed within `GRACE_MS.recentFailure`, although enough instances are ready now. */
   restarted: 'waiting',
   /** An app stays on an old version of a secret, because the rollout of the newest was rolled back. */
   'secret-outdated': 'waiting',
-  /** The last deployment failed within `RECENT_OUTCOME_MS`, and the previous version runs again. */
+  /** The last deployment failed within `GRACE_MS.recentOutcome`, and the previous version runs again. */
   'rolled-back': 'waiting',
   /** A job skips its scheduled runs because an earlier run has not ended. */
   'run-skipped': 'waiting',

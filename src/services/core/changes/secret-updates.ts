@@ -6,6 +6,7 @@
 import { describeSecretChanges } from '../../api/messages/secret-messages.js';
 import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
 import { LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
+import { GRACE_MS } from '../../diagnosis/grace-periods.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import { storeApp } from '../apps/history.js';
 import { publishEvent } from '../events/publish.js';
@@ -13,7 +14,7 @@ import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from '.
 import type { Deployment } from '../model/records.js';
 import { type SecretListChange, secretsNamedBy } from '../model/secret-catalog.js';
 import { changeApp } from '../rollouts/change-app.js';
-import { beginRollout, hasRolloutEnded, STALLED_MS, setRollout } from '../rollouts/rollouts.js';
+import { beginRollout, hasRolloutEnded, setRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 import { beginRestartDeployment } from './changes.js';
@@ -146,9 +147,9 @@ function isStalledByOtherApps(context: ServicesContext, appId: string, { step, s
   return checkStall(context, appId, isChanging ? context.now.unixMs : progressAt);
 }
 
-/** Returns whether `STALLED_MS` has passed since `progressAt`. If not, schedules a reconciliation of the app for then. */
+/** Returns whether `GRACE_MS.stalled` has passed since `progressAt`. If not, schedules a reconciliation of the app for then. */
 function checkStall(context: ServicesContext, appId: string, progressAt: number): boolean {
-  const leftMs = Math.floor(progressAt + STALLED_MS - context.now.unixMs);
+  const leftMs = Math.floor(progressAt + GRACE_MS.stalled - context.now.unixMs);
   const user = context.state.secretUsers.get(appId);
   if (leftMs > 0 && user !== undefined) user.stallTimer = context.after(leftMs, () => context.changed.add(appId));
   return leftMs <= 0;

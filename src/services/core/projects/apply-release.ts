@@ -3,7 +3,7 @@
 import { canUpdateWithoutRestart } from '../../api/messages/describe-change.js';
 import { isRunFinished } from '../../api/records/jobs.js';
 import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
-import { verdictOf } from '../../diagnosis/verdict.js';
+import { judgeRun } from '../../diagnosis/run-verdict.js';
 import { nameOf } from '../../plan/planner.js';
 import { needsNewTasks } from '../../spec/configuration.js';
 import type { NeedCondition, ServiceSpec } from '../../spec/project-spec.js';
@@ -139,6 +139,6 @@ function follow(context: ServicesContext, release: Release, step: ReleaseStep, t
   if (run === undefined) return overridden;
   if (!isRunFinished(run)) return {};
   if (run.state === 'succeeded') return { state: 'applied' };
-  const { code, message, subject } = verdictOf({ kind: 'run', run });
+  const { code, message, subject } = judgeRun(run);
   return { code, serviceId: id, reason: message.replace(/\.?$/, '.'), taskId: subject.task };
 }

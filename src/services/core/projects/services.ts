@@ -3,8 +3,6 @@
 import type { FailureStreak } from '../../api/records/instances.js';
 import type { Release, ReleaseFailure } from '../../api/records/projects.js';
 import type { Verdict } from '../../api/verdict.js';
-import { findLongestStreak } from '../../diagnosis/app-verdict.js';
-import { verdictOf } from '../../diagnosis/verdict.js';
 import { nameOf } from '../../plan/planner.js';
 import { isFailing } from '../../plan/superseding.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -14,7 +12,7 @@ import { handleChangeRequest } from '../changes/requests.js';
 import { namedScopeClaimOf } from '../model/scope-claims.js';
 import type { ConditionalJobChange, JobChange } from '../protocol/job-protocol.js';
 import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
-import { appFactsOf } from '../read/app-facts.js';
+import { assessmentOf } from '../read/app-facts.js';
 import { INSTANCES_PER_TOLERATED_FAILURE } from '../rollouts/stability.js';
 import { deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
@@ -40,9 +38,8 @@ export interface AppStatus {
 export function appStatusOf({ now, state }: ServicesContext, id: string): AppStatus | undefined {
   const appEntry = state.appEntry(id);
   if (appEntry === undefined) return undefined;
-  const facts = appFactsOf(state, appEntry.app, now.unixMs);
-  const verdict = verdictOf({ kind: 'app', app: facts, now: now.unixMs });
-  const { ready, rollout, wanted } = facts;
+  const assessed = assessmentOf(state, appEntry.app, now.unixMs);
+  const { ready, rollout, streak, verdict, wanted } = assessed;
   const {
     leaving,
     ready: passing,
@@ -51,7 +48,6 @@ export function appStatusOf({ now, state }: ServicesContext, id: string): AppSta
     unreachable,
     unready,
   } = appEntry.instanceIndex.of(appEntry.app.lastConfigChangeAt);
-  const streak = findLongestStreak(facts, now.unixMs);
   const hasCrashed = streak?.code === 'crash-loop' || streak?.code === 'unhealthy';
   const hasRun = hasCrashed || verdict.code === 'completed' || leaving.size + passing.size + unready.size > 0;
   const isUp = verdict.state === 'ok' || verdict.code === 'stabilizing';
@@ -63,7 +59,7 @@ export function appStatusOf({ now, state }: ServicesContext, id: string): AppSta
     isServing: isUp || ready > 0,
     hasRun,
     mayHaveRun: hasRun || (starting.size + unconfirmed.size + unreachable.size > 0 && streak === undefined),
-    isFailing: streak !== undefined || isFailing(facts, now.unixMs),
+    isFailing: streak !== undefined || isFailing(assessed),
     ready: passing.size,
     streak,
   };

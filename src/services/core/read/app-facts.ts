@@ -1,8 +1,9 @@
 /** Collects the inputs of an app's verdict from the scheduler's state. Pure; times are Unix ms. */
 
 import { type App, isRolloutActive } from '../../api/records/apps.js';
-import { type Instance, isCompleted } from '../../api/records/instances.js';
-import { type AppFacts, isLiveInstance } from '../../diagnosis/app-obstacle.js';
+import type { Instance } from '../../api/records/instances.js';
+import { type AppFacts, isLiveInstance, isReadyInstance } from '../../diagnosis/app-obstacle.js';
+import { type AppAssessment, assessApp } from '../../diagnosis/assess-app.js';
 import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent-agents.js';
@@ -12,6 +13,10 @@ import { desiredInstancesOf, type ServicesView } from '../model/view.js';
 import { findAwaitedApp } from '../rollouts/deployments.js';
 import { summarizeInstances } from './instance-summary.js';
 import { findSecretAwaitedByApp } from './secret-reports.js';
+
+export function assessmentOf(view: ServicesView, app: App, now: number): AppAssessment {
+  return assessApp(appFactsOf(view, app, now), now);
+}
 
 export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts {
   const { isDeleting, lastConfigChangeAt, spec } = app;
@@ -71,11 +76,6 @@ export function countReadyInstances(view: ServicesView, appId: string, configId:
 export function deploymentsOf(view: ServicesView, appId: string): readonly string[] {
   const lock = view.lockOf(appId);
   return lock === undefined ? [] : [lock];
-}
-
-/** Whether the instance counts as ready. This includes a completed instance, which needs no replacement. */
-export function isReadyInstance(instance: Instance): boolean {
-  return (instance.isReady && instance.phase === 'running') || isCompleted(instance);
 }
 
 /** Returns the instance as reports show it. It is not ready while its state is unknown, or between the crashes of a loop. */

@@ -2,8 +2,8 @@
 
 import type { App } from '../../api/records/apps.js';
 import type { Instance } from '../../api/records/instances.js';
-import { RECENT_FAILURE_MS } from '../../diagnosis/app-obstacle.js';
 import { currentStreakOf } from '../../diagnosis/failure-streak.js';
+import { GRACE_MS } from '../../diagnosis/grace-periods.js';
 import { isAgentDisconnected } from '../decisions/absent-agents.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
 
@@ -64,7 +64,7 @@ export function isAppSteady(view: ServicesView, { lastConfigChangeAt, spec }: Ap
   const { id } = spec;
   if (view.rolloutOf(id) !== undefined || view.instancesOf(id).size < desiredInstancesOf(view, spec)) return false;
   const failure = view.lastFailureOf(id);
-  if (failure !== undefined && now - failure.at < RECENT_FAILURE_MS) return false;
+  if (failure !== undefined && now - failure.at < GRACE_MS.recentFailure) return false;
   const isCurrent = (one: Instance) => one.configId === lastConfigChangeAt && isSettled(view, one, now);
   return view.waitOf(id) === undefined && summarizeInstances(view, id, now).listed.every(isCurrent);
 }

@@ -17,20 +17,20 @@ import { type AppState, SEVERITIES, type ServiceProblem } from '../../api/record
 import type { Project } from '../../api/records/projects.js';
 import { dataHoldOf } from '../../api/records/reservations.js';
 import type { Verdict } from '../../api/verdict.js';
-import { type AppFacts, findObstacle, isLiveInstance, RECENT_FAILURE_MS } from '../../diagnosis/app-obstacle.js';
+import { isLiveInstance, isReadyInstance } from '../../diagnosis/app-obstacle.js';
+import type { AppAssessment } from '../../diagnosis/assess-app.js';
 import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
-import { verdictOf } from '../../diagnosis/verdict.js';
+import { GRACE_MS } from '../../diagnosis/grace-periods.js';
 import { dataHostPathsOf } from '../../spec/app-traits.js';
 import { serviceNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
 import { desiredInstancesOf, type FailingAgent, type OrphanedReservation, type ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
-import { STALLED_MS } from '../rollouts/rollouts.js';
 import { backupNamesOf, backupSettingsOf, findSurplusCopies, isBackupJob } from '../state/backup-jobs.js';
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
-import { appFactsOf, isReadyInstance } from './app-facts.js';
-import { isAppSteady, summarizeInstances } from './instance-summary.js';
+import { assessmentOf } from './app-facts.js';
+import { summarizeInstances } from './instance-summary.js';
 import { appSecretStatuses, findSecretAwaitedByRuns } from './secret-reports.js';
 
 export interface AppStatus {
@@ -45,96 +45,68 @@ export interface AppStatus {
   readonly problem: ServiceProblem | undefined;
 }
 
-/** Launch backoff above which an app is listed as failing, even without a crash loop. */
-const FAILING_MS = 10_000;
-const PLACEMENT_GRACE_MS = 10_000;
-/** Grace period for missing instances after a deployment last made progress. */
-export const DEPLOYMENT_GRACE_MS = 60_000;
-/** How long a past failure or rollback is reported as a problem if no later event will clear it. */
-const RECENT_OUTCOME_MS = 60 * 60_000;
 const MAX_CAUSE_LENGTH = 300;
 const SHORT_UUID_LENGTH = 8;
 const URGENCY = Object.keys(SEVERITIES);
 
 type Diagnosis = Pick<ServiceProblem, 'code' | 'summary' | 'cause' | 'since'>;
 
-interface AppSnapshot extends AppFacts {
-  readonly view: ServicesView;
-  readonly app: App;
-  readonly now: number;
-  readonly verdict: Verdict;
-}
-
 export function appStatusOf(view: ServicesView, app: App, now: number): AppStatus {
-  const facts = appFactsOf(view, app, now);
-  const { deployments, instances, outdated = 0, ready, rollout } = facts;
-  const verdict = verdictOf({ kind: 'app', app: facts, now });
+  const assessed = assessmentOf(view, app, now);
+  const { instances, isDeleting, outdated = 0, ready, verdict } = assessed;
   const readySample = instances.filter(isReadyInstance);
-  if (app.isDeleting) return { verdict, state: 'deleting', ready, readySample, outdated: 0, problem: undefined };
-  const snapshot = Object.assign(facts, { view, app, now, verdict });
-  const diagnosis = diagnoseApp(view, app, now, snapshot);
-  const state = deployments.length > 0 || isRolloutActive(rollout) ? 'deploying' : steadyStateOf(snapshot);
-  return {
-    verdict,
-    state,
-    ready,
-    readySample,
-    outdated,
-    problem: diagnosis && toProblem('app', app.spec.id, diagnosis),
-  };
+  const problem = findAppProblem(view, app, now, assessed);
+  return { verdict, state: stateOf(assessed), ready, readySample, outdated: isDeleting ? 0 : outdated, problem };
 }
 
-/** Whether `appStatusOf` can find a problem. For a steady app, this is much cheaper to answer. */
-export function mayHaveProblem(view: ServicesView, app: App, now: number): boolean {
-  return !isAppSteady(view, app, now) || diagnoseApp(view, app, now) !== undefined;
-}
-
-/** Returns the app's first problem. Without `snapshot`, it applies only the rules that can match a steady app. */
-function diagnoseApp(view: ServicesView, app: App, now: number, snapshot?: AppSnapshot): Diagnosis | undefined {
-  return (
-    (snapshot && (diagnoseCapacity(snapshot) ?? diagnoseFailedDeployment(snapshot))) ??
+/** Returns the app's first problem. Without `assessed`, it applies only the rules that can match a steady app. */
+export function findAppProblem(view: ServicesView, app: App, now: number, assessed?: AppAssessment) {
+  if (app.isDeleting) return undefined;
+  const diagnosis =
+    (assessed && (diagnoseCapacity(view, app, assessed) ?? diagnoseFailedDeployment(assessed))) ??
     diagnoseUnavailableSecret(view, app) ??
-    (snapshot && diagnoseUnfinishedDeployment(snapshot)) ??
+    (assessed && diagnoseUnfinishedDeployment(app, assessed)) ??
     diagnoseHostPathMove(view, app) ??
     diagnoseHeldData(view, app) ??
     diagnoseRefusedBackup(view, app) ??
-    (snapshot && diagnoseWarnings(snapshot)) ??
+    (assessed && diagnoseWarnings(app, assessed)) ??
     diagnoseOutdatedSecret(view, app) ??
-    (snapshot && diagnoseRollback(snapshot)) ??
-    diagnoseMissingBackup(view.backupGaps, app, listUnmountedImageVolumes(view, app, now))
-  );
+    (assessed && diagnoseRollback(assessed)) ??
+    diagnoseMissingBackup(view.backupGaps, app, listUnmountedImageVolumes(view, app, now));
+  return diagnosis && toProblem('app', app.spec.id, diagnosis);
 }
 
 /** Explains why some instances of the app are not ready, even if enough others are. Undefined if no cause is known. */
 export function describeMissingInstances(view: ServicesView, app: App, now: number): string | undefined {
-  return findObstacle(appFactsOf(view, app, now), now)?.cause.slice(0, MAX_CAUSE_LENGTH);
+  return assessmentOf(view, app, now).obstacle?.cause.slice(0, MAX_CAUSE_LENGTH);
 }
 
-function isFailing({ instances, now, wait }: AppSnapshot): boolean {
-  return (wait?.delayLeftMs ?? 0) > FAILING_MS || instances.some((instance) => isInCrashLoop(instance, now));
+function isFailing({ instances, now, wait }: AppAssessment): boolean {
+  return (wait?.delayLeftMs ?? 0) > GRACE_MS.backoff || instances.some((instance) => isInCrashLoop(instance, now));
 }
 
-function steadyStateOf(snapshot: AppSnapshot): AppState {
-  const { outdated = 0, ready, verdict, wait, wanted } = snapshot;
+function stateOf(assessed: AppAssessment): AppState {
+  const { deployments, isDeleting, outdated = 0, ready, rollout, verdict, wait, wanted } = assessed;
+  if (isDeleting) return 'deleting';
+  if (deployments.length > 0 || isRolloutActive(rollout)) return 'deploying';
   if (verdict.code === 'refused') return 'outdated';
-  if (isFailing(snapshot)) return 'failing';
+  if (isFailing(assessed)) return 'failing';
   if (wait !== undefined) return 'waiting';
-  if (snapshot.spec.instances === 0) return 'suspended';
+  if (assessed.spec.instances === 0) return 'suspended';
   if (ready < wanted) return 'degraded';
   return outdated > 0 ? 'outdated' : 'running';
 }
 
-function diagnoseCapacity(snapshot: AppSnapshot): Diagnosis | undefined {
-  const { app, instances, now, ready, view, wanted } = snapshot;
-  if (!isFailing(snapshot) && (ready >= wanted || isShortageExpected(snapshot))) return undefined;
+function diagnoseCapacity(view: ServicesView, app: App, assessed: AppAssessment): Diagnosis | undefined {
+  const { instances, isShortageExpected, obstacle, ready, wanted } = assessed;
+  if (!isFailing(assessed) && (ready >= wanted || isShortageExpected)) return undefined;
   const since = instances
     .filter((instance) => !isReadyInstance(instance))
     .reduce((first, instance) => Math.min(first, missingSince(view, instance)), Number.POSITIVE_INFINITY);
   const count = `${ready} of ${formatCountWithNoun(wanted, 'instance')} ready`;
-  const cause = findObstacle(snapshot, now)?.cause;
-  const details = { cause, since: Number.isFinite(since) ? since : Date.parse(app.version) };
+  const details = { cause: obstacle?.cause, since: Number.isFinite(since) ? since : Date.parse(app.version) };
   if (ready === 0) return { code: 'down', summary: `is down: ${count}`, ...details };
-  if (isFailing(snapshot)) return { code: 'failing', summary: `keeps failing: ${count}`, ...details };
+  if (isFailing(assessed)) return { code: 'failing', summary: `keeps failing: ${count}`, ...details };
   return { code: 'degraded', summary: `is degraded: ${count}`, ...details };
 }
 
@@ -143,35 +115,21 @@ function missingSince(view: ServicesView, { health, phaseSince, place }: Instanc
   return lastSuccessAt ?? (place && view.awaySinceOf(place.agentId)) ?? phaseSince;
 }
 
-/**
- * Whether instances are missing only because a deployment is in progress. Always false if a previously running app has
- * no ready instance.
- */
-function isShortageExpected({ instances, lastFailure, now, ready, rollout, verdict, wait }: AppSnapshot): boolean {
-  if (rollout === undefined || !isRolloutActive(rollout) || verdict.state === 'failed') return false;
-  if (now - rollout.progressAt >= DEPLOYMENT_GRACE_MS) return false;
-  if (ready === 0 && rollout.from !== undefined && rollout.instancesBefore > 0) return false;
-  if (wait !== undefined && now - wait.since >= PLACEMENT_GRACE_MS) return false;
-  if (instances.some(({ phase }) => phase === 'unreachable')) return false;
-  return lastFailure === undefined || lastFailure.at < rollout.progressAt;
-}
-
-function diagnoseFailedDeployment({ rollout, verdict }: AppSnapshot): Diagnosis | undefined {
+function diagnoseFailedDeployment({ rollout, verdict }: AppAssessment): Diagnosis | undefined {
   if (verdict.state !== 'failed' || (rollout?.state !== 'failed' && rollout?.state !== 'paused')) return undefined;
   const summary = `has a failed deployment${rollout.state === 'paused' ? ', which is paused' : ''}`;
   return { code: 'deployment-failed', summary, cause: rollout.reason, since: rollout.progressAt };
 }
 
-function diagnoseUnfinishedDeployment(snapshot: AppSnapshot): Diagnosis | undefined {
-  const { app, now, outdated = 0, rollout, verdict } = snapshot;
+function diagnoseUnfinishedDeployment(app: App, assessed: AppAssessment): Diagnosis | undefined {
+  const { now, obstacle, outdated = 0, rollout, verdict } = assessed;
   if (outdated > 0 || verdict.code === 'refused') {
     const summary = 'is outdated: its last deployment did not finish';
     return { code: 'outdated', summary, cause: rollout?.reason, since: Date.parse(app.version) };
   }
   const isMoving = rollout?.state === 'rolling' || rollout?.state === 'returning';
-  if (rollout === undefined || !isMoving || now - rollout.progressAt < STALLED_MS) return undefined;
-  const cause = findObstacle(snapshot, now)?.cause;
-  return { code: 'stalled', summary: 'has a stalled deployment', cause, since: rollout.progressAt };
+  if (rollout === undefined || !isMoving || now - rollout.progressAt < GRACE_MS.stalled) return undefined;
+  return { code: 'stalled', summary: 'has a stalled deployment', cause: obstacle?.cause, since: rollout.progressAt };
 }
 
 /** Reports an unavailable secret even while all instances run, because none of them could be replaced. */
@@ -239,20 +197,22 @@ function diagnoseHeldData(view: ServicesView, app: App): Diagnosis | undefined {
   return copy && { code: 'volume-unavailable', cause: describeVolumeWait(copy), ...details };
 }
 
-function diagnoseWarnings(snapshot: AppSnapshot): Diagnosis | undefined {
-  const { app, lastFailure: failure, now, wait } = snapshot;
-  if (wait !== undefined && wait.delayLeftMs === 0 && now - wait.since >= PLACEMENT_GRACE_MS) {
+function diagnoseWarnings(
+  app: App,
+  { lastFailure: failure, now, obstacle, wait }: AppAssessment,
+): Diagnosis | undefined {
+  if (wait !== undefined && wait.delayLeftMs === 0 && now - wait.since >= GRACE_MS.unplacedProblem) {
     const summary = `has ${formatCountWithNoun(wait.count, 'instance')} waiting for an agent`;
-    return { code: 'unplaced', summary, cause: findObstacle(snapshot, now)?.cause, since: wait.since };
+    return { code: 'unplaced', summary, cause: obstacle?.cause, since: wait.since };
   }
-  const isRecent = failure?.version === app.lastConfigChangeAt && now - failure.at < RECENT_FAILURE_MS;
+  const isRecent = failure?.version === app.lastConfigChangeAt && now - failure.at < GRACE_MS.recentFailure;
   if (!isRecent || app.spec.instances === 0) return undefined;
   const cause = failure.message || failure.state;
   return { code: 'restarted', summary: 'had a task failure', cause, since: failure.at };
 }
 
-function diagnoseRollback({ now, rollout }: AppSnapshot): Diagnosis | undefined {
-  if (rollout?.state !== 'returned' || now - rollout.progressAt >= RECENT_OUTCOME_MS) return undefined;
+function diagnoseRollback({ now, rollout }: AppAssessment): Diagnosis | undefined {
+  if (rollout?.state !== 'returned' || now - rollout.progressAt >= GRACE_MS.recentOutcome) return undefined;
   return { code: 'rolled-back', summary: 'was rolled back', cause: rollout.reason, since: rollout.progressAt };
 }
 
@@ -283,7 +243,7 @@ export function findJobProblem(
   if (ofBackup !== undefined) return toProblem('job', spec.id, ofBackup);
   if (last !== undefined && summary !== undefined) {
     const since = last.endedAt ?? last.dueAt;
-    if (isScheduled || now - since < RECENT_OUTCOME_MS)
+    if (isScheduled || now - since < GRACE_MS.recentOutcome)
       return toProblem('job', spec.id, { code: 'run-failed', summary, cause: last.message, since });
   }
   const live = runs.filter((run) => !isRunFinished(run));
@@ -295,7 +255,7 @@ export function findJobProblem(
   }
   for (const run of live) {
     const since = run.notBefore ?? run.dueAt;
-    const queued = now - since >= PLACEMENT_GRACE_MS ? jobs.queue.find(run.id) : undefined;
+    const queued = now - since >= GRACE_MS.unplacedProblem ? jobs.queue.find(run.id) : undefined;
     if (queued === undefined || !canNeverStart(queued)) continue;
     const details = { cause: `it ${describeWaitReason(queued)}`, since };
     return toProblem('job', spec.id, { code: 'unplaced', summary: 'has a run that cannot start', ...details });
@@ -368,7 +328,7 @@ export function toAgentProblem({ agentId, host, message: cause, since }: Failing
  */
 export function findProjectProblem([latest]: Project, now: number): ServiceProblem | undefined {
   const { endedAt = 0, failure, number, plan, project, rollbackFailure, state, steps } = latest;
-  if (state === 'rolled-back' && failure?.code !== 'cancelled' && now - endedAt < RECENT_OUTCOME_MS) {
+  if (state === 'rolled-back' && failure?.code !== 'cancelled' && now - endedAt < GRACE_MS.recentOutcome) {
     const summary = `was rolled back, because release ${number} failed`;
     return toProblem('project', project, { code: 'rolled-back', summary, cause: failure?.reason, since: endedAt });
   }

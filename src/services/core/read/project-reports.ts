@@ -3,8 +3,8 @@
 import type { ProjectSummary, ReleaseResource } from '../../api/projects.js';
 import { isReleaseActive, type Project, type Release, type ReleaseStep } from '../../api/records/projects.js';
 import type { Verdict } from '../../api/verdict.js';
-import type { ReleaseFacts } from '../../diagnosis/release-verdict.js';
-import { verdictOf } from '../../diagnosis/verdict.js';
+import { judgeProject, judgeRelease, type ReleaseFacts } from '../../diagnosis/release-verdict.js';
+import { judgeJob } from '../../diagnosis/run-verdict.js';
 import { nameOf } from '../../plan/planner.js';
 import { formatRoute } from '../../spec/network/routes.js';
 import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
@@ -12,7 +12,7 @@ import { findService, imagesOfService, needsOf, rollbackTargetOf, runsMigrations
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import { currentReleaseOf, currentServicesOf } from '../state/projects.js';
-import { appFactsOf } from './app-facts.js';
+import { appFactsOf, assessmentOf } from './app-facts.js';
 import { jobFactsOf } from './job-facts.js';
 import { secretChangesOf } from './release-secrets.js';
 
@@ -21,8 +21,8 @@ export function releaseFactsOf(view: ServicesView, jobs: JobsView, release: Rele
   const services = new Map<string, Verdict>();
   for (const id of Object.keys(release.steps)) {
     const [app, job] = [view.apps.get(id), jobs.jobs.get(id)];
-    if (app !== undefined) services.set(id, verdictOf({ kind: 'app', app: appFactsOf(view, app, now), now }));
-    if (job !== undefined) services.set(id, verdictOf({ kind: 'job', job: jobFactsOf(jobs, job) }));
+    if (app !== undefined) services.set(id, assessmentOf(view, app, now).verdict);
+    if (job !== undefined) services.set(id, judgeJob(jobFactsOf(jobs, job)));
   }
   return { release, services, needsOf: (id) => needsOf(release.plan.spec, id).map(([needed]) => needed) };
 }
@@ -55,7 +55,7 @@ export function projectSummaryOf(view: ServicesView, jobs: JobsView, project: Pr
     release: toReleaseResource(view, facts),
     rollback_to: rollbackTargetOf(project)?.number,
     services,
-    verdict: verdictOf({ kind: 'project', ...facts }),
+    verdict: judgeProject(facts),
   };
 }
 
@@ -90,7 +90,7 @@ function toReleaseResource(view: ServicesView, facts: ReleaseFacts): ReleaseReso
       };
     }),
     secrets: secretChangesOf(view, facts.release),
-    verdict: verdictOf({ kind: 'release', ...facts }),
+    verdict: judgeRelease(facts),
   };
 }
 

@@ -33,8 +33,6 @@ import { advanceStabilityPeriod } from './stability.js';
 type RolloutFailure = ChangeFailure & { readonly reason: string };
 
 const TERMINAL_STATES: ReadonlySet<RolloutState> = new Set<RolloutState>(['done', 'failed', 'returned', 'cancelled']);
-/** Time without progress after which a rollout is considered stalled. */
-export const STALLED_MS = 5 * 60_000;
 /** Default deadline for a new instance to pass a check that never kills tasks. Matches the Kubernetes default. */
 const CHECK_DEADLINE_SECONDS = 600;
 /** Default deadline for an `instances: all` update that cannot continue. It is short, because an agent may have no instance meanwhile. */

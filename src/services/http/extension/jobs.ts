@@ -10,7 +10,7 @@ import { forbiddenIdMessage } from '../../auth/permissions.js';
 import type { JobChangeResult } from '../../core/protocol/job-protocol.js';
 import { findSecretAwaitedByRuns, jobSecretStatuses } from '../../core/read/secret-reports.js';
 import { findOwningProject } from '../../core/state/projects.js';
-import { verdictOf } from '../../diagnosis/verdict.js';
+import { judgeJob, judgeRun } from '../../diagnosis/run-verdict.js';
 import { toRunMember } from '../../jobs/outcome-pages.js';
 import type { BatchSettings } from '../../spec/job-spec.js';
 import { readRunRequest } from '../../spec/jobs/batch-settings.js';
@@ -64,7 +64,7 @@ function findFailedStage(request: ApiRequest, job: Job): JobReport['failedStage'
     const unmet = run?.state === 'skipped' ? run.blockedBy?.[0] : undefined;
     if (unmet !== undefined) stages.add(unmet.jobId);
     else if (run !== undefined && run.state !== 'succeeded')
-      return stage === job ? undefined : { jobId: id, message: verdictOf({ kind: 'run', run }).message };
+      return stage === job ? undefined : { jobId: id, message: judgeRun(run).message };
     for (const parent of stage.spec.dependencies ?? [])
       if (!stage.succeededParents?.includes(parent)) stages.add(parent);
   }
@@ -81,7 +81,7 @@ export function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueu
   return {
     ...job,
     project: findOwningProject(request.services.view, job.spec),
-    verdict: verdictOf({ kind: 'job', job: { spec: job.spec, run: deciding && buildRunReport(deciding, queue) } }),
+    verdict: judgeJob({ spec: job.spec, run: deciding && buildRunReport(deciding, queue) }),
     runs: runs.slice(0, maxRuns).map((run) => buildRunReport(withoutFileContents(run), queue)),
     used: load && { cpus: load.cpus, memMb: load.mem_mb },
     secrets: jobSecretStatuses(secrets, job.spec.run),
@@ -91,7 +91,7 @@ export function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueu
 
 export function buildRunReport(run: Run, queue: VisibleQueue): RunReport {
   const facts = { ...run, queued: isRunFinished(run) ? undefined : queue.find(run.id) };
-  return { ...facts, verdict: verdictOf({ kind: 'run', run: facts }) };
+  return { ...facts, verdict: judgeRun(facts) };
 }
 
 export function listRunMembers(request: ApiRequest, id: string, runId: string): Reply {

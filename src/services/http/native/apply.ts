@@ -5,7 +5,7 @@ import type { SecretInfo } from '../../../wire/gen/mesoctl-secrets.js';
 import type { ApplyRequest, ApplyResponse, PlanRequest, PlanResponse } from '../../api/changes.js';
 import type { App } from '../../api/records/apps.js';
 import type { AppChange } from '../../core/protocol/protocol.js';
-import { appFactsOf } from '../../core/read/app-facts.js';
+import { assessmentOf } from '../../core/read/app-facts.js';
 import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
 import { describeObject, describePlannedObject, describeWarnings } from '../../plan/describe-plan.js';
 import type { PlannedObject, PlanState } from '../../plan/plan-state.js';
@@ -188,8 +188,7 @@ export function resolveLocks(
   const members = locks.flat();
   const mayChange = ({ spec }: App) => (permissions.whyNotStop(spec) ?? permissions.whyNotRun(spec)) === undefined;
   const supersedes =
-    members.every(mayChange) &&
-    locks.every((locked) => locked.some((app) => isFailing(appFactsOf(view, app, now), now)));
+    members.every(mayChange) && locks.every((locked) => locked.some((app) => isFailing(assessmentOf(view, app, now))));
   if (locks.length === 0 || !(force || supersedes)) return { apps, force };
   const continuing = members.flatMap((app) => {
     const { spec, version } = app;

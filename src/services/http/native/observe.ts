@@ -3,11 +3,12 @@ import { isRunFinished } from '../../api/records/jobs.js';
 import { jobIdFromRunId } from '../../api/records/run-id.js';
 import type { Verdict } from '../../api/verdict.js';
 import { ownerOf, ownerOfRelease, type WorkloadOwner } from '../../auth/permissions.js';
-import { appFactsOf } from '../../core/read/app-facts.js';
+import { assessmentOf } from '../../core/read/app-facts.js';
 import { jobFactsOf, runFactsOf } from '../../core/read/job-facts.js';
 import { projectSummaryOf, releaseResourceOf } from '../../core/read/project-reports.js';
 import { findProject, listProjects } from '../../core/state/projects.js';
-import { verdictOf } from '../../diagnosis/verdict.js';
+import { judgeChange } from '../../diagnosis/app-verdict.js';
+import { judgeJob, judgeRun } from '../../diagnosis/run-verdict.js';
 import type { ActiveScheduler } from '../../shell/services.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { buildAppReport } from '../extension/apps.js';
@@ -49,7 +50,7 @@ export function observe(services: ActiveScheduler, { id, kind }: Subject, change
   if (kind === 'app') return observeApp(services, id, change);
   if (kind === 'job') return observeJob(services, id);
   const run = services.jobs.findRun(id);
-  return run && { owner: ownerOf(run.spec.run), verdict: verdictOf({ kind, run: runFactsOf(services.jobs, run) }) };
+  return run && { owner: ownerOf(run.spec.run), verdict: judgeRun(runFactsOf(services.jobs, run)) };
 }
 
 function observeProject({ jobs, view }: ActiveScheduler, name: string, change: string | undefined) {
@@ -67,11 +68,8 @@ function observeApp({ view }: ActiveScheduler, id: string, change: string | unde
   const app = view.apps.get(id);
   if (app === undefined) return undefined;
   const now = Date.now();
-  const verdict = verdictOf(
-    change === undefined
-      ? { kind: 'app', app: appFactsOf(view, app, now), now }
-      : { kind: 'change', app: buildAppReport(view, app, now), version: change },
-  );
+  const verdict =
+    change === undefined ? assessmentOf(view, app, now).verdict : judgeChange(buildAppReport(view, app, now), change);
   return { version: app.version, owner: ownerOf(app.spec), verdict };
 }
 
@@ -85,6 +83,6 @@ function observeJob(services: ActiveScheduler, id: string): Observation | undefi
   return {
     version,
     owner: { role, users: [...users, ...(run ? ownerOf(run.spec.run).users : [])] },
-    verdict: verdictOf({ kind: 'job', job: facts }),
+    verdict: judgeJob(facts),
   };
 }

@@ -8,7 +8,7 @@ import type { Verdict } from '../../api/verdict.js';
 import { ownerOfRelease } from '../../auth/permissions.js';
 import { projectSummaryOf, releaseResourceOf } from '../../core/read/project-reports.js';
 import { listProjects } from '../../core/state/projects.js';
-import { verdictOf } from '../../diagnosis/verdict.js';
+import { judgeChange } from '../../diagnosis/app-verdict.js';
 import {
   MAX_RUNS_IN_JOB,
   toAppResource,
@@ -170,7 +170,7 @@ function readApp({ permissions, services: { view } }: ApiRequest, id: string, ve
     spec: app.spec,
     instances: buildInstanceReports(view, app, now),
     endedTasks: view.endedTasksOf(id),
-    verdict: version === undefined ? report.verdict : verdictOf({ kind: 'change', app: report, version }),
+    verdict: version === undefined ? report.verdict : judgeChange(report, version),
   };
   return toAppResource({ ...report, ...details }, app.lastConfigChangeAt);
 }

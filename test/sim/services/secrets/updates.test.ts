@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { describeApp } from '../../../../src/cli/app/show-app.js';
 import { withAppVerdict } from '../../../../src/services/compat/add-verdicts.js';
-import { verdictOf } from '../../../../src/services/diagnosis/verdict.js';
+import { judgeChange } from '../../../../src/services/diagnosis/app-verdict.js';
 import { podKeys } from '../specs.js';
 import { DB, rollout, SecretSimulation, using, webSpec } from './secret-simulation.js';
 
@@ -156,12 +156,8 @@ describe('a new version during another deployment', () => {
     // A scheduler before 0.3.0 reports that failure only as `precedingRollout`.
     const earlier = { ...report, versions: report.versions.map((one) => ({ version: one.version })) };
     const messages = [
-      verdictOf({ kind: 'change', app: report, version }),
-      verdictOf({
-        kind: 'change',
-        app: withAppVerdict(earlier, sim.world.unixMs),
-        version: report.versions[2]?.version ?? '',
-      }),
+      judgeChange(report, version),
+      judgeChange(withAppVerdict(earlier, sim.world.unixMs), report.versions[2]?.version ?? ''),
     ].map(({ message }) => message);
     for (const message of messages) expect(message).toContain('the deployment failed and was rolled back');
   });

@@ -1,11 +1,12 @@
 /** The rules of docs/verdicts.md for apps and their changes. */
 import { describe, expect, it } from 'vitest';
-import { judgeApp, judgeChange, rolloutFailureOf } from '../../../../src/services/diagnosis/app-verdict.js';
+import { judgeChange, rolloutFailureOf } from '../../../../src/services/diagnosis/app-verdict.js';
+import { assessApp } from '../../../../src/services/diagnosis/assess-app.js';
 import { extendStreak, isInCrashLoop, preemptionDelayMs } from '../../../../src/services/diagnosis/failure-streak.js';
 import { podKeys } from '../../../sim/services/specs.js';
 import { factsOf, failure, instances, NOW, policy, rollout, spec, streak, TASK, wait } from './app-facts.js';
 
-const judge = (parts: object[]) => judgeApp(factsOf(parts), NOW);
+const judge = (parts: object[]) => assessApp(factsOf(parts), NOW).verdict;
 const DOWN = instances({});
 const LOOP = instances(streak(3));
 const LATE = { reason: 'too late' };

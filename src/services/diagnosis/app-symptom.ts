@@ -1,0 +1,147 @@
+/** Adds advice and evidence for root cause analysis to an app's problem, and omits planned disruptions. Pure. */
+
+import { sh } from '../../base/text/shell-word.js';
+import type { Symptom } from '../../wire/gen/mesoctl-problems.js';
+import { toSymptom } from '../api/messages/symptom.js';
+import { isRolloutActive } from '../api/records/apps.js';
+import type { ServiceProblem } from '../api/records/problems.js';
+import { effectiveRolloutPolicy } from '../spec/app-traits.js';
+import { adviseOnBlocker, adviseOnFailure } from './app-advice.js';
+import { isReadyInstance } from './app-obstacle.js';
+import type { AppAssessment } from './assess-app.js';
+import { GRACE_MS } from './grace-periods.js';
+
+type Code = ServiceProblem['code'];
+
+const MAX_AGENTS = 20;
+const SHORTAGES: readonly Code[] = ['down', 'degraded'];
+const FAILED_DEPLOYMENTS: readonly Code[] = ['deployment-failed', 'rolled-back'];
+/** The problems that result from the state of an app's instances. Other problems are reported without evidence. */
+const OF_INSTANCES: readonly Code[] = [
+  ...SHORTAGES,
+  ...FAILED_DEPLOYMENTS,
+  'failing',
+  'stalled',
+  'unplaced',
+  'restarted',
+];
+
+export function toAppSymptom(app: AppAssessment, problem: ServiceProblem, project?: string): Symptom | undefined {
+  if (!OF_INSTANCES.includes(problem.code)) return toSymptom(problem);
+  if (isExpected(app, problem)) return undefined;
+  const symptom = { ...toSymptom(problem), ...findPlacementEvidence(app), ...findFailureEvidence(app, problem) };
+  const isPlanned = isInPlannedDowntime(app);
+  const isNewVersion = symptom.deployment !== undefined && !FAILED_DEPLOYMENTS.includes(problem.code);
+  return {
+    ...symptom,
+    ...((isPlanned || app.obstacle?.code === 'awaiting-dependency') && { severity: 'WARNING' }),
+    planned: isPlanned || undefined,
+    title: `${symptom.title}${isNewVersion ? ', after a deployment' : ''}`,
+    project,
+    advice: adviseOnApp(app, problem),
+  };
+}
+
+/**
+ * Whether the app's problem is expected and need not be reported: the app is being started, moved or rolled back on
+ * request, or has recovered from an agent failure.
+ */
+function isExpected(app: AppAssessment, problem: ServiceProblem): boolean {
+  const { instances, lastFailure, now, obstacle, rollout, spec, streak, verdict } = app;
+  if (problem.code === 'rolled-back')
+    return rollout?.failure?.code === 'cancelled' || effectiveRolloutPolicy(spec).onFailure !== 'rollback';
+  if (streak || verdict.state === 'failed') return false;
+  if (problem.code === 'restarted') return !hasRecentFailure(app) || lastFailure?.cause === 'launch';
+  if (!SHORTAGES.includes(problem.code) || hasRecentFailure(app)) return false;
+  const ageMs = now - (rollout !== undefined && isRolloutActive(rollout) ? rollout.progressAt : problem.since);
+  if (obstacle?.code === 'awaiting-dependency') return ageMs < GRACE_MS.stalled;
+  if (obstacle !== undefined && obstacle.code !== 'starting') return false;
+  const isLaunching = instances.some(({ task }) => task?.state === 'TASK_STARTING');
+  return ageMs < (isLaunching ? GRACE_MS.stalled : GRACE_MS.shortage);
+}
+
+function hasRecentFailure({ lastFailure, now }: AppAssessment): boolean {
+  if (lastFailure === undefined || now - lastFailure.at >= GRACE_MS.recentFailure || lastFailure.cause === 'drain')
+    return false;
+  return ['TASK_FAILED', 'TASK_ERROR', 'TASK_KILLED', 'TASK_FINISHED'].includes(lastFailure.state);
+}
+
+function listBlockedVolumes({ instances, reservations = [], sharedVolumes = [] }: AppAssessment) {
+  const missing = new Set(instances.filter((instance) => !isReadyInstance(instance)).map(({ id }) => id));
+  const shared = missing.size === 0 ? [] : sharedVolumes.flatMap(({ current }) => current ?? []);
+  return [...reservations.filter(({ instanceId }) => missing.has(instanceId)), ...shared].flatMap(
+    ({ full, obstacle, place: { agentId, host } }) => (obstacle === undefined ? [] : { agentId, full, host, obstacle }),
+  );
+}
+
+/** Whether all missing instances wait for volumes on agents that an operator has taken out of service. */
+function isInPlannedDowntime(app: AppAssessment): boolean {
+  const planned = listBlockedVolumes(app).filter(
+    ({ full, obstacle }) => obstacle === 'maintenance' || (obstacle === 'draining' && full === undefined),
+  );
+  return planned.length > 0 && (app.ready === 0 || planned.length >= app.wanted - app.ready);
+}
+
+function findPlacementEvidence(app: AppAssessment): Partial<Symptom> {
+  const { instances, lastFailure, obstacle, spec, wait } = app;
+  const isUnplaced = obstacle?.code === 'unplaced';
+  // Count a lost instance that was replaced as missing only while its replacement cannot be placed.
+  const missing = instances.filter((one) => !isReadyInstance(one) && (one.phase !== 'replaced' || isUnplaced));
+  const places = [
+    ...listBlockedVolumes(app),
+    ...missing
+      .sort((a, b) => Number(b.isAgentAway ?? false) - Number(a.isAgentAway ?? false))
+      .map(({ place }) => place),
+    isUnplaced ? lastFailure : undefined,
+  ];
+  const { cpus, disk, gpus, mem } = spec;
+  return {
+    agent_ids: [...new Set(places.flatMap((place) => place?.agentId ?? []))].slice(0, MAX_AGENTS),
+    uses_bridge: spec.networks.some(({ mode }) => mode !== 'host'),
+    ...((isUnplaced || obstacle?.code === 'over-quota') && {
+      waiting: { cpus, disk, gpus, mem },
+      waiting_count: wait?.count,
+    }),
+  };
+}
+
+function findFailureEvidence(app: AppAssessment, problem: ServiceProblem): Partial<Symptom> {
+  const { awaitedSecret, isUnproven, lastFailure, obstacle, rollout, streak } = app;
+  if (awaitedSecret !== undefined) return {};
+  const hasFailed = FAILED_DEPLOYMENTS.includes(problem.code);
+  const isCurrent =
+    streak || hasRecentFailure(app) || [obstacle?.taskId, rollout?.failure?.taskId].includes(lastFailure?.taskId);
+  const failure = isCurrent ? lastFailure : undefined;
+  const task_id = failure?.taskId ?? obstacle?.taskId;
+  return {
+    task_id,
+    failed_agent_id: failure?.agentId,
+    failed_at_launch: failure?.cause === 'launch' || failure?.cause === 'docker-engine',
+    deployment:
+      hasFailed || (isUnproven && task_id !== undefined) ? (rollout?.deploymentId ?? failure?.version) : undefined,
+  };
+}
+
+/** Returns the verdict's advice, without the alternatives that replace data or do not address the cause. */
+function adviseOnApp(app: AppAssessment, problem: ServiceProblem): Symptom['advice'] {
+  const { isUnproven, obstacle, rollout, spec, streak, verdict } = app;
+  const name = spec.id.slice(1);
+  const why = sh`mesoctl why app ${name}`;
+  const advise = ({ text, commands = [] }: { text: string | undefined; commands?: readonly string[] | undefined }) => ({
+    text,
+    commands: [...new Set([why, ...commands])],
+  });
+  const [blocked] = listBlockedVolumes(app);
+  if (blocked !== undefined) return advise(adviseOnBlocker(blocked));
+  if (obstacle?.code === 'volume-unavailable') return advise({ text: obstacle.advice?.text });
+  if (problem.code === 'rolled-back')
+    return advise({ text: 'The previous version runs again. Deploy a corrected definition.' });
+  if (verdict.state === 'failed' && rollout?.state === 'paused')
+    return advise({
+      text: 'Return to the previous version, and deploy a corrected definition.',
+      commands: app.projectUndo ?? [sh`mesoctl app abort ${name}`],
+    });
+  const isOldFailure = !isUnproven && verdict.code !== 'run-failed' && (streak || problem.code === 'restarted');
+  if (isOldFailure) return advise(obstacle?.advice ?? adviseOnFailure(app));
+  return advise({ text: verdict.advice, commands: verdict.try });
+}

@@ -1,0 +1,17 @@
+/** How long each condition lasts before it is reported, or stays reported after it has ended. */
+export const GRACE_MS = {
+  /** The wait for an agent after which the verdict is `unplaced`. Most instances are placed sooner. */
+  unplacedVerdict: 3_000,
+  /** The wait for an agent after which an instance or a run is a problem. */
+  unplacedProblem: 10_000,
+  /** The launch backoff above which an app is failing, even without a crash loop. */
+  backoff: 10_000,
+  /** How long instances may be missing after a deployment last made progress, or while they start. */
+  shortage: 60_000,
+  /** The time without progress after which a rollout has stalled, and a slow launch or dependency is a symptom. */
+  stalled: 5 * 60_000,
+  /** How long a task failure is reported. */
+  recentFailure: 60_000,
+  /** How long a failed run or a rollback is a problem if no later event will clear it. */
+  recentOutcome: 60 * 60_000,
+} as const;
