@@ -159,7 +159,7 @@ function handleStarting(context: ServicesContext, appEntry: AppEntry, instance: 
   startLaunchTimeout(context, appEntry, put(context, appEntry, { ...instance, phase: 'starting', phaseSince }));
 }
 
-function handleRunning(
+export function handleRunning(
   context: ServicesContext,
   appEntry: AppEntry,
   before: Instance,
@@ -171,15 +171,6 @@ function handleRunning(
   if (running.place !== before.place) context.outbox.put({ kind: 'instance', instance: running });
   // A probe of the task's own address can begin only when an update has reported that address.
   if (!isNew && before.task?.addresses.length !== after.task?.addresses.length) beginProbes(context, appEntry, running);
-  applyReportedHealth(context, appEntry, running, status);
-}
-
-export function applyReportedHealth(
-  context: ServicesContext,
-  appEntry: AppEntry,
-  running: Instance,
-  status: mesos.TaskStatus,
-): void {
   const spec = appEntry.appOf(running.configId)?.spec;
   const check = spec === undefined ? -1 : agentCheckIndexOf(spec, running.place);
   if (spec !== undefined && check !== -1 && status.healthy !== undefined)

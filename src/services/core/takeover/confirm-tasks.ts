@@ -8,11 +8,9 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from '../../api/records/instance-id.js';
 import { type Instance, liveTaskIds, type TaskStatusDetails } from '../../api/records/instances.js';
 import { publishStatusUpdate } from '../events/publish.js';
-import { put } from '../instances/instances.js';
-import { beginProbes } from '../instances/probes.js';
 import { buildTaskStatusDetails } from '../model/statuses.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { applyReportedHealth, handleStatus } from '../status/status-updates.js';
+import { handleRunning, handleStatus } from '../status/status-updates.js';
 import type { ServicesContext } from '../step/context.js';
 
 export function confirmTasks(context: ServicesContext, groups: readonly TaskDigest_Group[]): void {
@@ -71,19 +69,12 @@ function confirmLoaded(
 ): void {
   const wasChanged = context.changed.has(loaded.appId);
   const launchedAt = loaded.place?.launchedAt;
-  const instance = put(context, appEntry, {
-    ...loaded,
-    task: { ...details, stagedAt: launchedAt, startedAt: launchedAt },
-  });
+  const instance = { ...loaded, task: { ...details, stagedAt: launchedAt, startedAt: launchedAt } };
+  publishStatusUpdate(context, instance, status);
+  handleRunning(context, appEntry, loaded, instance, status);
   // Defer reconciling the app until the master has sent all digests, because each digest touches hundreds of apps.
   if (!wasChanged) context.changed.delete(loaded.appId);
   context.confirmedApps.add(loaded.appId);
-  publishStatusUpdate(context, instance, status);
-  appEntry.launchBackoff.ran(instance.configId);
-  if (instance.health.length === 0) return;
-  appEntry.runningSinceMs.set(instance.id, context.now.monotonicMs);
-  beginProbes(context, appEntry, instance);
-  applyReportedHealth(context, appEntry, instance, status);
 }
 
 /**
