@@ -295,10 +295,9 @@ function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec 
     if (failed === undefined) continue;
     const code = instance.hasBeenReady === true && !isChanging ? 'unhealthy' : 'starting';
     const held = heldInstance?.instanceId === id ? heldInstance : undefined;
-    const detail = `: ${failed.cause}`.replace(/^: Health check failed/, '');
     return {
       code,
-      cause: `a ${failed.kind} check fails${detail}${held ? `. It is not killed, because ${describeRestartBlocker(held)}` : ''}`,
+      cause: `a ${failed.kind} check fails: ${failed.cause}${held ? `. It is not killed, because ${describeRestartBlocker(held)}` : ''}`,
       taskId: taskIdOf(instance),
       advice: held ? adviseOnBlocker(held) : adviseOnCheck(spec),
     };

@@ -104,6 +104,11 @@ describe('the obstacle of an instance', () => {
       sick(),
       spec({ healthChecks: [httpCheck({ protocol: 'COMMAND' })] }),
     ],
+    [
+      'whose agent reports a failed check',
+      /fails: Health check failed \(1 of 3\): exit 1/,
+      sick({ health: [{ lastFailureCause: 'Health check failed (1 of 3): exit 1' }] }),
+    ],
     ['that has never passed', /^starting a health/, sick({ hasBeenReady: false })],
     ['that fails while unproven', /^starting a health/, sick(), { isUnproven: true }],
     ['that fails during an update', /^starting a health/, sick(), ROLLING],
