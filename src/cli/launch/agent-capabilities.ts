@@ -3,6 +3,7 @@ import { type AgentClient, addressOfOffer } from '../../client/agent-client.js';
 import { AGENT_QUERY_TIMEOUT_MS, type AgentEndpoint, createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { formatAddress } from '../../net/address.js';
+import { featuresOfApiAgent } from '../../wire/agent-features.js';
 import type * as master from '../../wire/gen/master.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { Runtime } from './request/runtime-request.js';
@@ -140,7 +141,7 @@ async function supportsSecrets(cluster: Pick<OperatorClient, 'find'>, { agentId 
     { kind: 'AGENTS', reference: agentId },
     { signal: AbortSignal.timeout(AGENT_QUERY_TIMEOUT_MS) },
   );
-  return matches.some(({ agent }) => agent?.agent_id.value === agentId && agent.supports_secrets === true);
+  return matches.some(({ agent }) => agent?.agent_id.value === agentId && featuresOfApiAgent(agent).secrets);
 }
 
 async function findRuntimes(client: AgentClient): Promise<readonly string[]> {

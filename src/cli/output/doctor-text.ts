@@ -1,6 +1,7 @@
 /** Formats the `doctor` report as a table, with a suggested fix below each failed check. */
 import { Chalk } from 'chalk';
 import type { DoctorCheckStatus, DoctorReport, DoctorRow } from '../../runtime/doctor/doctor-report.js';
+import { describeFeature, featuresOfIsolation, listFeatures } from '../../wire/agent-features.js';
 import { wantsColor } from './color.js';
 import { formatTable } from './table.js';
 
@@ -57,5 +58,10 @@ function conclusion({ isolation, reduced }: DoctorReport): string[] {
   if (isolation.length === 0) return ['This machine cannot run tasks.'];
   if (reduced.length === 0) return ['This machine supports the default isolation.'];
   const missing = reduced.map(({ isolator }) => isolator).join(', ');
-  return [`Without ${missing}, the strongest isolation available is`, `  --isolation ${isolation.join(',')}`];
+  const lacking = listFeatures(featuresOfIsolation(isolation), false).map(describeFeature).join(' or ');
+  return [
+    ...(lacking ? [`Apps and jobs that need ${lacking} are not placed here.`] : []),
+    `Without ${missing}, the strongest isolation available is`,
+    `  --isolation ${isolation.join(',')}`,
+  ];
 }

@@ -18,7 +18,9 @@ import { isIpAddress } from '../../net/ip.js';
 import { Resources } from '../../offers/resources/resources.js';
 import type { Containerizer } from '../../runtime/containerizer.js';
 import { readBootId } from '../../runtime/fingerprint/machine.js';
+import { probePrivateRules } from '../../runtime/network/bridge/private-rules.js';
 import { describePlatform, ownPlatform } from '../../runtime/provision/platform.js';
+import { featuresOfIsolation } from '../../wire/agent-features.js';
 import type * as checkpoint from '../../wire/gen/mesoctl-checkpoint.js';
 import {
   buildListenerTlsSettings,
@@ -188,6 +190,8 @@ class RunningAgent implements AgentHandle {
     const containerStates = await recoverContainerStates(containerizer, state, agent.config.enableCfs);
     await agent.images.recover(containerStates);
     await agent.clientContainers?.recover(containerStates);
+    const builtIn = containerizer.featuresFor(undefined);
+    const privatePorts = agent.networks?.privatePorts;
     const core = createAgentCore({
       config: agent.config,
       agentInfo,
@@ -201,11 +205,15 @@ class RunningAgent implements AgentHandle {
       instance: randomUuid(),
       random: createBufferedRandom(),
       approver: this.#access.approver,
-      supportsTeams: containerizer.featuresFor(undefined).supportsTeams,
-      reportsUsage: true,
-      isolation: containerizer.featuresFor(undefined).isolation,
-      privatePortRules: agent.networks?.privatePorts?.rules,
-      supportsScopes: await agent.networks?.hasBuiltInBridge(),
+      features: {
+        ...featuresOfIsolation(builtIn.isolation),
+        usage: true,
+        teams: builtIn.supportsTeams,
+        scopes: await agent.networks?.hasBuiltInBridge(),
+        'nftables/private-ports': privatePorts && (await probePrivateRules(privatePorts.taskCgroup)),
+      },
+      isolation: builtIn.isolation,
+      privatePortRules: privatePorts?.rules,
       startedAt: systemClock.now(),
     });
     await this.#recover(core, containerizer, { state, containerStates });

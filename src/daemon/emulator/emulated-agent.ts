@@ -10,6 +10,7 @@ import { type Random, randomUuidBytes } from '../../base/random.js';
 import { sameBytes } from '../../base/same-bytes.js';
 import { readProductVersion } from '../../base/system/product-version.js';
 import type { TimerHandle, Timers } from '../../base/timers.js';
+import { toRegistrationFields } from '../../wire/agent-features.js';
 import type * as link from '../../wire/gen/mesoctl-link.js';
 import type { Load, Report_Group } from '../../wire/gen/mesoctl-usage.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -83,6 +84,7 @@ const CAPABILITIES = (
     'TASK_RESOURCE_LIMITS',
   ] as const
 ).map((type) => ({ type }));
+const FEATURES = toRegistrationFields({ preemption: true, teams: true, usage: true, 'image-resolution': true });
 const MESOS_VERSION = '1.12.0';
 const PRODUCT_VERSION = readProductVersion();
 const SLEEP = /^sleep (\d+(?:\.\d+)?)$/;
@@ -146,10 +148,7 @@ export class EmulatedAgent {
       mesoctl_version: PRODUCT_VERSION,
       ip: this.#ip,
       capabilities: CAPABILITIES,
-      preempts_tasks: true,
-      supports_teams: true,
-      reports_usage: true,
-      resolves_images: true,
+      ...FEATURES,
     };
     if (this.#id === undefined) {
       this.#send({ register });

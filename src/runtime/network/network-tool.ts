@@ -28,7 +28,7 @@ export async function runNetworkTool(program: string, args: readonly string[], i
   if (exitStatus === 0) return stdout;
   const output = (stderr.trim() || stdout.trim() || 'no output').replaceAll('\n', '; ');
   throw new MesoError('LAUNCH_FAILED', `${program} failed (${exitStatus ?? 'killed'}): ${output}`, {
-    details: { program, args, input, output },
+    details: { program, args, input, output, exitStatus },
   });
 }
 

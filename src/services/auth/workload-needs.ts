@@ -27,7 +27,7 @@ export function needsOfWorkload(workload: AppSpec | RunSpec, defaultUser: string
     place: { agentId: '', host: '', ports: [] },
     resources: AMPLE_RESOURCES,
     random: seededRandom(0),
-    hasEngine: true,
+    features: { docker: true },
   });
   const tasks = group?.task_group.tasks?.map((member) => ({ ...member, executor: group.executor })) ?? [
     { ...task, resources: [{ name: 'mem', type: 'SCALAR', scalar: { value: spec.mem } } as const] },

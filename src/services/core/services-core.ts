@@ -184,6 +184,8 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         break;
       case 'teams':
         state.teams = event.teams;
+        context.invalidateCapacity();
+        context.offerManager.reconsiderOffersForCapabilities();
         break;
       case 'usage':
         state.usage = event.usage;

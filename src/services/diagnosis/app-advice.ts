@@ -1,6 +1,7 @@
 /** The advice in the verdict of an app, for each cause that the verdict can name. Pure. */
 
 import { sh } from '../../base/text/shell-word.js';
+import { type AgentFeature, describeFeatureRemedy } from '../../wire/agent-features.js';
 import { suggestFailureRemedy } from '../api/messages/failure-remedy.js';
 import { relevantRejections } from '../api/messages/offer-rejections.js';
 import { uuidOf } from '../api/records/instance-id.js';
@@ -20,7 +21,6 @@ import type { AppSpec } from '../spec/app-spec.js';
 import { isResidentApp } from '../spec/app-traits.js';
 import {
   describeDockerEngineRequirement,
-  needsContainerSettings,
   needsDockerSemantics,
   usesClusterImage,
 } from '../spec/images/docker-requirements.js';
@@ -277,15 +277,13 @@ export function adviseOnPlacement({ spec, wait }: Pick<AppReport, 'spec' | 'wait
   const [specific] = reasons.flatMap((reason) => REJECTION_ADVICE[reason] ?? []);
   const advice = specific ?? { text: "Compare what it requests with the free resources and with its role's quota." };
   if (!reasons.includes('UnfulfilledConstraint')) return advice;
-  const { commands = [], text } = adviseOnRequirements(spec);
+  const { commands = [], text } = adviseOnRequirements(spec, wait?.missingFeature);
   if (reasons.length === 1) return { text, commands };
   return { text: `${advice.text} Otherwise: ${text}`, commands: [...(advice.commands ?? []), ...commands] };
 }
 
-/**
- * Advises on unmet agent requirements. It lists all of them, because the scheduler does not record which one failed.
- */
-function adviseOnRequirements(spec: AppSpec): Advice {
+/** Advises on unmet agent requirements. A scheduler before 0.4.0 does not report the `missing` feature. */
+function adviseOnRequirements(spec: AppSpec, missing: AgentFeature | undefined): Advice {
   const engine = describeDockerEngineRequirement(spec);
   const needsUpgrade = spec.scope !== undefined || needsDockerSemantics(spec) || usesSecretsOrFiles(spec);
   const sentences = [
@@ -293,11 +291,9 @@ function adviseOnRequirements(spec: AppSpec): Advice {
       ? 'Add a suitable agent.'
       : 'Add an agent that meets its constraints, or loosen them.',
     engine && `Its ${engine}.`,
-    spec.scope && 'Its scope needs an agent that runs as root (locally: sudo mesoctl dev) with the built-in bridge.',
-    needsContainerSettings(spec) &&
-      'Its hosts, dns, sysctls, tmpfs, read_only or directory in files needs an agent of version 0.3.0 or later.',
-    usesClusterImage(spec) && 'Its image needs an agent of version 0.3.0 or later.',
-    needsUpgrade && 'An agent that has not been upgraded may lack features that it uses.',
+    missing && missing !== 'docker' && describeFeatureRemedy(missing),
+    !missing && spec.scope && 'Its scope needs an agent that runs as root with the built-in bridge.',
+    !missing && needsUpgrade && 'An agent that has not been upgraded may lack features that it uses.',
   ];
   const commands = ['mesoctl agent list', ...(needsUpgrade ? ['mesoctl upgrade check'] : [])];
   return { text: sentences.filter(Boolean).join(' '), commands };

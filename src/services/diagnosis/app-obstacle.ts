@@ -245,7 +245,7 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
     };
   const cause =
     (fullAgents && `it does not fit on ${formatFullAgents(fullAgents)}`) ??
-    describeOfferRejections(offers.rejects, spec) ??
+    describeOfferRejections(offers.rejects, spec, wait.missingFeature) ??
     'no agent has offered resources for it';
   // Measure the wait for an agent from the end of the launch backoff (`notBefore`).
   const waiting = instances.filter(isQueued);

@@ -1,6 +1,7 @@
 /** The advice in the verdict of a run. Pure. */
 
 import { sh } from '../../base/text/shell-word.js';
+import { describeFeatureRemedy } from '../../wire/agent-features.js';
 import { forcedKillText, suggestFailureRemedy } from '../api/messages/failure-remedy.js';
 import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import { hasLog, isRunFinished, type Run } from '../api/records/jobs.js';
@@ -59,6 +60,8 @@ function adviseOnQueue({ jobId, reason, role }: QueuedRun, isPreemptible: boolea
     case 'limit':
       return adviseOnQuota(role, reason.isPermanent ? 'exceeds-limit' : 'limit-used');
     case 'too-large':
+      if (reason.missingFeature !== undefined)
+        return step(describeFeatureRemedy(reason.missingFeature), 'mesoctl agent list', sh`mesoctl job stop ${jobId}`);
       if (reason.suitable === 0)
         return step(
           "Compare its --where conditions or constraints with the agents' attributes.",

@@ -11,13 +11,9 @@ import type { SchedulerAgent } from './scheduler-agent.js';
 const FIELD_USES: Readonly<Record<keyof SchedulerAgent, 'agent' | 'group' | 'unused'>> = {
   total: 'group',
   region: 'group',
-  hasEngine: 'group',
-  lacksContainerSettings: 'group',
-  lacksDockerSemantics: 'group',
-  lacksPrivatePorts: 'group',
-  lacksScopeSupport: 'group',
-  lacksSecretSupport: 'group',
-  // It follows from `lacksPrivatePorts`.
+  features: 'group',
+  // These two follow from `features`.
+  isTeamRole: 'agent',
   excludedScopes: 'agent',
   id: 'agent',
   host: 'agent',
@@ -37,6 +33,13 @@ const FIELD_USES: Readonly<Record<keyof SchedulerAgent, 'agent' | 'group' | 'unu
 const FIELDS = Object.keys(FIELD_USES) as readonly (keyof SchedulerAgent)[];
 const GROUP_FIELDS = FIELDS.filter((field) => FIELD_USES[field] === 'group');
 const groupKeys = new WeakMap<SchedulerAgent, string>();
+const featuresIds = new WeakMap<object, number>();
+let lastFeaturesId = 0;
+
+/** Sets of features are interned, so a number can stand for each in a key. */
+function featuresIdOf({ features }: SchedulerAgent): number | undefined {
+  return features && getOrInsert(featuresIds, features, () => ++lastFeaturesId);
+}
 
 export interface AgentGroup {
   readonly sample: SchedulerAgent;
@@ -55,7 +58,9 @@ export function isSameForPlacement(a: SchedulerAgent, b: SchedulerAgent): boolea
 export function groupAgents(agents: readonly SchedulerAgent[], fields: readonly string[]): readonly AgentGroup[] {
   const byKey = new Map<string, Map<string | undefined, AgentGroup>>();
   agents.forEach((agent, position) => {
-    const key = getOrInsert(groupKeys, agent, () => JSON.stringify(GROUP_FIELDS.map((field) => agent[field])));
+    const key = getOrInsert(groupKeys, agent, () =>
+      JSON.stringify(GROUP_FIELDS.map((field) => (field === 'features' ? featuresIdOf(agent) : agent[field]))),
+    );
     const values = fields.map((field) => agentConstraintValue(agent, field));
     const value = values.length > 1 ? JSON.stringify(values) : values[0];
     const groups = getOrInsert(byKey, key, () => new Map());

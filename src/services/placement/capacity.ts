@@ -3,11 +3,18 @@
 import { getOrInsert } from '../../base/get-or-insert.js';
 import { groupBy } from '../../base/group-by.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
+import type { AgentFeature } from '../../wire/agent-features.js';
 import type { TaskSize, WaitReason } from '../api/records/queues.js';
 import { type AgentGroup, groupAgents } from './agent-groups.js';
 import { isAgentLeaving, type OpenOffer, openOffer } from './open-offer.js';
 import type { PlacementInput } from './placement.js';
-import { agentSuitsProfile, fitsOffer, type ResourceProfile, usableAmountsOf } from './resource-profile.js';
+import {
+  agentSuitsProfile,
+  findExcludingFeature,
+  fitsOffer,
+  type ResourceProfile,
+  usableAmountsOf,
+} from './resource-profile.js';
 import type { SchedulerAgent } from './scheduler-agent.js';
 
 export const SCALAR_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const;
@@ -87,6 +94,8 @@ interface ProfileCapacity extends FittingAgents {
   /** The number of agents that meet the constraints, and their maximum of each resource. */
   readonly suitable: number;
   readonly largest: TaskSize;
+  /** If no agent is suitable, a feature whose absence excludes one. */
+  readonly missingFeature: AgentFeature | undefined;
   /** The number of those agents that are large enough, and the tasks that they hold together. */
   readonly agents: number;
   readonly tasks: number;
@@ -137,7 +146,9 @@ export class ClusterCapacity {
     const suitable = this.#groupsBy(fields).filter(({ sample }) => this.#suits(profile, sample) && accepts(sample));
     const fitting = suitable.filter(({ sample }) => countOnAgent(profile, sample) > 0);
     const key = JSON.stringify([fields, fitting.map(({ positions }) => positions[0])]);
+    const excluded = suitable.length > 0 ? [] : this.#groupsBy(fields).map(({ sample }) => sample);
     return {
+      missingFeature: findExcludingFeature(profile, excluded, this.#region),
       suitable: sumOver(suitable, () => 1),
       largest: buildTaskSize((name) =>
         suitable.reduce((max, { sample }) => Math.max(max, sample.total?.[name] ?? 0), 0),
@@ -180,9 +191,9 @@ export class ClusterCapacity {
 
   /** Returns a reason if the cluster is known to have fewer than `nodes` agents that could hold a task from the time `at`. */
   whyTooFewAgents(profile: ResourceProfile, at: number, nodes = 1): WaitReason | undefined {
-    const { agents, largest, outOfService, suitable, withMaintenance } = this.of(profile);
+    const { agents, largest, missingFeature, outOfService, suitable, withMaintenance } = this.of(profile);
     if (!this.isKnown) return undefined;
-    if (agents < nodes) return { type: 'too-large', agents, suitable, largest };
+    if (agents < nodes) return { type: 'too-large', agents, suitable, largest, missingFeature };
     if (agents - outOfService.length < nodes) {
       const others = outOfService.length > 1 ? `and ${outOfService.length - 1} more are` : 'is';
       return { type: 'offers', isOutage: true, message: `${outOfService[0]} ${others} out of service` };

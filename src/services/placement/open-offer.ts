@@ -1,6 +1,7 @@
 /** An offer during a placement pass: its remaining resources and its agent's properties. */
 
 import { type AcceptedReservationKinds, RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
+import { type AgentFeatures, NO_FEATURES, UNKNOWN_FEATURES } from '../../wire/agent-features.js';
 import { CLAIM_OFFER_ATTRIBUTE } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { TaskSize } from '../api/records/queues.js';
@@ -9,9 +10,9 @@ import { lentAmountsOf } from './lent-resources.js';
 import { OfferDisks } from './offer-disks.js';
 import type { PlacementInput } from './placement.js';
 import { isReservedForInstance } from './reserved-resources.js';
-import type { SchedulerAgent } from './scheduler-agent.js';
+import type { AgentSupport, SchedulerAgent } from './scheduler-agent.js';
 
-export interface OpenOffer {
+export interface OpenOffer extends AgentSupport {
   readonly offer: mesos.Offer;
   readonly id: string;
   readonly agentId: string;
@@ -37,14 +38,6 @@ export interface OpenOffer {
   readonly hasGpus: boolean;
   /** True if the offer contains free resources that the master is holding for a claim. */
   readonly isClaimed: boolean;
-  /** True if the agent has Docker Engine in addition to the built-in containerizer. */
-  readonly hasEngine: boolean;
-  readonly lacksDockerSemantics: boolean;
-  /** Also true if the offer arrived before the agent's details. */
-  readonly lacksSecretSupport: boolean;
-  readonly excludedScopes?: ReadonlyMap<string, unknown> | undefined;
-  readonly lacksScopeSupport: boolean;
-  readonly lacksContainerSettings: boolean;
   /** Number of instances placed on this offer in this pass. */
   taken: number;
 }
@@ -61,6 +54,19 @@ type Content = Pick<OpenOffer, 'disks' | 'hasGpus' | 'kinds' | 'lent' | 'remaini
 
 /** Cache of parsed offers, for those held across passes. An entry is dropped when resources are taken from it. */
 const contents = new WeakMap<mesos.Offer, Content>();
+
+const UNLISTED_AGENT: AgentFeatures = {
+  secrets: false,
+  scopes: false,
+  'container-settings': false,
+  'cluster-images': false,
+};
+
+/** An offer can arrive before the agent's details. A task that depends on them waits, because they follow shortly. */
+export function featuresForLaunch(agent: SchedulerAgent | undefined): AgentFeatures | undefined {
+  if (agent === undefined) return UNLISTED_AGENT;
+  return agent.features === UNKNOWN_FEATURES ? NO_FEATURES : agent.features;
+}
 
 export function openOffer(
   offer: mesos.Offer,
@@ -79,12 +85,9 @@ export function openOffer(
     ...content,
     sharedVolumes: sharedVolumesIn(offer, mountableVolumes),
     isClaimed: agentConstraintValue(content.agentProperties, CLAIM_OFFER_ATTRIBUTE) === 'ready',
-    hasEngine: agent?.hasEngine === true,
-    lacksDockerSemantics: agent?.lacksDockerSemantics === true,
-    lacksSecretSupport: agent === undefined || agent.lacksSecretSupport === true,
+    features: featuresForLaunch(agent),
+    isTeamRole: agent?.isTeamRole,
     excludedScopes: agent?.excludedScopes,
-    lacksScopeSupport: agent === undefined || agent.lacksScopeSupport === true,
-    lacksContainerSettings: agent === undefined || agent.lacksContainerSettings === true,
     isLeaving: (agent !== undefined && isAgentLeaving(agent, at)) || leavesAt <= at + LEAVING_MS,
     availableMs: leavesAt - at,
     isLastChoice:

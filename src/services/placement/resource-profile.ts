@@ -5,25 +5,19 @@
 
 import type { AcceptedReservationKinds } from '../../client/remaining-offer.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
+import type { AgentFeature } from '../../wire/agent-features.js';
 import { scopeKey } from '../../wire/scopes.js';
 import type { OfferRejectionReason } from '../api/records/queues.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
 import { isResidentApp, persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
 import type { Constraint, PersistentVolume } from '../spec/common-spec.js';
-import {
-  type AgentDockerSupport,
-  dockerEngineOnlyFields,
-  mayUseDockerEngine,
-  needsContainerSettings,
-  needsDockerSemantics,
-  usesClusterImage,
-} from '../spec/images/docker-requirements.js';
-import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 import { sharedVolumesOf } from '../spec/shared-volumes.js';
 import type { AgentProperties } from './field-value.js';
 import { agentMeetsConstraint, isAgentOnlyConstraint } from './fixed-constraints.js';
 import { hostPortRequirements } from './host-ports.js';
 import type { OpenOffer } from './open-offer.js';
+import { requiredFeatures } from './required-features.js';
+import type { AgentSupport, SchedulerAgent } from './scheduler-agent.js';
 
 /** Scalar resource amounts, in thousandths of their unit. */
 export interface ScalarMilliAmounts {
@@ -56,14 +50,11 @@ export interface ResourceProfile {
    * and memory that are kept for GPU work.
    */
   readonly sparesGpus: boolean;
-  /** True if the app requires Docker Engine. */
-  readonly needsEngine: boolean;
-  readonly needsSecretSupport: boolean;
+  /** The features that an agent without Docker Engine needs, and those that an agent with it needs. */
+  readonly features: readonly AgentFeature[];
+  readonly featuresWithEngine: readonly AgentFeature[];
   /** The key of the named scope, if any. */
   readonly scopeKey: string | undefined;
-  readonly needsContainerSettings: boolean;
-  /** What an agent that lacks Docker semantics needs to run the app. Undefined if it can run the app as it is. */
-  readonly olderAgentNeeds: 'engine' | 'upgrade' | undefined;
 }
 
 const GPU_LABEL = 'GPU_SCHEDULING_BEHAVIOR';
@@ -101,21 +92,14 @@ function buildProfile(spec: TaskTemplate): ResourceProfile {
     namedPorts: [...new Set(ports.filter((port) => port !== undefined))],
     fixed: spec.constraints.filter(isAgentOnlyConstraint),
     namesRegion: spec.constraints.some(([field]) => field === '@region' || field === '@zone'),
-    needsEngine: dockerEngineOnlyFields(spec).length > 0,
-    needsSecretSupport: usesSecretsOrFiles(spec),
+    features: requiredFeatures(spec, false),
+    featuresWithEngine: requiredFeatures(spec, true),
     scopeKey: spec.scope && scopeKey({ role: spec.role, name: spec.scope }),
-    needsContainerSettings: needsContainerSettings(spec) || usesClusterImage(spec),
-    olderAgentNeeds: olderAgentNeedsOf(spec),
     borrows: spec.borrows,
     mayWasteGpus: isUnrestricted || spec.isRun === true,
     sparesGpus: !isUnrestricted && spec.isRun === true,
   };
   return { key: JSON.stringify(profile), ...profile, uninterruptedMs: spec.uninterruptedMs };
-}
-
-function olderAgentNeedsOf(spec: TaskTemplate): ResourceProfile['olderAgentNeeds'] {
-  if (!needsDockerSemantics(spec)) return undefined;
-  return mayUseDockerEngine(spec) ? 'engine' : 'upgrade';
 }
 
 /** Agents with GPUs are not kept free of a task that can run nowhere else. */
@@ -126,9 +110,9 @@ export function pinnedProfileOf(spec: TaskTemplate): ResourceProfile {
 
 /** Returns a key that is equal for profiles with the same results of `agentSuitsProfile`. */
 export function suitabilityKeyOf(profile: ResourceProfile): string {
-  const { fixed, namesRegion, needsEngine, needsSecretSupport, olderAgentNeeds } = profile;
-  const needs = [needsEngine, needsSecretSupport, profile.needsContainerSettings, olderAgentNeeds];
-  return JSON.stringify([fixed, namesRegion, profile.scopeKey, needs]);
+  const { features, featuresWithEngine, fixed, namesRegion, role } = profile;
+  const team = features.includes('cgroups/mem') && role;
+  return JSON.stringify([fixed, namesRegion, profile.scopeKey, features, featuresWithEngine, team]);
 }
 
 /**
@@ -147,23 +131,40 @@ export function fitsOffer(profile: ResourceProfile, offer: OpenOffer, region: st
 export function agentSuitsProfile(
   profile: ResourceProfile,
   agentProperties: AgentProperties,
-  agent: AgentDockerSupport,
+  agent: AgentSupport,
   region: string | undefined,
 ): boolean {
-  if (lacksCapabilityFor(profile, agent)) return false;
-  const need = agent.lacksDockerSemantics === true ? profile.olderAgentNeeds : undefined;
-  if (need === 'upgrade' || ((profile.needsEngine || need === 'engine') && agent.hasEngine !== true)) return false;
-  return agentMeetsProfileConstraints(profile, agentProperties, region);
+  return (
+    findMissingFeature(profile, agent) === undefined && agentMeetsProfileConstraints(profile, agentProperties, region)
+  );
 }
 
-/** Whether the profile has secrets, files, container settings or a scope that the agent does not support. */
-export function lacksCapabilityFor(profile: ResourceProfile, agent: AgentDockerSupport): boolean {
-  return (
-    (profile.needsSecretSupport && agent.lacksSecretSupport === true) ||
-    (profile.needsContainerSettings && agent.lacksContainerSettings === true) ||
-    (profile.scopeKey !== undefined &&
-      (agent.lacksScopeSupport === true || agent.excludedScopes?.has(profile.scopeKey) === true))
-  );
+/**
+ * Returns a feature that the profile needs and the agent is known to lack. If the agent has the task's volumes
+ * (`isHome`), the task has no other place, and is launched even without Docker Engine or Docker semantics.
+ */
+export function findMissingFeature(
+  profile: ResourceProfile,
+  agent: AgentSupport,
+  isHome = false,
+): AgentFeature | undefined {
+  const { excludedScopes, features, isTeamRole } = agent;
+  for (const name of features?.docker === true ? profile.featuresWithEngine : profile.features) {
+    if (isHome && (name === 'docker' || name === 'docker-semantics')) continue;
+    if (name === 'cgroups/mem' && isTeamRole?.(profile.role) === true) continue;
+    if (name === 'docker' || features?.[name] === false) return name;
+  }
+  return profile.scopeKey !== undefined && excludedScopes?.has(profile.scopeKey) ? 'private-ports' : undefined;
+}
+
+/** Returns a feature whose absence excludes one of the agents that meet the profile's constraints. */
+export function findExcludingFeature(
+  profile: ResourceProfile,
+  agents: readonly SchedulerAgent[],
+  region: string | undefined,
+): AgentFeature | undefined {
+  const wanted = agents.filter((agent) => agentMeetsProfileConstraints(profile, agent, region));
+  return wanted.map((agent) => findMissingFeature(profile, agent)).find(Boolean);
 }
 
 /** Whether the agent's region and attributes match the profile. */

@@ -1,8 +1,19 @@
 /** What the scheduler knows about an agent, apart from its offers. */
+
+import type { AgentFeatures } from '../../wire/agent-features.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { TaskSize } from '../api/records/queues.js';
 
-export interface SchedulerAgent {
+/** What decides whether an agent can run a task, apart from its resources and attributes. */
+export interface AgentSupport {
+  readonly features?: AgentFeatures | undefined;
+  /** Set by the core for an agent without private ports: the scopes that have such ports, by `scopeKey`. */
+  readonly excludedScopes?: ReadonlyMap<string, unknown> | undefined;
+  /** Set by the core for an agent without `cgroups/mem`, which still accepts the memory limit of a team's task. */
+  readonly isTeamRole?: ((role: string) => boolean) | undefined;
+}
+
+export interface SchedulerAgent extends AgentSupport {
   readonly id: string;
   readonly host: string;
   /** Undefined until the agent has registered with the current leader. */
@@ -26,27 +37,10 @@ export interface SchedulerAgent {
   /** Start of the agent's next maintenance window, in Unix ms. */
   readonly unavailableAt?: number | undefined;
   readonly attributes: readonly mesos.Attribute[];
-  /** True if the agent can run containers through Docker Engine. */
-  readonly hasEngine?: boolean | undefined;
-  /** True for an agent of an earlier release, which runs every image with Mesos semantics. */
-  readonly lacksDockerSemantics?: boolean | undefined;
   /** The agent's resources whose reservation has labels. Undefined if the master is older than 0.2.0+142d5a1. */
   readonly reserved?: readonly mesos.Resource[] | undefined;
   /** True if `reserved` includes the effect of operations that the agent has not confirmed. */
   readonly hasPendingOperations?: boolean | undefined;
-  /** True for an agent of an earlier release, which cannot give a task its secrets and files. */
-  readonly lacksSecretSupport?: boolean | undefined;
-  /** True if the agent cannot run tasks in a scope, because it is too old or lacks the built-in bridge. */
-  readonly lacksScopeSupport?: boolean | undefined;
-  /** True for an agent before 0.3.0, which needs a Docker Engine for the parameters of `wire/container-settings.ts`. */
-  readonly lacksContainerSettings?: boolean | undefined;
-  /** True if the agent does not support private ports, because it is older than 0.3.0 or lacks the built-in bridge. */
-  readonly lacksPrivatePorts?: boolean | undefined;
-  /**
-   * The scopes that the agent cannot run because it lacks private ports, by `scopeKey`. The core keeps this map
-   * current.
-   */
-  readonly excludedScopes?: ReadonlyMap<string, unknown> | undefined;
   readonly region?: string | undefined;
   readonly zone?: string | undefined;
 }

@@ -8,6 +8,7 @@ import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { isIpAddress, unmapIpv4 } from '../../net/ip.js';
+import { featuresOfApiAgent } from '../../wire/agent-features.js';
 import type * as maintenance from '../../wire/gen/maintenance.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { int64ToNumber } from '../../wire/int64.js';
@@ -60,12 +61,6 @@ export class AgentWatcher {
 
   ipOf(agentId: string): string | undefined {
     return this.#known.get(agentId)?.agent.ip;
-  }
-
-  /** Whether the agent is known to run a release without secrets. The master does not know this for an agent that has not re-registered. */
-  lacksSecretSupport(agentId: string): boolean {
-    const agent = this.#known.get(agentId)?.schedulerAgent;
-    return agent?.lacksSecretSupport === true && agent.isAway !== true;
   }
 
   async #follow(): Promise<void> {
@@ -158,7 +153,7 @@ export class AgentWatcher {
   }
 
   #schedulerAgentOf(agent: extension.Agent): SchedulerAgent {
-    const { agent_id, attributes = [], containerizers = [], domain, hostname, ip = '', state } = agent;
+    const { agent_id, attributes = [], domain, hostname, ip = '', state } = agent;
     return {
       id: agent_id.value,
       host: hostname ?? ip,
@@ -171,14 +166,9 @@ export class AgentWatcher {
       isUnreachable: state === 'UNREACHABLE' || undefined,
       unavailableAt: this.#unavailableAt(agent),
       attributes,
-      hasEngine: containerizers.includes('docker'),
-      lacksDockerSemantics: agent.docker_semantics !== true,
+      features: featuresOfApiAgent(agent),
       reserved: agent.labeled_reservations ?? (this.#reportsReservations ? [] : undefined),
       hasPendingOperations: agent.has_pending_operations,
-      lacksSecretSupport: agent.supports_secrets !== true,
-      lacksPrivatePorts: agent.supports_private_ports !== true,
-      lacksScopeSupport: agent.supports_scopes !== true,
-      lacksContainerSettings: agent.container_settings !== true,
       region: domain?.fault_domain?.region.name,
       zone: domain?.fault_domain?.zone.name,
     };

@@ -28,7 +28,6 @@ type Master = Pick<extension.Response_Member, 'features' | 'name'>;
 export interface FeatureGateOptions {
   readonly machine: { readonly view: ServicesView; readonly jobs: JobsView };
   listMasters(signal: AbortSignal): Promise<readonly Master[]>;
-  agentLacksSecretSupport(agentId: string): boolean;
 }
 
 /** Resolves to the reason for a 409, or to undefined if the change may proceed. Rejects if the masters do not respond. */
@@ -71,8 +70,7 @@ export class FeatureGate {
     if (conflict !== undefined) return conflict;
     // Ignore disconnected agents, whose version may be unknown. If no agents remain, assume the cluster is up to date.
     const known = [...this.#options.machine.view.agents.values()].filter(({ isAway }) => isAway !== true);
-    if (known.length === 0 || known.some(({ lacksContainerSettings }) => lacksContainerSettings !== true))
-      return undefined;
+    if (known.length === 0 || known.some(({ features }) => features?.projects !== false)) return undefined;
     return `${subject} uses ${PROJECTS_FEATURE}, but every agent runs a release before 0.3.0: upgrade one first`;
   }
 
@@ -123,10 +121,11 @@ export class FeatureGate {
     const addsScope = spec.scope !== undefined && before.scope === undefined;
     for (const { place, state } of addsSecrets || addsScope ? view.reservationsOf(id) : []) {
       if (state !== 'created' && state !== 'creating') continue;
-      if (addsSecrets && this.#options.agentLacksSecretSupport(place.agentId))
-        return `${id} uses secrets or files, but its volumes are on agent ${place.host}, which runs an earlier release: upgrade that agent first`;
       const agent = view.agents.get(place.agentId);
-      if (addsScope && agent?.lacksScopeSupport === true && agent.isAway !== true)
+      if (agent?.isAway === true) continue;
+      if (addsSecrets && agent?.features?.secrets === false)
+        return `${id} uses secrets or files, but its volumes are on agent ${place.host}, which runs an earlier release: upgrade that agent first`;
+      if (addsScope && agent?.features?.scopes === false)
         return `${id} has a scope, but its volumes are on agent ${place.host}, which does not support scopes: upgrade that agent and run it as root first`;
     }
     return undefined;
@@ -143,7 +142,7 @@ export class FeatureGate {
     for (const member of new Set([id, ...view.scopes.appsIn({ role: spec.role, name: spec.scope })]))
       for (const { place } of [...view.instancesOf(member).values(), ...view.reservationsOf(member)]) {
         const agent = view.agents.get(place?.agentId ?? '');
-        if (agent?.lacksPrivatePorts === true && agent.isAway !== true)
+        if (agent?.features?.['private-ports'] === false && agent.isAway !== true)
           return `${id} has private ports, but ${member} of its scope is on agent ${agent.host}, which does not support them: upgrade that agent first, or set "private: false"`;
       }
     return undefined;

@@ -145,7 +145,6 @@ export async function runSchedulingTerm(
   const gate = new FeatureGate({
     machine,
     listMasters: async (deadline) => (await operator.members({ signal: deadline })).members.members ?? [],
-    agentLacksSecretSupport: (id) => agents.lacksSecretSupport(id),
   });
   const dispatcher = new RequestDispatcher({
     machine,

@@ -948,6 +948,10 @@ export interface Agent {
   supports_private_ports?: boolean | undefined;
   /** such as linux/amd64; unset if the agent is unregistered or predates this field */
   platform?: string | undefined;
+  /** the features without a field of their own, such as cgroups/mem */
+  features?: string[] | undefined;
+  /** those that it lacks; a feature in neither list is unknown */
+  missing_features?: string[] | undefined;
 }
 export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () => [
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
@@ -976,6 +980,8 @@ export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () 
   { no: 24, name: "container_settings", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 30, name: "supports_private_ports", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 35, name: "platform", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 46, name: "features", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 47, name: "missing_features", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 export type Agent_State = 'UNKNOWN' | 'ACTIVE' | 'DISCONNECTED' | 'UNREACHABLE' | 'RECOVERED' | 'DRAINING' | 'DRAINED' | 'DEACTIVATED';

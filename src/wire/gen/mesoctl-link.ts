@@ -507,6 +507,10 @@ export interface Register {
   private_ports?: mesoctl_scopes.PrivatePortRules | undefined;
   /** honours MasterFrame.usage_interval_ms */
   reports_usage?: boolean | undefined;
+  /** the features without a field of their own (wire/agent-features.ts) */
+  features?: string[] | undefined;
+  /** those that it lacks; a feature in neither list is unknown */
+  missing_features?: string[] | undefined;
 }
 export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Register', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -533,6 +537,8 @@ export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Regi
   { no: 40, name: "supports_teams", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 41, name: "private_ports", label: 'optional', kind: 'message', message: mesoctl_scopes.PrivatePortRules },
   { no: 45, name: "reports_usage", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 46, name: "features", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 47, name: "missing_features", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 /** Reregisters a known agent with its full state. `agent_info.id` is set. */
@@ -591,6 +597,8 @@ export interface Reregister {
   private_ports?: mesoctl_scopes.PrivatePortRules | undefined;
   /** see Register.reports_usage */
   reports_usage?: boolean | undefined;
+  features?: string[] | undefined;
+  missing_features?: string[] | undefined;
 }
 export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.Reregister', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -623,6 +631,8 @@ export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.
   { no: 40, name: "supports_teams", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 41, name: "private_ports", label: 'optional', kind: 'message', message: mesoctl_scopes.PrivatePortRules },
   { no: 45, name: "reports_usage", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 46, name: "features", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 47, name: "missing_features", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 /** The time by which the agent terminates a task that has a `max_completion_time` or is being preempted. */

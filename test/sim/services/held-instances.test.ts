@@ -73,7 +73,7 @@ it('keeps a task with volumes whose agent is disconnected until the agent is bac
 
 it('keeps a task with volumes if its agent lacks a feature of the new definition', () => {
   const { deploy, kills, setAgent } = start({});
-  setAgent({ lacksScopeSupport: true });
+  setAgent({ features: { scopes: false } });
   deploy({ scope: 'shop', networks: [{ mode: 'container/bridge' }] });
   expect(kills).toEqual([]);
 });

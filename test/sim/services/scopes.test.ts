@@ -34,8 +34,7 @@ class ScopeCluster extends AgentCluster {
     const changed = [...this.view.agents.values()].map((agent, i) => ({
       ...agent,
       ip: `10.0.0.${i + 1}`,
-      lacksScopeSupport,
-      lacksPrivatePorts,
+      features: { scopes: !lacksScopeSupport, 'private-ports': !lacksPrivatePorts },
     }));
     this.world.post({ kind: 'agents', changed, gone: [], isWhole: false });
   }

@@ -137,6 +137,7 @@ describe('a task with an image', () => {
     fixture.master.run('t1', 'true', { container: CONTAINER });
     await fixture.master.waitFor('t1', 'TASK_FAILED');
     expect(fixture.master.findStatus('t1', 'TASK_FAILED')?.message).toContain('needs --isolation with namespaces/pid');
+    expect(fixture.master.frames[0]?.register?.missing_features).toContain('namespaces/pid');
     expect(images.requests).toEqual([]);
   });
 

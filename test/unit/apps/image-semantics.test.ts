@@ -8,12 +8,12 @@ import { parseTaskRequest } from '../../../src/cli/launch/request/task-request.j
 import { newRun } from '../../../src/services/jobs/run.js';
 import { buildRunPlacementDemand } from '../../../src/services/jobs/run-demand.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../../src/services/placement/resource-profile.js';
+import type { AgentSupport } from '../../../src/services/placement/scheduler-agent.js';
 import { buildTaskInfo } from '../../../src/services/placement/task/task-info.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { serializeApp } from '../../../src/services/spec/apps/write-app.js';
 import { needsNewTasks } from '../../../src/services/spec/configuration.js';
-import type { AgentDockerSupport } from '../../../src/services/spec/images/docker-requirements.js';
 import type { JobSpec } from '../../../src/services/spec/job-spec.js';
 import { jobWarnings } from '../../../src/services/spec/jobs/job-warnings.js';
 import { readJob } from '../../../src/services/spec/jobs/read-job.js';
@@ -64,10 +64,10 @@ const set = (spec: AppSpec, input: Partial<AppDefinitionInput>) => specOfAppSet(
 const runJob = (input: Partial<AppDefinitionInput>) => specOfJobFlags('db', { ...INPUT, ...input }, { defaults });
 const schedule = (spec: JobSpec, input: Partial<AppDefinitionInput>) =>
   specOfJobFlags(spec, { ...INPUT, image: undefined, ...input }, { defaults });
-const fits = (spec: AppSpec, agent: AgentDockerSupport) =>
+const fits = (spec: AppSpec, agent: AgentSupport) =>
   agentSuitsProfile(resourceProfileOf(spec), { host: 'a1', attributes: [] }, agent, undefined);
 
-function launch(spec: AppSpec | JobSpec, agent: AgentDockerSupport = {}) {
+function launch(spec: AppSpec | JobSpec, agent: AgentSupport = {}) {
   const demand =
     'run' in spec
       ? buildRunPlacementDemand(newRun({ id: 'db.1', spec, dueAt: 0, startBy: 0 }), VERSION, [])
@@ -98,7 +98,7 @@ describe('a new definition', () => {
     ["Metronome's docker", () => job({ run: { docker: DOCKER.docker, args } })],
   ])('from %s has Docker semantics with either containerizer, and its arguments replace CMD', (_, define) => {
     for (const hasEngine of [false, true])
-      expect(launch(define(), { hasEngine })).toMatchObject({
+      expect(launch(define(), { features: { docker: hasEngine } })).toMatchObject({
         hostUser: 'root',
         parameters: [],
         grace: 10,
@@ -117,7 +117,7 @@ describe('a new definition', () => {
     ['job schedule', () => schedule(job(file('run: {image: db}')), FLAGS)],
     ['a job file whose image is then changed', () => schedule(job(file(`run: {${KEYS}}`)), { image: 'db:2' })],
   ])('passes on the options of %s', (_, define) => {
-    expect(launch(define(), { hasEngine: true })).toMatchObject({ parameters: PARAMETERS, grace: 60 });
+    expect(launch(define(), { features: { docker: true } })).toMatchObject({ parameters: PARAMETERS, grace: 60 });
   });
 
   test("asks for the image's HEALTHCHECK only for an app without a check", () => {
@@ -146,14 +146,14 @@ describe('a new definition', () => {
   test('never runs in a Docker engine unless its host user is root', () => {
     const spec = app({ container: DOCKER, hostUser: 'team-a' });
     for (const lacksDockerSemantics of [false, true])
-      expect(launch(spec, { hasEngine: true, lacksDockerSemantics })).toMatchObject({
+      expect(launch(spec, { features: { docker: true, 'docker-semantics': !lacksDockerSemantics } })).toMatchObject({
         type: 'MESOS',
         hostUser: 'team-a',
       });
   });
 
   test('runs as before on an agent of an earlier release, and avoids one that would lose an option', () => {
-    const agent = { lacksDockerSemantics: true };
+    const agent = { features: { 'docker-semantics': false } };
     expect(launch(run(), agent)).toMatchObject({ hostUser: undefined, parameters: undefined });
     expect([run(), run({ workdir: '/srv' }), run({ user: '70:70' })].map((spec) => fits(spec, agent))).toEqual([
       true,
@@ -302,7 +302,7 @@ describe('ulimits and capabilities', () => {
 
   test('are passed unchanged to a Docker Engine', () => {
     const spec = app(file('container: {docker: {image: db}}, cap_add: [BPF], cap_drop: [ALL]'));
-    expect(launch(spec, { hasEngine: true }).parameters).toEqual(['cap-add=BPF', 'cap-drop=ALL']);
+    expect(launch(spec, { features: { docker: true } }).parameters).toEqual(['cap-add=BPF', 'cap-drop=ALL']);
   });
 
   test('request a bounding set only for capabilities beyond the default set', () => {

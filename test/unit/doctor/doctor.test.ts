@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { formatDoctorReport } from '../../../src/cli/output/doctor-text.js';
 import { diagnose } from '../../../src/runtime/doctor/diagnose.js';
 import type { DoctorReport, DoctorRow } from '../../../src/runtime/doctor/doctor-report.js';
 import { evaluateHost } from '../../../src/runtime/doctor/evaluate-host.js';
@@ -219,4 +220,11 @@ describe('host inspection', () => {
     expect(JSON.parse(JSON.stringify(report))).toEqual(report);
     expect(new Set(report.rows.map((one) => one.name)).size).toBe(report.rows.length);
   });
+});
+
+it('names the work that is not placed on a host with reduced isolation', () => {
+  const isolation = ['cgroups/cpu', 'namespaces/pid', 'namespaces/mnt'];
+  const reduced = [{ isolator: 'cgroups/mem', why: 'no controller' }];
+  const report = { hostname: 'h', operatingSystem: 'Debian', kernel: '6.1', rows: [], isolation, reduced };
+  expect(formatDoctorReport(report, process.stdout)).toContain('need cgroups/mem (for limits.mem) are not placed here');
 });

@@ -62,8 +62,8 @@ test('AgentWatcher posts the agent snapshot, agent changes and maintenance windo
   expect(told[0]).toMatchObject({
     isWhole: true,
     changed: [
-      { id: 'a', hasEngine: true },
-      { id: 'b', hasEngine: false, isDraining: true },
+      { id: 'a', features: { docker: true } },
+      { id: 'b', features: { docker: false }, isDraining: true },
     ],
   });
   expect(facts().get('a')?.unavailableAt).toBeCloseTo(at, -1);
@@ -109,6 +109,6 @@ test('AgentWatcher keeps the changes that arrive during a snapshot', async () =>
   stop.abort();
   expect(posted.at(-1)).toMatchObject({
     isWhole: true,
-    changed: [{ id: 'a', isAway: undefined, lacksSecretSupport: false }, { id: 'new' }],
+    changed: [{ id: 'a', isAway: undefined, features: { secrets: true } }, { id: 'new' }],
   });
 });

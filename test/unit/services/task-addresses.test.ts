@@ -45,7 +45,13 @@ function hostPortsOf(spec: AppSpec): readonly (number | null)[] {
 
 function taskOf(spec: AppSpec): mesos.TaskInfo {
   const place = { agentId: 'a1', host: 'a1', ports: hostPortsOf(spec) };
-  const order = { demand: { spec, configId: '' }, waiting: { taskId: 't' }, place, resources: [], hasEngine: false };
+  const order = {
+    demand: { spec, configId: '' },
+    waiting: { taskId: 't' },
+    place,
+    resources: [],
+    features: { docker: false },
+  };
   return buildTaskInfo({ ...order, random: seededRandom(1) });
 }
 

@@ -2,6 +2,7 @@
 import type { Instant } from '../../../base/clock.js';
 import type { Random } from '../../../base/random.js';
 import type { Approver } from '../../../security/rules/approver.js';
+import type { AgentFeatures } from '../../../wire/agent-features.js';
 import type { PrivatePortRules } from '../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AgentConfig } from '../../config/agent-config.js';
@@ -37,11 +38,8 @@ export interface AgentCoreOptions {
   readonly approver?: Approver | undefined;
   /** Enabled isolators of the Mesos containerizer. Undefined means all. */
   readonly isolation?: readonly string[] | undefined;
-  /** True if tasks can use the built-in bridge, which needs root. */
-  readonly supportsScopes?: boolean | undefined;
-  readonly supportsTeams?: boolean | undefined;
-  /** Whether the shell sends usage reports. */
-  readonly reportsUsage?: boolean | undefined;
+  /** The features that depend on the shell or the host. */
+  readonly features?: AgentFeatures | undefined;
   /** The checkpointed firewall rules for private ports. Undefined if the agent cannot enforce such rules. */
   readonly privatePortRules?: PrivatePortRules | undefined;
   /** The host's boot id, which changes on every reboot. */

@@ -1,4 +1,6 @@
 /** The master core's read-only access to the masters' image store, and the rules for launching its images. */
+
+import type { AgentFeatures } from '../../../wire/agent-features.js';
 import { isClusterImage } from '../../../wire/cluster-images.js';
 import type { StoredImage } from '../../../wire/gen/mesoctl-images.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -11,7 +13,7 @@ export interface ClusterImages {
 
 interface Launch {
   readonly context: { readonly images: ClusterImages | undefined };
-  readonly agent: { readonly info: mesos.AgentInfo; readonly resolvesImages: boolean };
+  readonly agent: { readonly info: mesos.AgentInfo; readonly features: AgentFeatures };
   readonly role: string;
 }
 
@@ -32,8 +34,7 @@ export function validateClusterImages({ agent, context, role }: Launch, task: me
       if (context.images?.findForRole(name, role) === undefined) return describeMissingImage(name, role);
       if (isDockerEngineContainer(container))
         return `image ${name} cannot run in Docker Engine: use the built-in runtime, or push it to a registry`;
-      // `resolvesImages` also indicates that the agent can pull from the masters, because both features require 0.3.0.
-      if (!agent.resolvesImages)
+      if (!agent.features['cluster-images'])
         return `agent ${agent.info.hostname} is too old to pull image ${name}: upgrade it, or use another agent`;
     }
   return undefined;

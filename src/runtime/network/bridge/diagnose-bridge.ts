@@ -1,5 +1,6 @@
 /** Checks the prerequisites of the `bridge` network for `mesoctl doctor`. */
 import { getErrorMessage } from '../../../base/error.js';
+import { describeFeatureRemedy } from '../../../wire/agent-features.js';
 import { installCommandFor, runNetworkTool } from '../network-tool.js';
 import { hasReachableNameServers, needsDnsForwarder } from '../resolver.js';
 import { NAME_PREFIX, readFirewallChains } from './firewall-chains.js';
@@ -11,6 +12,7 @@ import {
   type HostFirewalls,
 } from './firewalls.js';
 import { isAnySourceFilterInstalled } from './port-sources.js';
+import { probePrivateRules } from './private-rules.js';
 
 const PROGRAMS = [
   ['ip', '-V'],
@@ -30,14 +32,17 @@ export async function diagnoseBridge(): Promise<readonly BridgeProblem[]> {
 }
 
 /**
- * Returns the problems that do not prevent tasks from using the bridge: failing name resolution, and published ports
- * that bypass a firewall. Changes nothing, and never rejects.
+ * Returns the problems that do not prevent tasks from using the bridge: failing name resolution, no private ports, and
+ * published ports that bypass a firewall. Changes nothing, and never rejects.
  */
 export async function findBridgeWarnings(): Promise<readonly BridgeProblem[]> {
   // `diagnoseBridge` reports a firewall that cannot be read.
   const host = await readHostFirewalls().catch(() => undefined);
   const openPorts = host && findForwardingBlock(host) === undefined ? findOpenPublishedPorts(host) : undefined;
-  return [openPorts, await findDnsProblem(host)].filter((problem) => problem !== undefined);
+  const feature = 'nftables/private-ports';
+  const rejected = { found: 'nft rejects the rules of private ports', remedy: describeFeatureRemedy(feature) };
+  const privatePorts = host && (await probePrivateRules(undefined)) === false ? rejected : undefined;
+  return [openPorts, privatePorts, await findDnsProblem(host)].filter((problem) => problem !== undefined);
 }
 
 async function findDnsProblem(host: HostFirewalls | undefined): Promise<BridgeProblem | undefined> {

@@ -252,6 +252,17 @@ export async function requirePrivateRuleSupport(taskCgroup: string | undefined):
   }
 }
 
+/**
+ * Returns whether the host accepts the rules. Undefined if nft is missing or did not finish, because a later launch
+ * may then succeed.
+ */
+export function probePrivateRules(taskCgroup: string | undefined): Promise<boolean | undefined> {
+  return requirePrivateRuleSupport(taskCgroup).then(
+    () => true,
+    ({ cause }: Error) => (cause instanceof MesoError && cause.details.exitStatus === 1 ? false : undefined),
+  );
+}
+
 /** Returns the number of dropped packets for each private host port. Throws LAUNCH_FAILED. */
 export async function countDroppedPackets(bridge: string): Promise<ReadonlyMap<number, number>> {
   const text = await runNetworkTool('nft', ['list', 'set', 'ip', bridge, 'dropped']);

@@ -1,5 +1,6 @@
 /** Selects and describes the reasons for which offers did not fit. Pure. */
 
+import { type AgentFeature, describeFeature } from '../../../wire/agent-features.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import { usesSecretsOrFiles } from '../../spec/secrets/secret-references.js';
@@ -16,7 +17,7 @@ export function relevantRejections(rejects: readonly OfferRejectionCount[] = [])
 
 const AGENT_REASON_TEXTS: Readonly<Partial<Record<OfferRejectionReason, string>>> = {
   // The app waits only for agents that meet its constraints, so here this reason means a missing capability.
-  UnfulfilledConstraint: 'needs a Docker engine, a newer release, or root for a scope',
+  UnfulfilledConstraint: 'lacks a feature that the app needs',
   InsufficientCpus: 'too few free cpus',
   InsufficientMemory: 'too little free memory',
   InsufficientDisk: 'too little free disk',
@@ -52,22 +53,25 @@ const REASON_TEXTS: Readonly<Record<OfferRejectionReason, string>> = {
 export function describeOfferRejections(
   rejects: readonly OfferRejectionCount[],
   spec: AppSpec | RunSpec,
+  missing?: AgentFeature,
 ): string | undefined {
   const [first] = rejects;
   const relevant = relevantRejections(rejects).toSorted((a, b) => b.declined - a.declined);
   const unmet = relevant.find(({ reason }) => reason === 'UnfulfilledConstraint');
   const worst = relevant.find((reject) => reject !== unmet) ?? unmet;
   if (first === undefined || worst === undefined) return undefined;
-  const rest = unmet && unmet !== worst ? `, and ${unmet.declined} ${reasonText(unmet.reason, spec)}` : '';
-  return `${worst.declined} of ${first.processed} offers ${reasonText(worst.reason, spec)}${rest}`;
+  const rest = unmet && unmet !== worst ? `, and ${unmet.declined} ${reasonText(unmet.reason, spec, missing)}` : '';
+  return `${worst.declined} of ${first.processed} offers ${reasonText(worst.reason, spec, missing)}${rest}`;
 }
 
 /**
  * Describes a rejection reason. Marathon has no reason code for an agent that lacks a capability, so
  * `UnfulfilledConstraint` covers that case too.
  */
-function reasonText(reason: OfferRejectionReason, spec: AppSpec | RunSpec): string {
+function reasonText(reason: OfferRejectionReason, spec: AppSpec | RunSpec, missing?: AgentFeature): string {
   const text = REASON_TEXTS[reason];
+  if (reason === 'UnfulfilledConstraint' && missing !== undefined)
+    return `${text}, or came from agents without ${describeFeature(missing)}`;
   if (reason === 'UnfulfilledConstraint' && spec.scope !== undefined)
     return `${text}, or came from agents without scopes, which need root and a current release`;
   if (reason !== 'UnfulfilledConstraint' || !usesSecretsOrFiles(spec)) return text;

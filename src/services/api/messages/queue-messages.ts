@@ -8,6 +8,7 @@ import {
   formatScalar,
 } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { describeFeature } from '../../../wire/agent-features.js';
 import type { ClaimProgress, QueuedRun, TaskSize, WaitReason } from '../records/queues.js';
 import { jobIdFromRunId, runIdFromTaskId } from '../records/run-id.js';
 import type { Advice } from '../verdict.js';
@@ -141,7 +142,9 @@ export function shortRunName(id: string): string {
   return `${jobIdFromRunId(id)}/${id.split(/[.-]/).at(-1)}`;
 }
 
-function describeShortage({ agents, largest, suitable }: WaitReason & { type: 'too-large' }, needs: TaskSize): string {
+function describeShortage(reason: WaitReason & { type: 'too-large' }, needs: TaskSize): string {
+  const { agents, largest, missingFeature, suitable } = reason;
+  if (missingFeature) return `no agent has all features that it needs, such as ${describeFeature(missingFeature)}`;
   if (suitable === 0) return 'no active agent meets its constraints';
   if (agents > 0) return `only ${formatCountWithNoun(agents, 'agent')} could run it`;
   const lacking = RESOURCES.filter((name) => largest[name] < needs[name]);

@@ -16,7 +16,7 @@ const AGENT_OBSTACLES: Readonly<Record<RestartBlocker['obstacle'], string>> = {
   away: 'is unreachable',
   draining: 'is drained or deactivated',
   maintenance: 'is in maintenance, or about to be',
-  unsupported: 'does not support the secrets, files or scope of the definition',
+  unsupported: 'lacks a feature that the definition needs',
 };
 
 /**

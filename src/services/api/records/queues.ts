@@ -1,5 +1,6 @@
 /** What waiting instances and runs are waiting for. */
 
+import type { AgentFeature } from '../../../wire/agent-features.js';
 import type { ClaimStatus_Reason } from '../../../wire/gen/mesoctl-claims.js';
 
 export interface LaunchQueueStatus {
@@ -15,6 +16,8 @@ export interface LaunchQueueStatus {
   readonly homeHosts?: readonly string[] | undefined;
   /** `instances: all` only: the agents that lack the resources for their instance. Undefined if there are none. */
   readonly fullAgents?: FullAgents | undefined;
+  /** A feature that the app needs, and that an agent which meets its constraints lacks. */
+  readonly missingFeature?: AgentFeature | undefined;
   readonly offers: {
     readonly processed: number;
     readonly unused: number;
@@ -118,7 +121,13 @@ export type WaitReason =
    * Too few agents are large enough for the run, even when empty. `agents` counts those that are. `suitable` counts the
    * agents that meet the run's constraints, and `largest` is their maximum of each resource.
    */
-  | { readonly type: 'too-large'; readonly agents: number; readonly suitable: number; readonly largest: TaskSize }
+  | {
+      readonly type: 'too-large';
+      readonly agents: number;
+      readonly suitable: number;
+      readonly largest: TaskSize;
+      readonly missingFeature?: AgentFeature | undefined;
+    }
   /**
    * The run is queued behind `ahead`, the first app or run planned on agents that this run could use. `because:
    * 'usage'` means that the account of `ahead` has lower recent usage.

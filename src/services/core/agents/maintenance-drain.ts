@@ -10,9 +10,11 @@
  * drain that follows does. Reactivating the agent cancels it.
  */
 
+import { listFeatures } from '../../../wire/agent-features.js';
 import type { Instance } from '../../api/records/instances.js';
 import type { EvacuationAction } from '../../api/reports.js';
 import { isSameForPlacement } from '../../placement/agent-groups.js';
+import { featuresForLaunch } from '../../placement/open-offer.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
 import { RECONNECT_GRACE_MS } from '../decisions/absent-agents.js';
@@ -28,12 +30,6 @@ import { followAgents } from './follow-agents.js';
 
 /** The agents' default kill grace period, assumed if the app sets none. */
 const DEFAULT_GRACE_SECONDS = 5;
-const CAPABILITIES = [
-  'lacksSecretSupport',
-  'lacksScopeSupport',
-  'lacksPrivatePorts',
-  'lacksContainerSettings',
-] as const;
 const SPARE_MS = 10_000;
 /** Number of instances scanned per step. */
 const INSTANCES_PER_STEP = 1_000;
@@ -52,8 +48,7 @@ export function applyAgentUpdates(
     if (before?.unavailableAt !== agent.unavailableAt) scheduleDrain(context, agent);
     if (isActive(agent)) cancelEvacuation(context, agent.id);
     if (mayHaveBecomeUsable(before, agent)) context.offerManager.reconsiderOffers();
-    else if (CAPABILITIES.some((lacks) => agent[lacks] === false && before?.[lacks] !== false))
-      context.offerManager.reconsiderOffersForCapabilities();
+    else if (hasGainedFeature(before, agent)) context.offerManager.reconsiderOffersForCapabilities();
   }
   for (const id of event.gone) {
     agents.delete(id);
@@ -73,13 +68,14 @@ export function applyAgentUpdates(
 /** Records an agent. After an election every agent is away, which makes it suspect only once it is late to return. */
 function setAgent(context: ServicesContext, before: KnownAgent | undefined, agent: SchedulerAgent): void {
   const { agents, awaySince, backendChanges } = context.state;
-  const { id, ip, isAway, isRecovered } = agent;
+  const { features, id, ip, isAway, isRecovered } = agent;
   const wasSuspect = before?.isSuspect === true;
   const isSuspect = isAway === true && (isRecovered !== true || wasSuspect);
-  const excludedScopes = agent.lacksPrivatePorts === true ? context.state.scopes.privateClaims : undefined;
+  const excludedScopes = features?.['private-ports'] === false ? context.state.scopes.privateClaims : undefined;
+  const isTeamRole = features?.['cgroups/mem'] === false ? context.state.isTeamRole : undefined;
   const launchFault = context.state.launchFailures.faultOf(id);
   // With `{...agent, more}`, V8 gives nearly every agent its own hidden class, which slows every scan of the agents.
-  const known = Object.assign({}, agent, { excludedScopes, isSuspect, launchFault });
+  const known = Object.assign({}, agent, { excludedScopes, isSuspect, isTeamRole, launchFault });
   agents.set(id, known);
   if (before === undefined || !isSameForPlacement(before, known)) context.invalidateCapacity();
   if (awaySince.has(id) !== (isAway === true)) context.state.awayRevision++;
@@ -99,10 +95,17 @@ function setAgent(context: ServicesContext, before: KnownAgent | undefined, agen
  * declined on stale information.
  */
 function mayHaveBecomeUsable(before: SchedulerAgent | undefined, after: SchedulerAgent): boolean {
-  if (after.hasEngine === true && before?.hasEngine !== true) return true;
-  if (before?.lacksDockerSemantics === true && after.lacksDockerSemantics !== true) return true;
+  if (after.features?.docker === true && before?.features?.docker !== true) return true;
+  if (featuresForLaunch(before)?.['docker-semantics'] === false && after.features?.['docker-semantics']) return true;
   if (before?.isDraining === true && !after.isDraining) return true;
   return before?.unavailableAt !== undefined && before.unavailableAt !== after.unavailableAt;
+}
+
+function hasGainedFeature(before: SchedulerAgent | undefined, after: SchedulerAgent): boolean {
+  if (before?.features === after.features) return false;
+  return listFeatures(featuresForLaunch(before) ?? {}, false).some(
+    (name) => featuresForLaunch(after)?.[name] !== false,
+  );
 }
 
 /** Schedules the drain of an agent whose next maintenance window has changed. */

@@ -74,7 +74,7 @@ export class ScopeTracker {
     const listPrivate = () => affected.map((id) => state.scopes.privateClaims.has(scopeKey(id))).join();
     const privateBefore = listPrivate();
     const addresses = state.scopes.set(appId, claims, known, this.#subnet);
-    if (listPrivate() !== privateBefore && this.#context.capacity.agents.some((agent) => agent.lacksPrivatePorts))
+    if (listPrivate() !== privateBefore && this.#context.capacity.agents.some((agent) => agent.excludedScopes))
       this.#context.invalidateCapacity();
     if (appEntry !== undefined && !isDeepEqual(stored, addresses)) {
       appEntry.scopeAddresses = addresses;

@@ -80,7 +80,7 @@ export function hasOtherAgent(
   for (const agent of view.agents.values()) {
     if (agent.id === agentId || agent.isUnreachable === true || isAgentLeaving(agent, now)) continue;
     // The capabilities of a disconnected agent are unknown.
-    const support = agent.isAway === true ? { hasEngine: true } : agent;
+    const support = agent.isAway === true ? { features: { docker: true } } : agent;
     if (agentSuitsProfile(profile, agent, support, view.region) && counted.allow(constraintValuesOf(agent, fields)))
       return true;
   }

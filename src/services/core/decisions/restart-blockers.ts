@@ -3,7 +3,7 @@
 import type { App } from '../../api/records/apps.js';
 import type { Instance } from '../../api/records/instances.js';
 import type { RestartBlocker } from '../../api/records/reservations.js';
-import { lacksCapabilityFor, resourceProfileOf } from '../../placement/resource-profile.js';
+import { findMissingFeature, resourceProfileOf } from '../../placement/resource-profile.js';
 import { isResidentApp } from '../../spec/app-traits.js';
 import type { ServicesView } from '../model/view.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
@@ -28,7 +28,7 @@ export function findRestartBlocker(
   const location = { instanceId, host: home.host, full: agent?.full };
   if (isResidentApp(spec)) {
     if (obstacle !== undefined) return { ...location, obstacle };
-    const isUnsupported = agent !== undefined && lacksCapabilityFor(resourceProfileOf(spec), agent);
+    const isUnsupported = agent !== undefined && findMissingFeature(resourceProfileOf(spec), agent, true) !== undefined;
     return isUnsupported ? { ...location, obstacle: 'unsupported' } : undefined;
   }
   // Without volumes, a disconnected agent does not block a restart: `unreachableStrategy` handles that case.

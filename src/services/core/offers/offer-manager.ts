@@ -346,8 +346,7 @@ export class OfferManager implements OfferHandler {
     const runs = options.jobs?.queue.demands((options.measureOffers ?? measureOffers)(input), claims, dueIn, admits);
     const demands = [...apps, ...(runs ?? [])].map((demand) => this.#spreads.narrow(demand));
     for (const { spec } of demands)
-      if (resourceProfileOf(spec).needsSecretSupport || spec.scope !== undefined)
-        this.#rolesNeedingCapabilities.add(spec.role);
+      if (resourceProfileOf(spec).features.length > 0) this.#rolesNeedingCapabilities.add(spec.role);
     const work = options.match({ ...input, demands });
     return {
       work,

@@ -6,11 +6,12 @@
  * that fails or does not fit affects one agent.
  */
 
+import { describeFeature } from '../../../wire/agent-features.js';
 import { type Instance, isQueued } from '../../api/records/instances.js';
 import { isAgentLeaving } from '../../placement/open-offer.js';
 import {
   agentMeetsProfileConstraints,
-  agentSuitsProfile,
+  findExcludingFeature,
   resourceProfileOf,
 } from '../../placement/resource-profile.js';
 import { storeApp } from '../apps/history.js';
@@ -176,9 +177,6 @@ function findUpdateBlocker(
       ? 'no agent that meets the new constraints can run the app'
       : undefined;
   const agent = state.agents.get(agentId);
-  const profile = resourceProfileOf(app.spec);
-  if (agent === undefined || !agentMeetsProfileConstraints(profile, agent, state.region)) return undefined;
-  return agentSuitsProfile(profile, agent, agent, state.region)
-    ? undefined
-    : `${agent.host} needs a Docker engine or a newer release to run the new instance`;
+  const missing = agent && findExcludingFeature(resourceProfileOf(app.spec), [agent], state.region);
+  return missing && `${agent.host} needs the feature ${describeFeature(missing)} to run the new instance`;
 }

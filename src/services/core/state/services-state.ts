@@ -1,7 +1,7 @@
 /** The complete in-memory state of the services core. Other modules read it through `ServicesView`. */
 
 import type { TimerHandle } from '../../../base/timers.js';
-import { NO_TEAMS } from '../../../security/rules/teams.js';
+import { NO_TEAMS, teamOf } from '../../../security/rules/teams.js';
 import type { Load } from '../../../wire/gen/mesoctl-usage.js';
 import type { App, AppEvent, HostPathHomes, Rollout } from '../../api/records/apps.js';
 import { appIdFromInstanceId, uuidOf } from '../../api/records/instance-id.js';
@@ -20,6 +20,7 @@ import {
 } from '../../api/records/reservations.js';
 import type { UnusedOffer } from '../../placement/placement.js';
 import { listReservedVolumes } from '../../placement/reservation-sizing.js';
+import { findExcludingFeature, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
@@ -107,6 +108,7 @@ export class ServicesState implements ServicesView {
   readonly probed = new ProbedTasks();
   readonly secrets = new SecretCatalog();
   teams = NO_TEAMS;
+  readonly isTeamRole = (role: string): boolean => teamOf(this.teams, role) !== undefined;
   usage: ReadonlyMap<string, Load> = new Map();
   readonly secretUsers = new Map<string, SecretUser>();
   readonly agents = new Map<string, KnownAgent>();
@@ -421,7 +423,17 @@ export class ServicesState implements ServicesView {
       homeHosts: appEntry.homeWait?.hosts,
       offers: offers.now,
       fullAgents: this.#fullAgentsOf(appEntry),
+      missingFeature: this.#missingFeatureOf(appEntry),
     };
+  }
+
+  #missingFeatureOf({ app: { spec }, offers }: AppEntry): LaunchQueueStatus['missingFeature'] {
+    const profile = resourceProfileOf(spec);
+    if (profile.features.length === 0) return undefined;
+    const homes = [...this.reservationsOf(spec.id)].map(({ place }) => place.agentId);
+    const ids = [...homes, ...offers.lastUnused.map(({ offer }) => offer.agent_id.value)];
+    const agents = ids.flatMap((id) => this.agents.get(id) ?? []);
+    return findExcludingFeature(profile, agents, this.region);
   }
 
   #fullAgentsOf({ slots }: AppEntry): FullAgents | undefined {

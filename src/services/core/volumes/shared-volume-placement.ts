@@ -31,7 +31,7 @@ import { putReservation } from './reservations.js';
 export function findAgentMismatch(state: ServicesState, agent: SchedulerAgent, set?: VolumeSet): string | undefined {
   const obstacle = agentBlockingReason(agent, state.unixMs);
   if (obstacle !== undefined) return describeAgentObstacle(obstacle, agent.full);
-  if (agent.lacksContainerSettings === true) return 'needs an upgrade to 0.3.0 or later';
+  if (agent.features?.['shared-volumes'] === false) return 'needs an upgrade to 0.3.0 or later';
   const app = set?.apps.find((spec) => !agentSuitsProfile(resourceProfileOf(spec), agent, agent, state.region));
   if (app !== undefined) return `does not meet the constraints or requirements of ${app.id.slice(1)}`;
   const ofJobs = set?.jobs.flatMap(({ constraints }) => constraints).filter(isAgentOnlyConstraint) ?? [];

@@ -35,7 +35,7 @@ export function placeOnOffer(
 ): PlacedTask {
   const { at, fixedPorts, isPortCoolingDown, random } = input;
   const { accepted, amounts, sharedVolumes, volumes } = resourceProfileOf(demand.spec);
-  const { agentId, hasEngine, lacksDockerSemantics, id: offerId, remaining, agentProperties } = offer;
+  const { agentId, features, id: offerId, remaining, agentProperties } = offer;
   const waiting = assertPresent(next, 'an app selected for placement must have a waiting task');
   const needs = hostPortRequirements(demand.spec);
   const scalars = assertPresent(
@@ -65,8 +65,7 @@ export function placeOnOffer(
     demand,
     waiting: envOf === undefined ? waiting : { ...waiting, extraEnv: { ...waiting.extraEnv, ...envOf(place) } },
     place,
-    hasEngine,
-    lacksDockerSemantics,
+    features,
     resources: [...scalars, ...taken.resources],
     random,
   };

@@ -14,7 +14,7 @@ import { markOfferUsed, type OpenOffer } from '../open-offer.js';
 import type { PlacedTask, PlacementDemand, PlacementInput, WaitingResidentTask } from '../placement.js';
 import { assignReservedPorts, fitsReservation, reservationContentsOf } from '../reservation-sizing.js';
 import { placedVolumesOf, reservedResourcesByInstance } from '../reserved-resources.js';
-import { hasSharedVolumes, lacksCapabilityFor, resourceProfileOf } from '../resource-profile.js';
+import { findMissingFeature, hasSharedVolumes, resourceProfileOf } from '../resource-profile.js';
 import { buildTaskOrTaskGroup } from '../task/task-group.js';
 import { withProjectVolumes } from '../task/task-volumes.js';
 
@@ -51,11 +51,11 @@ export class ResidentPlacement {
     }
     const { offer } = home;
     const { ports, resources } = taken;
-    if (lacksCapabilityFor(resourceProfileOf(demand.spec), offer)) {
+    if (findMissingFeature(resourceProfileOf(demand.spec), offer, true) !== undefined) {
       this.rejects.set(demand.id, [{ reason: 'UnfulfilledConstraint', declined: 1, processed: 1 }]);
       return undefined;
     }
-    const { hasEngine, lacksDockerSemantics, id: offerId, agentProperties } = offer;
+    const { features, id: offerId, agentProperties } = offer;
     const { host, region, zone } = agentProperties;
     const fields = demand.spec.constraints.map(([field]) => field);
     const containers = demand.spec.pod?.containers.map(({ name }) => name);
@@ -75,8 +75,7 @@ export class ResidentPlacement {
       demand,
       waiting: returning,
       place,
-      hasEngine,
-      lacksDockerSemantics,
+      features,
       resources,
       random,
     };

@@ -7,9 +7,10 @@ import { parseTaskId, uuidOf } from '../../api/records/instance-id.js';
 import type { TaskTemplate } from '../../spec/app-spec.js';
 import { hasDockerSemantics } from '../../spec/app-traits.js';
 import { type ImageDigests, pinnedName } from '../../spec/image-digests.js';
-import { type AgentDockerSupport, prefersDockerEngine } from '../../spec/images/docker-requirements.js';
+import { prefersDockerEngine } from '../../spec/images/docker-requirements.js';
 import { INSTANCE_PLACEHOLDER, SHORT_ID_LENGTH } from '../../spec/images/image-options.js';
 import { ROOT_USER } from '../../spec/images/image-semantics.js';
+import type { AgentSupport } from '../scheduler-agent.js';
 
 interface ImageLaunch {
   readonly usesEngine: boolean;
@@ -32,15 +33,15 @@ export function withPinnedImage(spec: TaskTemplate, digests: ImageDigests | unde
 
 export function buildImageLaunchSettings(
   spec: TaskTemplate,
-  agent: AgentDockerSupport,
+  { features }: AgentSupport,
   taskId: string,
   isJob: boolean,
 ): ImageLaunch {
   const { healthChecks, hostUser, user } = spec;
-  const usesEngine = agent.hasEngine === true && prefersDockerEngine(spec);
+  const usesEngine = features?.docker === true && prefersDockerEngine(spec);
   if (!hasDockerSemantics(spec)) return { usesEngine, hostUser: user, labels: [] };
   // An agent without Docker semantics ignores the image's USER and would run the program as root.
-  if (agent.lacksDockerSemantics === true && hostUser === ROOT_USER)
+  if (features?.['docker-semantics'] === false && hostUser === ROOT_USER)
     return { usesEngine, hostUser: usesEngine ? undefined : user, labels: [] };
   const parameters = usesEngine ? [] : translateCapabilityParameters(buildDockerRunParameters(spec, taskId)).parameters;
   // A job often runs a client from the image of a server, whose HEALTHCHECK would kill it.

@@ -7,10 +7,10 @@ import type { InstancePlacement } from '../../api/records/instances.js';
 import { taskNameOf } from '../../spec/app-id.js';
 import type { TaskTemplate } from '../../spec/app-spec.js';
 import { effectiveKillGraceSeconds, isOnHostNetwork, isPrivatePort } from '../../spec/app-traits.js';
-import type { AgentDockerSupport } from '../../spec/images/docker-requirements.js';
 import { serviceNameOf } from '../../spec/network/scope.js';
 import { buildFileModeLabels } from '../../spec/secrets/secret-volumes.js';
 import type { PlacementDemand, WaitingTask } from '../placement.js';
+import type { AgentSupport } from '../scheduler-agent.js';
 import { withClaimLabels } from './claim-labels.js';
 import { buildMesosCheckInfo, buildMesosHealthCheck } from './task-checks.js';
 import { buildContainerInfo, toMesosLabels } from './task-container.js';
@@ -19,7 +19,7 @@ import { buildImageLaunchSettings, withPinnedImage } from './task-image.js';
 import { resolveTaskPorts, type TaskPort } from './task-ports.js';
 import { withSecretsAndFiles } from './task-secrets.js';
 
-export interface TaskBuildInput extends AgentDockerSupport {
+export interface TaskBuildInput extends Pick<AgentSupport, 'features'> {
   readonly demand: Pick<
     PlacementDemand,
     'spec' | 'configId' | 'enforcesRole' | 'imageDigests' | 'secretVersions' | 'traits'

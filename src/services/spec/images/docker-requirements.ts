@@ -7,18 +7,6 @@ import { imagesOf } from '../image-digests.js';
 import { hidesDirectory } from '../secrets/file-map.js';
 import { type ImageWorkload, ROOT_USER } from './image-semantics.js';
 
-export interface AgentDockerSupport {
-  /** True if the agent has a Docker Engine. */
-  readonly hasEngine?: boolean | undefined;
-  /** True for an agent of an earlier release, which runs every image with Mesos semantics. */
-  readonly lacksDockerSemantics?: boolean | undefined;
-  /** True for an agent of an earlier release, which cannot give a task its secrets and files. */
-  readonly lacksSecretSupport?: boolean | undefined;
-  readonly excludedScopes?: ReadonlyMap<string, unknown> | undefined;
-  readonly lacksScopeSupport?: boolean | undefined;
-  readonly lacksContainerSettings?: boolean | undefined;
-}
-
 /** Returns the keys of the definition that only a Docker Engine can honour. */
 export function dockerEngineOnlyFields(workload: ImageWorkload): readonly string[] {
   const { container } = workload;
@@ -59,10 +47,7 @@ export function prefersDockerEngine(workload: ImageWorkload): boolean {
   return mayUseDockerEngine(workload) && !isBuiltInOnly;
 }
 
-/**
- * Whether the workload uses an image hosted by the masters. Like container settings, this needs an agent of 0.3.0 or
- * later.
- */
+/** Whether the workload uses an image hosted by the masters. */
 export function usesClusterImage(spec: Parameters<typeof imagesOf>[0]): boolean {
   return imagesOf(spec).some(({ name }) => isClusterImage(name));
 }
@@ -75,7 +60,7 @@ export function hasBuiltInSettings(workload: ImageWorkload): boolean {
   return !mayUseDockerEngine(workload) && (workload.container?.docker?.parameters ?? []).some(isContainerSetting);
 }
 
-/** Whether an agent with `lacksContainerSettings` might reject the workload's tasks. */
+/** Whether an agent without the feature `container-settings` might reject the workload's tasks. */
 export function needsContainerSettings(workload: ImageWorkload): boolean {
   return hasBuiltInSettings(workload) || hidesDirectory(workload);
 }

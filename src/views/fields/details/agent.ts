@@ -49,6 +49,7 @@ export function agentDetails(row: AgentRow, match: Omit<AgentFindMatch, 'agent'>
       ['Version', agent.mesoctl_version],
       ['Mesos API', agent.version, 'minor'],
       ['Platform', agent.platform, 'minor'],
+      ['Missing features', agent.missing_features?.join(', ')],
       ['Tasks', formatCount(usage.tasks ?? 0)],
       ['Attributes', attributesText(agent.attributes)],
       ['Capabilities', enumList(capabilityNames(match.agent_detail?.capabilities)), 'minor'],

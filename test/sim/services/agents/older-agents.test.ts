@@ -10,7 +10,7 @@ async function updatedWithOlderAgent(fields: object) {
   const cluster = new AgentCluster();
   await cluster.put(ID, { instances: 'all', ...fields });
   const task = cluster.taskOn(ID, 'n2');
-  const older = { ...assertPresent(cluster.view.agents.get('n2'), 'n2'), lacksSecretSupport: true };
+  const older = { ...assertPresent(cluster.view.agents.get('n2'), 'n2'), features: { secrets: false } };
   cluster.world.post({ kind: 'agents', changed: [older], gone: [], isWhole: false });
   await cluster.put(ID, { env: { BUILD: '2' }, files: { 'logs.conf': { content: 'text' } } }, 5 * MINUTE);
   return { cluster, task };

@@ -58,7 +58,7 @@ describe('a set of shared volumes', () => {
 
   test('avoids an agent before 0.3.0, and one that fails to create volumes', () => {
     const scenario = new VolumeScenario();
-    scenario.world.tellOf('a1', { lacksContainerSettings: true });
+    scenario.world.tellOf('a1', { features: { 'shared-volumes': false } });
     scenario.world.cluster.broken.add('a2');
     scenario.world.addAgent('a3');
     scenario.deploy(project(PAIR, SIZES));
@@ -84,7 +84,7 @@ describe('a set of shared volumes', () => {
 
   test('asks for an upgrade if all agents are older than 0.3.0', () => {
     const scenario = new VolumeScenario();
-    for (const id of ['a1', 'a2']) scenario.world.tellOf(id, { lacksContainerSettings: true });
+    for (const id of ['a1', 'a2']) scenario.world.tellOf(id, { features: { 'shared-volumes': false } });
     scenario.request({ action: 'deploy', spec: project(PAIR, SIZES), prune: [] });
     scenario.rest();
     const { advice, message } = scenario.world.summary.verdict;

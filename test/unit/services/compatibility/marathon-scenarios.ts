@@ -26,7 +26,10 @@ export const DATABASE = appSpec({ id: '/data/db', instances: 1 });
 export function launch(spec: AppSpec) {
   const offer = offerOf('a', { role: spec.role, gpus: spec.gpus });
   offer.resources?.push(mountDisk('/small', 500), mountDisk('/large', 900));
-  const cluster = { agents: schedulerAgentsOf([offer], { hasEngine: true }), reserver: { frameworkId: 'f' } };
+  const cluster = {
+    agents: schedulerAgentsOf([offer], { features: { docker: true } }),
+    reserver: { frameworkId: 'f' },
+  };
   const { placed } = matchOffers(passInput([demandOf(spec, spec.instances)], [offer], cluster));
   return placed.map(({ group, operations, task }) => ({ group, operations, task }));
 }

@@ -22,7 +22,7 @@ function launch(spec: JobSpec) {
   const demand = buildRunPlacementDemand(newRun({ id: 'run', spec, dueAt: 0, startBy: 0 }), 'v1', []);
   const waiting = assertPresent(demand.waiting[0], 'a run has a task');
   const place = { agentId: 'a1', host: 'a1', ports: [] };
-  return buildTaskInfo({ demand, waiting, place, resources: [], random: seededRandom(1), hasEngine: true });
+  return buildTaskInfo({ demand, waiting, place, resources: [], random: seededRandom(1), features: { docker: true } });
 }
 
 /** Starts a run whose task fails after 10 s, lets the schedule fire, and returns the states of all runs after each step. */

@@ -16,7 +16,7 @@ const mastersWith = (features: number | undefined) => [
 
 async function start(features: number | undefined) {
   const listMasters = vi.fn(async () => mastersWith(features));
-  return { listMasters, ...(await startSimulatedPort({ listMasters, agentLacksSecretSupport: () => true })) };
+  return { listMasters, ...(await startSimulatedPort({ listMasters })) };
 }
 
 it.each([
@@ -75,7 +75,8 @@ it('lets a master of an unknown release block only the first use', async () => {
 });
 
 it('refuses files for an app whose volumes are on an older agent', async () => {
-  const { ask, report } = await start(5);
+  const { ask, report, world } = await start(5);
+  world.tellOf('a1', { features: { secrets: false } });
   await ask('POST', '/v2/apps', {
     ...WEB,
     container: { type: 'MESOS', volumes: [{ containerPath: 'data', persistent: { size: 10 } }] },
@@ -101,7 +102,6 @@ it('refuses settings and conditions of a run next to an older master, but no pla
   const gate = new FeatureGate({
     machine: world.core,
     listMasters: async () => mastersWith(4),
-    agentLacksSecretSupport: () => true,
   });
   const put = { type: 'put-job', spec: jobSpec([], { maxLaunchDelaySeconds: UNLIMITED_WAIT_SECONDS }) } as const;
   expect(gate.checkJobChange(put)).toBeUndefined();
@@ -115,7 +115,7 @@ it('refuses settings and conditions of a run next to an older master, but no pla
 
 it('refuses a private port next to an older master, or while a member of its scope is on an older agent', async () => {
   const { ask, listMasters, report, world } = await start(5);
-  world.tellOf('a1', { lacksPrivatePorts: true });
+  world.tellOf('a1', { features: { 'private-ports': false } });
   await ask('POST', '/v2/apps', { ...WEB, scope: 'shop' });
   report('TASK_RUNNING');
   const container = { type: 'MESOS', portMappings: [{ containerPort: 80, labels: { 'mesoctl.private': 'true' } }] };

@@ -53,7 +53,7 @@ export async function startNativePort({
   const masters = [{ name: 'm1', features: 1_000 }];
   const dispatcher: RequestDispatcher = new RequestDispatcher({
     machine,
-    gate: new FeatureGate({ machine, listMasters: async () => masters, agentLacksSecretSupport: () => false }),
+    gate: new FeatureGate({ machine, listMasters: async () => masters }),
     listedRoles: () => undefined,
     listSecrets: async (names) => secrets.filter(({ name }) => names.includes(name)),
     post: (event) => {

@@ -255,7 +255,7 @@ describe('the feature gate', () => {
       const { apply, ask, machine, masters, world } = await startNativePort();
       const hasReleases = async () => (await ask('GET', 'info')).json.features.includes('releases');
       if (old === 'master') masters.push({ name: 'm2', features: 5 });
-      else world.tellOf('a1', { lacksContainerSettings: true });
+      else world.tellOf('a1', { features: { projects: false } });
       world.settle();
       expect(await apply([shop()])).toMatchObject(failure(409, old === 'master' ? 'master m2' : 'every agent'));
       expect([await hasReleases(), machine.view.projects.size]).toEqual([false, 0]);

@@ -104,7 +104,6 @@ it('refuses an import into new volumes while a master runs an earlier release', 
   const master = { name: 'm2', features: 4 };
   const { ask, show } = await startDatabase({
     listMasters: async () => [master],
-    agentLacksSecretSupport: () => false,
   });
   const reserve = () => ask('POST', '/mesoctl/v1/volumes/reservations/shop/db', { agentId: 'a1' });
   expect(await reserve()).toMatchObject({ status: 409, json: { message: expect.stringContaining('master m2') } });

@@ -5,6 +5,7 @@ import { ClusterCapacity } from '../../../../src/services/placement/capacity.js'
 import { resourceProfileOf } from '../../../../src/services/placement/resource-profile.js';
 import type { SchedulerAgent } from '../../../../src/services/placement/scheduler-agent.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
+import { NO_FEATURES } from '../../../../src/wire/agent-features.js';
 import { appSpec } from '../../../sim/services/specs.js';
 import { createContext } from '../bare-context.js';
 
@@ -16,7 +17,7 @@ const agentAt = (i: number): SchedulerAgent => ({
   region: i % 17 === 0 ? 'far' : 'home',
   zone: `z${i % 3}`,
   isDraining: i % 11 === 0,
-  lacksScopeSupport: i % 5 === 0,
+  features: i % 5 === 0 ? NO_FEATURES : undefined,
   unavailableAt: i % 19 === 0 ? i * 60_000 : undefined,
 });
 const agents = Array.from({ length: 300 }, (_, i) => agentAt(i));

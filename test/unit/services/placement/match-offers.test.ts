@@ -174,7 +174,7 @@ describe('offers', () => {
     const inEngine = (changes: Partial<typeof docker>): Partial<AppSpec> => ({
       container: { type: 'DOCKER', docker: { ...docker, ...changes }, volumes: [] },
     });
-    const withEngine = { agents: schedulerAgentsOf(threeOffers(), { hasEngine: true }) };
+    const withEngine = { agents: schedulerAgentsOf(threeOffers(), { features: { docker: true } }) };
     expect(rejected(inEngine({}))).toEqual({});
     expect(rejected(inEngine({ privileged: true }))).toEqual({ UnfulfilledConstraint: 3 });
     expect(rejected(inEngine({ privileged: true }), threeOffers(), withEngine)).toEqual({});
@@ -185,9 +185,9 @@ describe('offers', () => {
   it('run a pushed image in the built-in runtime, and not on an agent of an earlier release', () => {
     const docker = { image: 'cluster.internal/web', forcePullImage: false, privileged: false, parameters: [] };
     const app: Partial<AppSpec> = { container: { type: 'DOCKER', docker, volumes: [] } };
-    const older = { agents: schedulerAgentsOf(threeOffers(), { lacksContainerSettings: true }) };
+    const older = { agents: schedulerAgentsOf(threeOffers(), { features: { 'cluster-images': false } }) };
     expect(rejected(app, threeOffers(), older)).toEqual({ UnfulfilledConstraint: 3 });
-    const withEngine = { agents: schedulerAgentsOf(threeOffers(), { hasEngine: true }) };
+    const withEngine = { agents: schedulerAgentsOf(threeOffers(), { features: { docker: true } }) };
     const { placed } = matchOffers(passInput([demandOf(appSpec(app), 1)], threeOffers(), withEngine));
     expect(placed[0]?.task.container?.type).toBe('MESOS');
   });

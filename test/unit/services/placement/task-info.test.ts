@@ -14,7 +14,7 @@ function taskOf(
   { extraEnv, hasEngine = true }: { extraEnv?: Record<string, string>; hasEngine?: boolean } = {},
 ) {
   return buildTaskInfo({
-    hasEngine,
+    features: { docker: hasEngine },
     demand: { spec: appSpec({ id: '/shop/web', ...changes }), configId: VERSION },
     waiting: { taskId: TASK_ID, extraEnv },
     place: { agentId: 'S1', host: 'a1.lan', ports },

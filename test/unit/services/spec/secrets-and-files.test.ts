@@ -205,7 +205,7 @@ describe('tasks', () => {
   });
 
   it.each([
-    ['of an earlier release', schedulerAgentsOf(offers, { lacksSecretSupport: true })],
+    ['of an earlier release', schedulerAgentsOf(offers, { features: { secrets: false } })],
     ['whose release is not known yet', new Map()],
   ])('with files are not placed on an agent %s', (_title, agents) => {
     const spec = read(app({ files: { a: TEXT } }));

@@ -3,6 +3,7 @@
  * rebuilds the cluster state (src/wire/proto/DESIGN.md#after-an-election).
  */
 import { filterCheckpointedResources } from '../../../../offers/resources/checkpointed.js';
+import { type AgentFeatures, toRegistrationFields } from '../../../../wire/agent-features.js';
 import { enforcedTimeLimitMs } from '../../../../wire/claims.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -24,6 +25,16 @@ const CAPABILITIES: readonly mesos.AgentInfo_Capability_Type[] = [
   'TASK_RESOURCE_LIMITS',
 ];
 
+const RELEASE_FEATURES: AgentFeatures = {
+  'executor-exits': true,
+  resize: true,
+  preemption: true,
+  'image-resolution': true,
+  'docker-semantics': true,
+  'container-settings': true,
+  secrets: true,
+};
+
 export interface RegistrationMessages {
   readonly register: link.Register;
   reregister(): link.Reregister;
@@ -38,19 +49,12 @@ export function buildRegistrationMessages(context: TaskContext): RegistrationMes
     capabilities: agentCapabilities(),
     checkpointed_resources: filterCheckpointedResources(state.total).toWire(),
     ip: state.ip,
-    tells_executor_ends: true,
-    resizes_tasks: true,
-    preempts_tasks: true,
-    resolves_images: true,
-    ...(options.config.dockerRegistry?.startsWith('/') === true ? { uses_image_archives: true } : {}),
-    docker_semantics: true,
-    container_settings: true,
-    supports_secrets: true,
-    ...(options.supportsScopes === true
-      ? { supports_scopes: true, private_ports: state.privatePortRules ?? options.privatePortRules }
-      : {}),
-    ...(options.supportsTeams === true ? { supports_teams: true } : {}),
-    ...(options.reportsUsage === true ? { reports_usage: true } : {}),
+    ...toRegistrationFields({
+      ...RELEASE_FEATURES,
+      ...options.features,
+      'image-archives': options.config.dockerRegistry?.startsWith('/'),
+    }),
+    ...(options.features?.scopes && { private_ports: state.privatePortRules ?? options.privatePortRules }),
     ...(options.instance === undefined ? {} : { instance: options.instance }),
     ...(options.mesoctlVersion === undefined ? {} : { mesoctl_version: options.mesoctlVersion }),
     ...(options.machineName === undefined ? {} : { machine_name: options.machineName }),

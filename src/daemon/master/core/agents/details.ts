@@ -7,6 +7,7 @@ import { applyCheckpointed } from '../../../../offers/resources/checkpointed.js'
 import { Resources } from '../../../../offers/resources/resources.js';
 import { validateResources } from '../../../../offers/resources/validation.js';
 import type { Caller } from '../../../../security/caller.js';
+import { featuresOfRegistration } from '../../../../wire/agent-features.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { parseMachineName } from '../../../../wire/machine-name.js';
@@ -27,33 +28,7 @@ export interface FrameSender {
  */
 export function parseAgentDetails(
   { state }: Context,
-  message: Pick<
-    link.Register,
-    | 'agent_info'
-    | 'version'
-    | 'mesoctl_version'
-    | 'machine_name'
-    | 'platform'
-    | 'capabilities'
-    | 'checkpointed_resources'
-    | 'ip'
-    | 'instance'
-    | 'full'
-    | 'tells_executor_ends'
-    | 'resizes_tasks'
-    | 'preempts_tasks'
-    | 'reports_usage'
-    | 'resolves_images'
-    | 'uses_image_archives'
-    | 'oversubscribed_resources'
-    | 'containerizers'
-    | 'docker_semantics'
-    | 'supports_secrets'
-    | 'supports_scopes'
-    | 'private_ports'
-    | 'container_settings'
-    | 'supports_teams'
-  >,
+  message: link.Register,
   agentId: string,
   remoteIp: string,
 ): AgentDetails | Rejection {
@@ -72,6 +47,7 @@ export function parseAgentDetails(
       `the agent's resources do not cover its checkpointed reservations and volumes: ${total.message}`,
     );
   const info = shallowMerge(agent_info, { id: { value: agentId }, resources: agent_info.resources && configured.wire });
+  const features = featuresOfRegistration(message);
   const ofMesos = state.agentCapabilities.get(capabilities ?? [], parseCapabilities);
   return {
     info,
@@ -82,23 +58,13 @@ export function parseAgentDetails(
     ip: ip ?? remoteIp,
     address: ip === undefined ? undefined : `${ip}:${agent_info.port ?? DEFAULT_AGENT_PORT}`,
     instance,
-    capabilities:
-      message.supports_teams === true ? { ...ofMesos, types: new Set(ofMesos.types).add('TEAMS') } : ofMesos,
+    capabilities: features.teams ? { ...ofMesos, types: new Set(ofMesos.types).add('TEAMS') } : ofMesos,
     // Dynamic reservations and volumes are part of the configured resources. Oversubscribed resources are added on top.
     total: total.add(Resources.of(oversubscribed)),
     full,
-    reportsExecutorExits: message.tells_executor_ends === true,
-    reportsUsage: message.reports_usage === true,
-    preemptsTasks: message.preempts_tasks === true,
-    resolvesImages: message.resolves_images === true,
-    usesImageArchives: message.uses_image_archives === true,
-    resizesTasks: message.resizes_tasks === true,
+    features,
     containerizers: message.containerizers ?? [],
-    hasDockerSemantics: message.docker_semantics === true,
-    supportsSecrets: message.supports_secrets === true,
-    hasContainerSettings: message.container_settings === true,
     reportedPortRules: message.private_ports,
-    supportsScopes: message.supports_scopes === true,
   };
 }
 

@@ -47,7 +47,7 @@ export function removeRejectedExecutor(
   terminated: TaskRecord,
 ): void {
   const executorId = terminated.executorId?.value;
-  if (agent.reportsExecutorExits || executorId === undefined) return;
+  if (agent.features['executor-exits'] || executorId === undefined) return;
   const allocation = agent.allocations.get(framework.id);
   const executor = allocation?.executors.get(executorId);
   if (allocation === undefined || executor === undefined) return;

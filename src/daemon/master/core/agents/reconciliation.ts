@@ -36,7 +36,7 @@ export function reconcileAgentTasks(
   const reported = new Set<string>();
   for (const { framework_id, task_id } of report.tasks ?? []) reported.add(key(framework_id.value, task_id.value));
   queryMissingTasks(context, agent, reported);
-  adoptUnknown(context, agent, report, isNewest && agent.resizesTasks);
+  adoptUnknown(context, agent, report, isNewest && agent.features.resize === true);
   resendKills(context, agent, reported);
 }
 

@@ -9,7 +9,7 @@ import type { Context } from '../step/context.js';
 const TOLERANCE = 0.1;
 
 export function startUsageReports(context: Context, agent: AgentRecord): void {
-  if (agent.reportsUsage) sendToAgent(context, agent, { usage_interval_ms: usageIntervalMs(context.state) });
+  if (agent.features.usage) sendToAgent(context, agent, { usage_interval_ms: usageIntervalMs(context.state) });
 }
 
 export function handleUsageReport(context: Context, agent: AgentRecord, report: Report): void {

@@ -86,7 +86,7 @@ function toCandidate({ now, state }: Context, members: Members): TaskCandidate |
   for (const task of tasks) {
     const priorityClass = preemption.classOf(task);
     const agent = state.agents.get(task.agentId);
-    if (priorityClass?.role !== role || !agent?.connected || !agent.preemptsTasks) return undefined;
+    if (priorityClass?.role !== role || !agent?.connected || !agent.features.preemption) return undefined;
     priority = Math.max(priority, priorityClass.priority);
     // A task that is being killed anyway counts as the youngest.
     if (!agent.pendingKills.get(task.frameworkId)?.has(task.id))

@@ -165,7 +165,7 @@ export function reconcilePreemptions(context: Context, agent: AgentRecord, repor
     deadlines.set(task, context.now.unixMs + remaining_ms);
     if (preempted === true) markTerminating(context, task);
   }
-  if (terminating.size > 0 && agent.preemptsTasks) for (const task of agent.tasks) sendPreemption(context, task);
+  if (terminating.size > 0 && agent.features.preemption) for (const task of agent.tasks) sendPreemption(context, task);
 }
 
 export function setPreemptibleRoles(context: Context, roles: ReadonlySet<string>): void {

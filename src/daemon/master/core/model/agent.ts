@@ -6,6 +6,7 @@
 import type { TimerHandle } from '../../../../base/timers.js';
 import type { AgentCapabilitySet } from '../../../../offers/allocator/allocator.js';
 import { Resources } from '../../../../offers/resources/resources.js';
+import type { AgentFeatures } from '../../../../wire/agent-features.js';
 import type { PrivatePortRules } from '../../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentDeactivation, ConnectionId, RequestId } from '../protocol.js';
@@ -60,28 +61,9 @@ export interface AgentDetails {
   readonly total: Resources;
   /** The resource that the machine has run out of, if any. While set, the agent accepts no tasks. */
   readonly full: string | undefined;
-  /**
-   * Whether the agent reports every executor exit, including rejected launches. Older agents run no executors and
-   * report none.
-   */
-  readonly reportsExecutorExits: boolean;
-  /** Whether the agent supports resizing tasks. Older agents do not. */
-  readonly resizesTasks: boolean;
-  /** Whether the agent reports victims as preempted. Older agents do not. */
-  readonly preemptsTasks: boolean;
-  /** Whether the agent answers RESOLVE_IMAGE, and finds a cached tag by its digest. Older agents do neither. */
-  readonly resolvesImages: boolean;
-  readonly reportsUsage: boolean;
-  readonly usesImageArchives: boolean;
   /** Names of the agent's containerizers. Empty if it did not report them. */
   readonly containerizers: readonly string[];
-  /** Whether the agent honours the labels of wire/docker-semantics.ts. */
-  readonly hasDockerSemantics: boolean;
-  /** True if the agent's built-in containerizer applies the parameters of `wire/container-settings.ts`. */
-  readonly hasContainerSettings: boolean;
-  /** Whether the agent runs tasks with secret references and file modes. */
-  readonly supportsSecrets: boolean;
-  readonly supportsScopes: boolean;
+  readonly features: AgentFeatures;
   /**
    * The private port rules that the agent reported when it registered. Undefined if it does not support private ports.
    */
@@ -209,45 +191,14 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   get full(): string | undefined {
     return this.#details.full;
   }
-  get reportsExecutorExits(): boolean {
-    return this.#details.reportsExecutorExits;
-  }
-  get resizesTasks(): boolean {
-    return this.#details.resizesTasks;
-  }
-  get preemptsTasks(): boolean {
-    return this.#details.preemptsTasks;
-  }
-  get resolvesImages(): boolean {
-    return this.#details.resolvesImages;
-  }
-
-  get reportsUsage(): boolean {
-    return this.#details.reportsUsage;
-  }
-  get usesImageArchives(): boolean {
-    return this.#details.usesImageArchives;
+  get features(): AgentFeatures {
+    return this.#details.features;
   }
   get containerizers(): readonly string[] {
     return this.#details.containerizers;
   }
-  get hasContainerSettings(): boolean {
-    return this.#details.hasContainerSettings;
-  }
-  get hasDockerSemantics(): boolean {
-    return this.#details.hasDockerSemantics;
-  }
-  get supportsSecrets(): boolean {
-    return this.#details.supportsSecrets;
-  }
   get reportedPortRules(): PrivatePortRules | undefined {
     return this.#details.reportedPortRules;
-  }
-  get supportsPrivatePorts(): boolean {
-    return this.reportedPortRules !== undefined;
-  }
-  get supportsScopes(): boolean {
-    return this.#details.supportsScopes;
   }
   get connected(): boolean {
     return this.link !== undefined;

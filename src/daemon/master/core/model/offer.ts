@@ -8,9 +8,8 @@ import { OFFER_REQUEST_ATTRIBUTE } from '../../../../wire/offer-requests.js';
 import { PagedItem } from './paged.js';
 import type { AgentView, OfferView } from './view.js';
 
-interface OfferedAgent extends Pick<AgentView, 'info' | 'ip' | 'port'> {
+interface OfferedAgent extends Pick<AgentView, 'features' | 'info' | 'ip' | 'port'> {
   readonly scheme: string;
-  readonly preemptsTasks: boolean;
   readonly wireId: mesos.AgentID;
   readonly unavailability: mesos.Unavailability | undefined;
 }
@@ -86,7 +85,7 @@ export class OfferRecord extends PagedItem implements OfferView {
       hostname: agent.info.hostname,
       resources: this.#hasRefinement ? visible.toWire() : visible.toPreRefinement(),
       executor_ids: this.#executorIds,
-      attributes: attributesOf(agent, this.#claim, agent.preemptsTasks ? this.lent : undefined, this.requestId),
+      attributes: attributesOf(agent, this.#claim, agent.features.preemption ? this.lent : undefined, this.requestId),
       unavailability: agent.unavailability,
       url: agentUrl(agent),
       allocation_info: multiRole ? { role: this.role } : undefined,

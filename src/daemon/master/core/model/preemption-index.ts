@@ -4,6 +4,7 @@
  */
 import type { Resources } from '../../../../offers/resources/resources.js';
 import { parentRole } from '../../../../offers/resources/roles.js';
+import type { AgentFeatures } from '../../../../wire/agent-features.js';
 import {
   BORROWS_LABEL,
   EXPECTED_SECONDS_LABEL,
@@ -144,13 +145,13 @@ export class PreemptionIndex {
  */
 export function isBorrower(
   { executorId, labels, resources }: Pick<TaskRecord, 'executorId' | 'labels' | 'resources'>,
-  agent: { readonly preemptsTasks: boolean },
+  agent: { readonly features: AgentFeatures },
 ): boolean {
   return (
     findLabel(labels, BORROWS_LABEL) === 'true' &&
     findLabel(labels, PREEMPTIBLE_LABEL) === 'true' &&
     executorId === undefined &&
-    agent.preemptsTasks &&
+    agent.features.preemption === true &&
     resources.persistentVolumes().isEmpty
   );
 }

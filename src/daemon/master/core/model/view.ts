@@ -7,6 +7,7 @@
 import type { AllocatorSnapshot, InverseOfferStatuses, RoleUsage } from '../../../../offers/allocator/allocator.js';
 import type { ClaimRequest } from '../../../../offers/claims/types.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
+import type { AgentFeatures } from '../../../../wire/agent-features.js';
 import type * as maintenance from '../../../../wire/gen/maintenance.js';
 import type { FirewallBlock } from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -155,15 +156,7 @@ export interface AgentView extends Revisioned {
   readonly platform: string | undefined;
   /** Names of the agent's containerizers. Empty if it did not report them. */
   readonly containerizers: readonly string[];
-  /** Whether the agent honours the labels of wire/docker-semantics.ts. */
-  readonly hasDockerSemantics: boolean;
-  /** True if the agent's built-in containerizer applies the parameters of `wire/container-settings.ts`. */
-  readonly hasContainerSettings: boolean;
-  /** Whether the agent runs tasks with secret references and file modes. */
-  readonly supportsSecrets: boolean;
-  readonly supportsScopes: boolean;
-  readonly supportsPrivatePorts: boolean;
-  readonly reportsUsage: boolean;
+  readonly features: AgentFeatures;
   /** The agent's libprocess UPID: `slave(1)@ip:port`. */
   readonly pid: string;
   readonly ip: string;

@@ -80,7 +80,7 @@ function wantedOf({ cpus, mem_mb }: api.Call_ResizeTask): ScalarAmountsByName {
 function validateState(task: TaskRecord, agent: AgentRecord): string | undefined {
   if (task.state !== 'TASK_RUNNING') return `task '${task.id}' is ${task.state}: only running tasks can be resized`;
   if (isBeingResized(agent, task)) return `task '${task.id}' is already being resized`;
-  if (agent.resizesTasks) return undefined;
+  if (agent.features.resize) return undefined;
   const version = agent.mesoctlVersion === undefined ? 'an older version' : `version ${agent.mesoctlVersion}`;
   return `agent '${agent.id}' (${agent.info.hostname}) runs ${version} of mesoctl, which cannot resize tasks: upgrade it first`;
 }

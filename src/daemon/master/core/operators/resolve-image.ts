@@ -58,13 +58,13 @@ function resolveClusterImage({ images }: Context, { name, pull, role }: ResolveI
 }
 
 /**
- * Whether the agent could launch the image by its resolved digest. An agent without `resolvesImages` can only if the
+ * Whether the agent could launch the image by its resolved digest. An agent without `image-resolution` can only if the
  * registry has the image. Any other agent can, unless it would load the image from an archive, which has a different
  * digest. Launches in Docker Engine use no archives.
  */
 function findsByDigest(agent: AgentRecord, call: ResolveImage, { outcome }: ResolvedImage): boolean {
-  const usesEngine = call.prefers_engine === true && agent.containerizers.includes('docker');
-  return agent.resolvesImages ? usesEngine || !agent.usesImageArchives : outcome === 'FOUND';
+  const usesEngine = call.prefers_engine === true && agent.features.docker;
+  return agent.features['image-resolution'] ? usesEngine || !agent.features['image-archives'] : outcome === 'FOUND';
 }
 
 /**
@@ -76,7 +76,7 @@ function chooseAgents({ random }: Context, connected: readonly AgentRecord[], ca
   const containerizer = call.prefers_engine === true ? 'docker' : 'mesos';
   const ranks: AgentRecord[][] = [[], [], []];
   for (const agent of connected)
-    if (agent.resolvesImages)
+    if (agent.features['image-resolution'])
       ranks[preferred.has(agent.id) ? 0 : agent.containerizers.includes(containerizer) ? 1 : 2]?.push(agent);
   const chosen: AgentRecord[] = [];
   for (const rank of call.pull === true ? ranks.slice(0, 1) : ranks)

@@ -6,6 +6,7 @@
 import { FIRST_RELEASE } from '../../../../base/release.js';
 import type { RoleUsage } from '../../../../offers/allocator/allocator.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
+import { toApiAgentFields } from '../../../../wire/agent-features.js';
 import { findMissingLaunchInput } from '../../../../wire/failure-cause.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -73,11 +74,7 @@ function registeredAgent(agent: AgentView): api.Agent {
     attributes: info.attributes,
     domain: info.domain,
     containerizers: agent.containerizers.length === 0 ? undefined : [...agent.containerizers],
-    docker_semantics: agent.hasDockerSemantics || undefined,
-    supports_secrets: agent.supportsSecrets || undefined,
-    container_settings: agent.hasContainerSettings || undefined,
-    supports_private_ports: agent.supportsPrivatePorts || undefined,
-    supports_scopes: agent.supportsScopes || undefined,
+    ...toApiAgentFields(agent.features),
     total: toApiAmounts(total),
     reserved: someAmounts(reserved),
     labeled_reservations: labeledReservationsOf(reserved),

@@ -21,7 +21,12 @@ export function withDefaultHostUser(
   task: mesos.TaskInfo,
 ): mesos.TaskInfo {
   const { command } = task;
-  if (command === undefined || command.user || !agent.hasDockerSemantics || parseDockerSemantics(task) === undefined)
+  if (
+    command === undefined ||
+    command.user ||
+    !agent.features['docker-semantics'] ||
+    parseDockerSemantics(task) === undefined
+  )
     return task;
   if (!isCliLaunchFramework(info.labels)) return task;
   const accountUser = caller.runAs?.includes(info.user) === true ? undefined : caller.runAs?.[0];
@@ -34,7 +39,7 @@ export function validateAgentSupport(
   { agent, framework }: Pick<AcceptCallContext, 'agent' | 'framework'>,
   task: mesos.TaskInfo,
 ): string | undefined {
-  if (agent.hasDockerSemantics || task.container?.type !== 'MESOS') return undefined;
+  if (agent.features['docker-semantics'] || task.container?.type !== 'MESOS') return undefined;
   const hostUser = task.command?.user || framework.info.user;
   const lost = parseDockerSemantics(task)?.parameters.find(
     ({ key, value }) => !DISPENSABLE_PARAMETERS.has(key) && !(key === 'user' && value === hostUser),

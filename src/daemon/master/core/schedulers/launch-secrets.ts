@@ -58,7 +58,7 @@ function listValidReferences(
       `a task or executor may have at most ${max} secret references, but this one has ${uses.length}`,
     );
   // An older agent fails a task with references, so it must not get the values. It would silently ignore modes.
-  if (agent.supportsSecrets || (uses.length === 0 && modes === undefined)) return uses;
+  if (agent.features.secrets || (uses.length === 0 && modes === undefined)) return uses;
   const feature = uses.length > 0 ? 'secret references' : 'file modes';
   return reject('invalid', `agent ${agent.info.hostname} is too old for ${feature}: upgrade it, or use another agent`);
 }

@@ -86,7 +86,7 @@ function findClients({ state }: Context, { frameworkId, id, portsByTask }: Priva
 function updateAgent(context: Context, agent: AgentRecord, awaitedHosts: ReadonlySet<string>): void {
   const table = context.state.privatePorts;
   const before = table.rules.get(agent.id) ?? { served: NO_PORTS, guarded: NO_PORTS, confirmed: NO_PORTS };
-  if (!agent.connected || !agent.supportsPrivatePorts || before.pending !== undefined) return;
+  if (!agent.connected || !agent.features['private-ports'] || before.pending !== undefined) return;
   const reachable = [...(table.scopesByClient.get(agent.ip) ?? [])]
     .flatMap(({ clients }) => [...clients])
     .filter(([, clients]) => clients.has(agent.ip));

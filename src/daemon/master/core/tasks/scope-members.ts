@@ -22,7 +22,7 @@ export function validateScopeLabel(agent: AgentRecord, task: mesos.TaskInfo): st
   if (invalid !== undefined || scopeLabelOf(task) === undefined) return invalid;
   if (!isOnAgentBridge((task.executor ?? task).container))
     return `the label ${TASK_SCOPE_LABEL} needs a container of type MESOS on the network bridge`;
-  if (agent.supportsScopes) return undefined;
+  if (agent.features.scopes) return undefined;
   return `agent ${agent.info.hostname} does not support scopes: use an upgraded agent that runs as root`;
 }
 
@@ -37,7 +37,7 @@ function validatePrivatePorts(agent: AgentRecord, task: mesos.TaskInfo): string 
   const ranges = (task.resources ?? []).flatMap((one) => (one.name === 'ports' && one.ranges?.range) || []);
   if (!ports.every((port) => mapped.has(port) && ranges.some(({ begin, end }) => port >= begin && port <= end)))
     return `${subject} must list host ports from the task's resources and port mappings, as in 31000,31001`;
-  if (agent.supportsPrivatePorts) return undefined;
+  if (agent.features['private-ports']) return undefined;
   return `agent ${agent.info.hostname} does not support private ports: use an upgraded agent that runs as root`;
 }
 
@@ -102,6 +102,6 @@ export function sendScopeToMembers(context: Context, framework: FrameworkRecord,
 }
 
 function sendScope(context: Context, { wireId }: FrameworkRecord, agent?: AgentRecord, scope?: Scope): void {
-  if (agent?.supportsScopes === true && scope !== undefined)
+  if (agent?.features.scopes === true && scope !== undefined)
     sendToAgent(context, agent, { update_scope: { framework_id: wireId, scope } });
 }

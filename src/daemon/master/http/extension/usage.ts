@@ -40,7 +40,7 @@ export async function getUsage(
     viewer === undefined ||
     (viewer.seesRole(role) && (boundTo ? isBoundTo(boundTo, role) : seesAllTasks || account === caller.principal));
   let unreported_agents = 0;
-  for (const agent of view.agents.values()) if (!agent.reportsUsage) unreported_agents++;
+  for (const agent of view.agents.values()) if (!agent.features.usage) unreported_agents++;
   const totals = await sumTotals(context, query, (role, account) => isSelected(role) && isVisible(role, account));
   return isRejection(totals) ? totals : { type: 'GET_USAGE', usage: { interval_seconds, totals, unreported_agents } };
 }

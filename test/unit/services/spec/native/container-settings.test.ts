@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../../src/base/random.js';
 import { validateRunOptions } from '../../../../../src/runtime/docker-semantics/run-options.js';
 import { adviseOnPlacement } from '../../../../../src/services/diagnosis/app-advice.js';
-import { lacksCapabilityFor, resourceProfileOf } from '../../../../../src/services/placement/resource-profile.js';
+import { findMissingFeature, resourceProfileOf } from '../../../../../src/services/placement/resource-profile.js';
 import { buildTaskInfo } from '../../../../../src/services/placement/task/task-info.js';
 import type { AppSpec } from '../../../../../src/services/spec/app-spec.js';
 import { featureLevelOf, newFeaturesOfApp } from '../../../../../src/services/spec/rules/definition-features.js';
@@ -112,10 +112,13 @@ describe.each([
 ])('%j', (keys) => {
   it('waits for an upgraded agent, and says so', () => {
     const spec = specOf(keys);
-    const lacks = (lacksContainerSettings: boolean) =>
-      lacksCapabilityFor(resourceProfileOf(spec), { lacksContainerSettings });
-    expect([lacks(false), lacks(true)]).toEqual([false, true]);
-    const wait = { offers: { rejects: [{ reason: 'UnfulfilledConstraint', declined: 1, processed: 1 }] } };
+    const missing = (has: boolean) =>
+      findMissingFeature(resourceProfileOf(spec), { features: { 'container-settings': has } });
+    expect([missing(true), missing(false)]).toEqual([undefined, 'container-settings']);
+    const wait = {
+      missingFeature: missing(false),
+      offers: { rejects: [{ reason: 'UnfulfilledConstraint', declined: 1, processed: 1 }] },
+    };
     expect(adviseOnPlacement({ spec, wait } as never).text).toContain('version 0.3.0');
   });
 
@@ -126,6 +129,9 @@ describe.each([
 
 it('leaves the parameters of a container of type DOCKER to the Docker Engine of any agent', () => {
   const spec = specOf({ ...ENGINE, read_only: true });
-  expect(resourceProfileOf(spec)).toMatchObject({ needsEngine: true, needsContainerSettings: false });
+  expect(resourceProfileOf(spec)).toMatchObject({
+    features: ['docker', 'docker-semantics', 'namespaces/pid'],
+    featuresWithEngine: [],
+  });
   expect(newFeaturesOfApp(spec)).toEqual([]);
 });

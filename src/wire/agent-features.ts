@@ -1,0 +1,134 @@
+/** What an agent's release and host can do. Only this file reads or writes the wire fields that report it. Pure. */
+import { getOrInsert } from '../base/get-or-insert.js';
+import type * as api from './gen/mesoctl-api.js';
+import type * as link from './gen/mesoctl-link.js';
+
+interface FeatureRow {
+  /**
+   * The field that implies the feature in a registration, and in the extension API. A new feature has neither, and is
+   * listed by name in `features` or `missing_features`.
+   */
+  readonly link?: keyof link.Register & keyof link.Reregister;
+  readonly api?: keyof api.Agent;
+  readonly isIsolator?: boolean;
+  /** What in a definition needs the feature. */
+  readonly use?: string;
+  /** How an agent gets the feature, by default with an upgrade. */
+  readonly remedy?: string;
+}
+
+const ISOLATOR = {
+  isIsolator: true,
+  remedy: 'run "mesoctl doctor" on its host, and restart it with that isolator in --isolation',
+};
+const BRIDGE = { remedy: 'run a current release as root (locally: sudo mesoctl dev) with the built-in bridge' };
+const SINCE_0_3 = {
+  link: 'container_settings',
+  api: 'container_settings',
+  remedy: 'upgrade it to version 0.3.0 or later',
+} as const;
+
+const FEATURES = {
+  'executor-exits': { link: 'tells_executor_ends' },
+  resize: { link: 'resizes_tasks' },
+  preemption: { link: 'preempts_tasks' },
+  usage: { link: 'reports_usage' },
+  teams: { link: 'supports_teams' },
+  'image-resolution': { link: 'resolves_images' },
+  'image-archives': { link: 'uses_image_archives' },
+  docker: { link: 'containerizers', api: 'containerizers', remedy: 'start it with --containerizers mesos,docker' },
+  'docker-semantics': { link: 'docker_semantics', api: 'docker_semantics', use: "an image's user and options" },
+  secrets: { link: 'supports_secrets', api: 'supports_secrets', use: 'secrets and files' },
+  scopes: { link: 'supports_scopes', api: 'supports_scopes', ...BRIDGE },
+  'private-ports': { link: 'private_ports', api: 'supports_private_ports', ...BRIDGE },
+  'container-settings': { ...SINCE_0_3, use: 'hosts, dns, sysctls, tmpfs, read_only and directories in files' },
+  'cluster-images': { ...SINCE_0_3, link: 'resolves_images', use: 'pushed images' },
+  'shared-volumes': SINCE_0_3,
+  projects: SINCE_0_3,
+  'cgroups/cpu': { ...ISOLATOR, use: 'limits.cpus' },
+  'cgroups/mem': { ...ISOLATOR, use: 'limits.mem' },
+  'namespaces/pid': { ...ISOLATOR, use: 'images' },
+  'namespaces/mnt': { ...ISOLATOR, use: 'files and mounts' },
+  'nftables/private-ports': {
+    use: 'private ports',
+    remedy: 'restart it with nftables 1.0 and a kernel with NF_TABLES_BRIDGE and NFT_SOCKET, or set "private: false"',
+  },
+} as const satisfies Record<string, FeatureRow>;
+
+export type AgentFeature = keyof typeof FEATURES;
+/** A feature is present (true), absent (false) or unknown (undefined). Equal sets from the wire are one object. */
+export type AgentFeatures = { readonly [Name in AgentFeature]?: boolean | undefined };
+
+const ROWS = Object.entries(FEATURES) as readonly [AgentFeature, FeatureRow][];
+const MAX_INTERNED = 1_000;
+const interned = new Map<string, AgentFeatures>();
+const apiFields = new WeakMap<AgentFeatures, Partial<api.Agent>>();
+
+function intern(stateOf: (name: AgentFeature, row: FeatureRow) => boolean | undefined): AgentFeatures {
+  const states = ROWS.map(([name, row]) => stateOf(name, row));
+  if (interned.size >= MAX_INTERNED) interned.clear();
+  return getOrInsert(interned, states.join(), () => Object.fromEntries(ROWS.map(([name], i) => [name, states[i]])));
+}
+
+/** The features of an agent that has not registered with the current leader. */
+export const UNKNOWN_FEATURES = intern(() => undefined);
+export const NO_FEATURES = intern(() => false);
+
+function read(message: Partial<link.Register> | api.Agent, source: 'api' | 'link'): AgentFeatures {
+  return intern((name, { [source]: field }) => {
+    if (field === 'containerizers') return message.containerizers?.includes(name) === true;
+    if (field !== undefined) return Boolean(Reflect.get(message, field));
+    return message.missing_features?.includes(name) ? false : message.features?.includes(name) || undefined;
+  });
+}
+
+export function featuresOfRegistration(message: Partial<link.Register>): AgentFeatures {
+  return read(message, 'link');
+}
+
+export function featuresOfApiAgent(agent: api.Agent): AgentFeatures {
+  return agent.state === 'RECOVERED' || agent.state === 'UNREACHABLE' ? UNKNOWN_FEATURES : read(agent, 'api');
+}
+
+/** Returns the features that depend on the isolators of the built-in containerizer. */
+export function featuresOfIsolation(isolation: readonly string[]): AgentFeatures {
+  const rows = ROWS.filter(([, { isIsolator }]) => isIsolator);
+  return Object.fromEntries(rows.map(([name]) => [name, isolation.includes(name)]));
+}
+
+/** Lists the features that are known to be present, or known to be absent. */
+export function listFeatures(features: AgentFeatures, isPresent: boolean): AgentFeature[] {
+  return ROWS.flatMap(([name]) => (features[name] === isPresent ? name : []));
+}
+
+/** The first row of a field decides its value. The caller sets the two fields that carry more than a boolean. */
+function write(features: AgentFeatures, target: 'api' | 'link'): object {
+  const flags: Record<string, true | undefined> = {};
+  const lists: Pick<api.Agent, 'features' | 'missing_features'> = {};
+  for (const [name, { link: legacy, [target]: field }] of ROWS) {
+    const list = features[name] ? 'features' : 'missing_features';
+    if (legacy === undefined && features[name] !== undefined) lists[list] = [...(lists[list] ?? []), name];
+    if (field !== undefined && field !== 'containerizers' && field !== 'private_ports' && !(field in flags))
+      flags[field] = features[name] || undefined;
+  }
+  return { ...flags, features: lists.features, missing_features: lists.missing_features };
+}
+
+export function toRegistrationFields(features: AgentFeatures): Omit<link.Register, 'agent_info' | 'version'> {
+  return write(features, 'link');
+}
+
+export function toApiAgentFields(features: AgentFeatures): Partial<api.Agent> {
+  return getOrInsert(apiFields, features, () => write(features, 'api'));
+}
+
+/** Returns a phrase such as "cgroups/mem (for limits.mem)". The name may come from a newer release. */
+export function describeFeature(name: AgentFeature): string {
+  const { use }: FeatureRow = FEATURES[name] ?? {};
+  return use === undefined ? name : `${name} (for ${use})`;
+}
+
+export function describeFeatureRemedy(name: AgentFeature): string {
+  const { remedy = 'upgrade it' }: FeatureRow = FEATURES[name] ?? {};
+  return `An agent lacks the feature ${describeFeature(name)}: ${remedy}.`;
+}
