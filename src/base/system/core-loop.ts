@@ -22,6 +22,11 @@ export interface CoreLoopOptions<Event, Effect> {
    * one step.
    */
   readonly burstMs?: number;
+  /**
+   * While events are left over, a burst grows to twice the time that other work has taken since the last one, up to this
+   * limit. Many tasks that each take a slice of every tick could otherwise make the core fall behind for good.
+   */
+  readonly maxBurstMs?: number;
   /** If true, a deadline that has passed extends the burst, instead of waiting a millisecond for the timer. */
   readonly continuesDueWork?: boolean | undefined;
   /**
@@ -65,6 +70,8 @@ export class CoreLoop<Event, Effect> {
   /** Set while a batch window is open. */
   #batchTimer: NodeJS.Timeout | undefined;
   #yieldUntilMs = 0;
+  /** When the last burst ended, if it left events over. */
+  #behindSinceMs: number | undefined;
   #wasUnderLoad = false;
   #isEarlyStepPending = false;
   /** The time that early steps have taken in this tick. */
@@ -164,7 +171,7 @@ export class CoreLoop<Event, Effect> {
 
   #runSteps(): void {
     this.#scheduled = undefined;
-    const { burstMs = 0, clock, core } = this.#options;
+    const { burstMs = 0, clock, core, maxBurstMs = 0 } = this.#options;
     const isUnderLoad = this.#options.isUnderLoad?.() === true;
     this.#wasUnderLoad = isUnderLoad;
     let now = clock.now();
@@ -173,6 +180,7 @@ export class CoreLoop<Event, Effect> {
       this.#schedule();
       return;
     }
+    const budgetMs = Math.max(burstMs, Math.min(maxBurstMs, 2 * (fromMs - (this.#behindSinceMs ?? fromMs))));
     // Events that these steps post must not start early steps, which belong to the next tick.
     this.#earlyStepsMs = Number.POSITIVE_INFINITY;
     try {
@@ -180,7 +188,8 @@ export class CoreLoop<Event, Effect> {
         this.#options.perform(core.step(this.#takeBatch(), now));
         now = clock.now();
         this.#continueDueWork(now.monotonicMs);
-      } while (this.#at < this.#burst.length && !isUnderLoad && now.monotonicMs - fromMs < burstMs);
+      } while (this.#at < this.#burst.length && !isUnderLoad && now.monotonicMs - fromMs < budgetMs);
+      this.#behindSinceMs = this.queueLength > 0 ? now.monotonicMs : undefined;
       this.#earlyStepsMs = 0;
       if (this.#isStopped) return;
       this.#openBatchWindow();

@@ -33,9 +33,10 @@ export interface EventLoopOptions {
 }
 
 /** Maximum number of events per step, to keep steps short. */
-const MAX_STEP_EVENTS = 64;
+const MAX_STEP_EVENTS = 128;
 /** Time budget for running steps back to back in one event-loop tick, so that they share store writes and calls. */
 const BURST_MS = 20;
+const MAX_BURST_MS = 200;
 /**
  * The calls that determine which offers the masters send. If a REVIVE overtook an ACCEPT that waits for its write, the
  * filter of that ACCEPT would withhold the rest of the agent for 5 s.
@@ -61,6 +62,7 @@ export class EventLoop {
       clock: options.clock,
       maxStepEvents: MAX_STEP_EVENTS,
       burstMs: BURST_MS,
+      maxBurstMs: MAX_BURST_MS,
       continuesDueWork: true,
       ticks: () => [{ kind: 'tick' }],
       perform: (effects) => this.#performAll(effects),

@@ -45,6 +45,7 @@ export class BenchCluster {
   /** The last reading of every process so far, by pid. */
   readonly #readings = new Map(PROCESSES.map((name) => [name, new Map<number, Usage>()]));
   readonly #schedulerPids = new Map<number, number | undefined>();
+  #printedSeconds = 0;
 
   static async start(options: Options): Promise<BenchCluster> {
     // As in `mesoctl emulate`.
@@ -111,18 +112,18 @@ export class BenchCluster {
 
   /** Polls `count` until it reaches `goal`, and prints the progress of a long wait. */
   async waitFor(what: string, goal: number, count: () => Promise<number | undefined> | number, pollMs = 500) {
-    const start = this.sample();
-    for (let printed = start; ; await sleep(pollMs, undefined, { signal: this.options.signal })) {
+    const startSeconds = performance.now() / 1000;
+    for (; ; await sleep(pollMs, undefined, { signal: this.options.signal })) {
       const reached = await count();
       if (reached !== undefined && reached >= goal) return;
+      if (performance.now() / 1000 - Math.max(startSeconds, this.#printedSeconds) < PROGRESS_SECONDS) continue;
       const now = this.sample();
-      if (now.seconds - printed.seconds < PROGRESS_SECONDS) continue;
-      printed = now;
+      this.#printedSeconds = now.seconds;
       const usage = PROCESSES.map(
         (name) => `${name} ${now[name].cpuSeconds.toFixed(0)} s, ${now[name].rssMb.toFixed(0)} MB`,
       );
       console.log(
-        `# ${(now.seconds - start.seconds).toFixed(0)} s: ${reached ?? '?'} of ${goal} ${what}; ${usage.join('; ')}`,
+        `# ${(now.seconds - startSeconds).toFixed(0)} s: ${reached ?? '?'} of ${goal} ${what}; ${usage.join('; ')}`,
       );
     }
   }
@@ -140,6 +141,7 @@ export class BenchCluster {
 
   /** Kills the leader, and the active scheduler even if another master runs it. Only a single master is restarted. */
   async replaceMaster(): Promise<void> {
+    this.sample();
     const { master } = assertPresent(await this.#findLeader(), 'a master must lead');
     const { leader } = await this.call<{ leader: string }>('GET', '/v2/leader');
     const other = this.masters.running.find((one) => one !== master && leader.endsWith(`:${one.servicesPort}`));

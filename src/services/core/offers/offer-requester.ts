@@ -18,6 +18,8 @@ import type { Waiter, WaiterRank } from './waiters.js';
 /** The number of offers that all roles together ask for at a time. Gangs and bound tasks may need more. */
 export const MAX_OFFERS = 256;
 const MIN_OFFERS_PER_ROLE = 8;
+/** The same for tasks. Their status updates precede the next reports, so this bounds how long new work waits. */
+const MAX_TASKS = 1_024;
 /** An offer takes more tasks as the backlog grows, because the later launches then even out the load. */
 const TASKS_PER_OFFER = { min: 8, max: 32 };
 
@@ -90,7 +92,7 @@ export class OfferRequester {
       const before = requests.askedTasks;
       requests.update({
         offers: Math.max(MIN_OFFERS_PER_ROLE, Math.floor(MAX_OFFERS / Math.max(1, busy))),
-        tasks: Math.min(slots, Math.ceil(context.maxLaunching / Math.max(2, busy))),
+        tasks: Math.min(slots, Math.ceil(Math.min(context.maxLaunching / Math.max(2, busy), MAX_TASKS / Math.max(1, busy)))),
         tasksPerOffer: Math.max(TASKS_PER_OFFER.min, this.#tasksPerAgent(deps.demand.countTasks(role))),
         // The other half is for the requests of the current exchanges.
         requests: Math.ceil(OFFER_REQUEST_LIMITS.requests / 2 / this.#roles.size),
