@@ -42,8 +42,12 @@ export class AllocationRunner {
     if (this.sharing.fill(nowMs)) this.isQuotaStale = true;
     const isFirst = this.#run === undefined;
     const pass = isFirst && !this.claims.isIdle ? this.claims.step(this.#runAgentIds, nowMs, limit) : undefined;
-    if (pass?.done === false) return { offers: pass.offers, rescinds: pass.rescinds, inverseOffers: [], more: true };
     if (this.claims.fill()) this.isQuotaStale = true;
+    if (pass?.done === false) {
+      // The review of a claim examines every agent, and requests must not wait for that.
+      const offers = [...pass.offers, ...this.#search(limit).offers];
+      return { offers, rescinds: pass.rescinds, inverseOffers: [], more: true };
+    }
     if (!isFirst) return this.#runSlice(nowMs, limit);
     const kept = this.sharing.serve(this.claims.takeRunAgents(this.#runAgentIds), nowMs);
     this.#runAgentIds = kept.agentIds;

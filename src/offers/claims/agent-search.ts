@@ -87,6 +87,9 @@ export class AgentSearch {
   consider(agent: AgentState): void {
     const { claim } = this;
     const hold = this.context.holds.get(agent);
+    // Once all pieces have free agents, only an agent that the claim holds or prefers can be better.
+    const isSettled = this.#best.size >= this.#pieces && (this.#best.first?.preference ?? Infinity) <= PREFERENCE.free;
+    if (isSettled && hold === undefined && claim.request.preferredAgents?.has(agent.id) !== true) return;
     const unused = claim.piece.measure(agent.total, agent.occupied);
     if (!this.#improves(this.#position(agent, hold, unused, 1))) return;
     const fitEmpty = claim.countFitting(agent, Resources.empty);

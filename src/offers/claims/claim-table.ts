@@ -34,7 +34,7 @@ import type { AllocatorClaims, ClaimBlocker, ClaimKey, ClaimRequest, ClaimStatus
 const RECLAIM_AFTER_MS = 5000;
 
 /** The token bucket that limits how many agents all searches together examine. */
-const SEARCH_RATE = { agentsPerMs: 200, burst: 100_000 };
+const SEARCH_RATE = { agentsPerMs: 50, burst: 100_000 };
 
 /** The approximate costs of rating an agent and of serving a hold, in the agent-client pairs of a run's budget. */
 const AGENT_COST = 8;

@@ -52,11 +52,10 @@ export class MixPhases {
     const goal = sum(counts.wanted.values());
     const startMs = performance.now();
     await this.#apply(everywhere);
-    // These get a head start of up to 1 ms per instance, because other work could leave no room for them on some agent.
+    // These start first, as in a real cluster, because other work could leave no room for them on some agent.
     const daemons = everywhere.length * this.size.agents;
-    while (counts.started.apps < daemons && performance.now() - startMs < Math.max(daemons, 10_000))
-      await this.#sleep(100);
-    console.log(`  ${counts.started.apps} of ${daemons} instances for every agent run after ${since(startMs)}`);
+    await cluster.waitFor('instances for every agent', daemons, () => counts.started.apps, 100);
+    console.log(`  ${daemons} instances for every agent run after ${since(startMs)}`);
     await this.#apply(oversized);
     Promise.all([this.#submitRuns(), runCompetitor(cluster.masters)]).catch((error) => this.ending.abort(error));
     const submit = async () => {

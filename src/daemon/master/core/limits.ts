@@ -75,9 +75,10 @@ export const ALLOCATION_PAIRS_PER_STEP = 50_000;
 /**
  * Reduced allocation budget for a step with a full batch of events, which implies that more are queued. A full
  * allocation slice costs many times more than the events, so in a large cluster pongs alone would outpace the master.
- * This budget still yields about 40 offers.
+ * This budget still yields about 40 offers, and their launches cause about as many events as `everySteps` steps handle.
+ * The busy steps in between do not allocate, so a backlog shrinks, and the SUPPRESS that ends a flood of offers is read.
  */
-export const BUSY_STEP_ALLOCATION_LIMIT = { events: 64, allocationBudget: 10_000 };
+export const BUSY_STEP_ALLOCATION_LIMIT = { events: 64, allocationBudget: 10_000, everySteps: 4 };
 
 /** Maximum number of tasks in one ReconcileTasks message, which limits the size of a link record. */
 export const MAX_TASKS_PER_RECONCILE = 1000;

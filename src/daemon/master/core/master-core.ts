@@ -14,7 +14,7 @@ import { setPreemptibleRoles } from './claims/preemption.js';
 import { scheduleRecall } from './claims/recall-loans.js';
 import { flushBatch } from './events/broadcast.js';
 import { publishSecretChanges } from './events/secrets.js';
-import { DEFAULT_WORK_UNITS_PER_STEP } from './limits.js';
+import { BUSY_STEP_ALLOCATION_LIMIT, DEFAULT_WORK_UNITS_PER_STEP } from './limits.js';
 import type { MasterView } from './model/view.js';
 import { allocateSlice } from './offers/allocate.js';
 import { handleExtensionCall, handleOperatorCall } from './operators/calls.js';
@@ -63,6 +63,7 @@ class MasterSteps implements MasterCore {
   readonly #context: Context;
   readonly #stepBudget: number;
   #hasMore = false;
+  #busySteps = 0;
 
   constructor(options: MasterCoreOptions) {
     this.#context = new Context(options);
@@ -78,7 +79,8 @@ class MasterSteps implements MasterCore {
     const hasJobs = context.work.run(this.#stepBudget);
     completeDrains(context);
     schedulePrivatePortUpdates(context);
-    const hasOffers = allocateSlice(context, events.length);
+    this.#busySteps = events.length < BUSY_STEP_ALLOCATION_LIMIT.events ? 0 : this.#busySteps + 1;
+    const hasOffers = allocateSlice(context, this.#busySteps);
     scheduleRecall(context);
     for (const group of context.watchers.activeGroups) flushBatch(group);
     sendOperatorSnapshots(context);

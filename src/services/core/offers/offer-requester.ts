@@ -92,7 +92,10 @@ export class OfferRequester {
       const before = requests.askedTasks;
       requests.update({
         offers: Math.max(MIN_OFFERS_PER_ROLE, Math.floor(MAX_OFFERS / Math.max(1, busy))),
-        tasks: Math.min(slots, Math.ceil(Math.min(context.maxLaunching / Math.max(2, busy), MAX_TASKS / Math.max(1, busy)))),
+        tasks: Math.min(
+          slots,
+          Math.ceil(Math.min(context.maxLaunching / Math.max(2, busy), MAX_TASKS / Math.max(1, busy))),
+        ),
         tasksPerOffer: Math.max(TASKS_PER_OFFER.min, this.#tasksPerAgent(deps.demand.countTasks(role))),
         // The other half is for the requests of the current exchanges.
         requests: Math.ceil(OFFER_REQUEST_LIMITS.requests / 2 / this.#roles.size),

@@ -23,17 +23,16 @@ const OFFER_ANSWER_MS = 2000;
 const SHARING_RUN_MS = 1000;
 
 /**
- * Runs one allocation slice, with a smaller budget if the step handled many events. Returns whether more work is due
- * now.
+ * Runs one allocation slice, or less under load. `busySteps` counts the consecutive steps with many events, up to this
+ * one. Returns whether more work is due now.
  */
-export function allocateSlice(context: Context, eventCount: number): boolean {
+export function allocateSlice(context: Context, busySteps: number): boolean {
   const run = context.allocation.currentRun();
   if (run === undefined) return false;
   const { allocator, now } = context;
-  const budget =
-    eventCount < BUSY_STEP_ALLOCATION_LIMIT.events
-      ? ALLOCATION_PAIRS_PER_STEP
-      : BUSY_STEP_ALLOCATION_LIMIT.allocationBudget;
+  const { allocationBudget, everySteps } = BUSY_STEP_ALLOCATION_LIMIT;
+  if (busySteps > 0 && busySteps % everySteps !== 1) return true;
+  const budget = busySteps === 0 ? ALLOCATION_PAIRS_PER_STEP : allocationBudget;
   const {
     offers,
     inverseOffers,
