@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { Timers } from '../../../src/base/timers.js';
 import { MAX_CHANNELS_PER_CONNECTION } from '../../../src/daemon/master/core/limits.js';
@@ -12,6 +12,7 @@ import { PendingRegistryChanges } from '../../../src/daemon/master/core/step/reg
 import { AgentRemovalRateLimiter } from '../../../src/daemon/master/core/step/removal-limiter.js';
 import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { Harness } from './support/harness.js';
+import { realAllocator } from './support/real-allocator.js';
 
 describe('KeyedQueue', () => {
   it('runs one item at a time per key, in order', () => {
@@ -168,4 +169,25 @@ describe('master core utilities', () => {
     expect(run(3)).toEqual(run(3));
     expect(seededRandom(3).next()).not.toBe(seededRandom(4).next());
   });
+});
+
+it('allocates in only every fourth step of a backlog, and at once after it', () => {
+  const allocator = realAllocator();
+  const harness = new Harness({ allocator });
+  harness.agent().register();
+  harness.advance(10);
+  const allocate = vi.spyOn(allocator, 'allocate').mockReturnValue({ offers: [], inverseOffers: [], more: true });
+  const calls: number[] = [];
+  harness.onStep = () => {
+    if (allocate.mock.calls.length === 0 || calls.length > 0) return;
+    for (const length of [64, 64, 64, 64, 64, 64, 63]) {
+      allocate.mockClear();
+      harness.core.step(Array(length).fill({ kind: 'tick' }), harness.now());
+      calls.push(allocate.mock.calls.length);
+    }
+    allocate.mockRestore();
+  };
+  harness.scheduler().subscribe();
+  harness.advance(1_000);
+  expect(calls).toEqual([1, 0, 0, 0, 1, 0, 1]);
 });

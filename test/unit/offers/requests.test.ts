@@ -234,3 +234,11 @@ it('explains what is not requested, and the quota that blocks a request', () => 
   cluster.setQuota('a', 'limits', 2);
   expect(cluster.why(OWN).reasons).toMatchObject([{ code: 'QUOTA_LIMIT', shortages: [{ name: 'cpus', limit: 2 }] }]);
 });
+
+it('serves a request while the review of a claim is still examining agents', () => {
+  const cluster = new Cluster(2_000);
+  cluster.ask({});
+  cluster.claim(SIBLING, 'cpus:9');
+  cluster.update([{ id: 1 }]);
+  expect(cluster.slice(1_000, NO_AGENTS)).toMatchObject({ more: true, offers: [{ requestId: 1 }] });
+});

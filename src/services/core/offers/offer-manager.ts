@@ -214,7 +214,7 @@ export class OfferManager implements OfferHandler {
     if (context.connectedForMs < agentListMs) context.stepAt(context.connectedAtMs + agentListMs);
     // If apps have just launched, postpone REVIVE and SUPPRESS until the next step has reconciled them and their demand
     // is known.
-    else if (!this.#isFull && context.changed.size === changedApps) this.#demand.reviveAndSuppress(context, false);
+    else if (!this.#isFull && context.changed.size === changedApps) this.#demand.reviveAndSuppress(context);
     return false;
   }
 
@@ -248,7 +248,7 @@ export class OfferManager implements OfferHandler {
   #selectRequestedOffers(context: ServicesContext, requester: OfferRequester): void {
     this.#hasNewDemand = false;
     requester.update();
-    this.#demand.reviveAndSuppress(context, true);
+    this.#demand.reviveAndSuppress(context, requester);
     if (this.#pass !== undefined) return;
     const { readyRoles } = requester;
     const unwanted: string[] = [];

@@ -79,6 +79,17 @@ export class OfferRequester {
     return waiter !== undefined && requests?.lacking.has(waiter) === true;
   }
 
+  /** Whether the role has a claim, and no other work that could use what is held for it. */
+  onlyClaimantLacks(role: string): boolean {
+    const [id, other] = this.#listClaimantIds(role);
+    const isAlone = id !== undefined && other === undefined && this.#roles.get(role)?.lacking.size === 1;
+    return isAlone && this.lacksResources(role, id);
+  }
+
+  #listClaimantIds(role: string): readonly string[] {
+    return this.deps.listClaimants(role).map(({ id, isApp, key }) => (isApp === true ? id : key));
+  }
+
   /** Sends the updates that are due. Every role with demand then has requests, so that a REVIVE offers it nothing else. */
   update(): void {
     const { context, deps } = this;
@@ -250,7 +261,7 @@ export class OfferRequester {
   beginPass(offers: readonly mesos.Offer[]): readonly PlacementDemand[] {
     return [...this.#roles].flatMap(([role, requests]) => {
       if (!requests.isReady) return [];
-      requests.beginPass(this.deps.listClaimants(role).map(({ id, isApp, key }) => (isApp === true ? id : key)));
+      requests.beginPass(this.#listClaimantIds(role));
       const agentIds = offers.filter((offer) => roleOf(offer) === role).map(({ agent_id }) => agent_id.value);
       const apps = [...requests.states.asking].filter(({ rank }) => agentIds.length > 0 && rank.position === undefined);
       return apps.flatMap(({ rank, tasks }) => this.#demandsOf(role, rank.id, Math.max(1, tasks), agentIds));

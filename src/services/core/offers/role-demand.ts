@@ -11,6 +11,8 @@ import type { ServicesContext } from '../step/context.js';
 const REVIVE_BURST = 5;
 const MS_FOR_EACH_OFFER = 1;
 const MAX_REVIVE_INTERVAL_MS = 1_000;
+/** The interval while a REVIVE would only repeat the offers of a claim's incomplete holds, which no other work lacks. */
+const HOLDING_REVIVE_INTERVAL_MS = 15_000;
 
 /** Keys under which jobs and the search for volumes register their demand, next to app ids. */
 export const JOBS = 'jobs';
@@ -38,6 +40,7 @@ export class RoleDemandTracker {
   /** The roles with new runs. `#urgentAt` holds when each role last bypassed the REVIVE rate limit, in monotonic ms. */
   readonly #urgent = new Set<string>();
   readonly #urgentAt = new Map<string, number>();
+  readonly #revivedAt = new Map<string, number>();
   readonly #suppressed = new Set<string>();
   /** A role without an entry has reported `none`. */
   readonly #reportedRuns = new Map<string, Exclude<ReportedRuns, 'none'>>();
@@ -104,19 +107,25 @@ export class RoleDemandTracker {
   }
 
   /**
-   * Sends SUPPRESS and REVIVE for the roles whose demand has changed. With `hasRequests`, a suppressed role is revived
+   * Sends SUPPRESS and REVIVE for the roles whose demand has changed. With `requests`, a suppressed role is revived
    * regardless of the rate limit.
    */
-  reviveAndSuppress(context: ServicesContext, hasRequests: boolean): void {
+  reviveAndSuppress(context: ServicesContext, requests?: { onlyClaimantLacks(role: string): boolean }): void {
+    const nowMs = context.now.monotonicMs;
     const revived: string[] = [];
     const suppressed: string[] = [];
     for (const role of context.state.roles) {
       const isSuppressed = this.#suppressed.has(role);
       if (!this.#roles.has(role)) {
         if (!isSuppressed) suppressed.push(role);
-      } else if (isSuppressed && hasRequests) revived.push(role);
-      else if ((isSuppressed || this.#needsRevive.has(role)) && this.#mayRevive(context, role)) revived.push(role);
+      } else if (isSuppressed && requests !== undefined) revived.push(role);
+      else if (isSuppressed || this.#needsRevive.has(role)) {
+        const slowAt = (this.#revivedAt.get(role) ?? -Infinity) + HOLDING_REVIVE_INTERVAL_MS;
+        if (slowAt > nowMs && requests?.onlyClaimantLacks(role) === true) context.stepAt(slowAt);
+        else if (this.#mayRevive(context, role)) revived.push(role);
+      }
     }
+    for (const role of revived) this.#revivedAt.set(role, nowMs);
     for (const role of suppressed) this.#suppressed.add(role);
     for (const role of revived) for (const set of [this.#suppressed, this.#needsRevive]) set.delete(role);
     const budgets = revived.flatMap((role) => this.#reportRuns(context, role));

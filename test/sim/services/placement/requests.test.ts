@@ -159,3 +159,21 @@ it('is not offered every agent after a takeover', () => {
   expect(cluster.tasks.size).toBe(1);
   expect(cluster.work.offers).toBeLessThan(5);
 });
+
+it('offers incomplete holds again only when other work lacks resources', () => {
+  const cluster = new LargeCluster([...machines(30, 4), { cpus: 1 }]);
+  cluster.submit('filler', { cpus: 3, array: '1-30' });
+  cluster.advanceUntil(30);
+  cluster.deploy('large', { cpus: 4, instances: 30 });
+  cluster.advance(10_000);
+  cluster.resetWork();
+  for (let i = 0; i < 5; i++) {
+    cluster.deploy(`small${i}`, { cpus: 0.1 });
+    cluster.advance(500);
+  }
+  expect(cluster.work.launches).toBe(5);
+  expect(cluster.work.offers).toBeLessThan(2 * 30);
+  cluster.deploy('urgent', { cpus: 1, priority: 90 });
+  cluster.advance(1_000);
+  expect(cluster.tasksOf('urgent')).toHaveLength(1);
+});
