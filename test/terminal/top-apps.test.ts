@@ -32,12 +32,12 @@ test('top lists a new app, scales it, shows its logs and usage, and deletes the 
     'echo 6 times 7 is $((6*7)); sleep 1000',
   ]);
   expect(run).toMatchObject({ status: 0 });
-  await top.waitFor('the app', (screen) => /\/hello +RUNNING +1\/1/.test(screen) && screen.includes('a actions'));
+  await top.waitFor('the app', (screen) => /[ >]hello +RUNNING +1\/1/.test(screen) && screen.includes('a actions'));
 
   top.type('as2\r');
   await top.waitForText('From 1 instance to 2.');
   top.type('y');
-  await top.waitFor('two instances', (screen) => /\/hello +RUNNING +2\/2/.test(screen));
+  await top.waitFor('two instances', (screen) => /[ >]hello +RUNNING +2\/2/.test(screen));
 
   // The services API and the master report tasks independently, so wait for the master as well.
   top.type('5');
@@ -48,11 +48,11 @@ test('top lists a new app, scales it, shows its logs and usage, and deletes the 
   await top.waitFor('the log', (screen) => screen.includes('[Log]') && screen.includes('6 times 7 is 42'));
 
   top.type('a');
-  await top.waitFor("the task's app and its usage", (screen) => /apps > \/hello.*MEM .*busiest instance/s.test(screen));
+  await top.waitFor("the task's app and its usage", (screen) => /apps > hello.*MEM .*busiest instance/s.test(screen));
   top.type('\t\t');
   await top.waitFor('the logs of both instances', (screen) => screen.split('stdout | 6 times 7 is 42').length === 3);
   top.type('1');
-  await top.waitFor('the overview', (screen) => /app +\/hello +2\/2 running/.test(screen));
+  await top.waitFor('the overview', (screen) => /app +hello +2\/2 running/.test(screen));
 
   top.type('8');
   await top.waitFor('the list', (screen) => screen.includes('[8]Apps') && screen.includes('a actions'));
@@ -76,7 +76,7 @@ test('top groups apps under their project, rolls back its release, and explains 
   const args = [mesoctlPath, 'top', '--master', cluster.master.address, '--screen', 'apps'];
   const top = new PtyProgram({ command: process.execPath, args });
   const see = (pattern: RegExp) => top.waitFor(String(pattern), (screen) => pattern.test(screen));
-  await see(/Apps 2 .*>project shop +RUNNING +2\/2.*\n {4}\/shop\/cache .*\n {4}\/shop\/web .*a actions/s);
+  await see(/Apps 2 .*>project shop +RUNNING +2\/2.*\n {4}shop\/cache .*\n {4}shop\/web .*a actions/s);
   top.type('a');
   await see(/--accept-data-risk/);
   top.type('b');

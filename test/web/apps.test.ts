@@ -20,7 +20,7 @@ test('apps and jobs are listed, filtered and changed', async ({ web }) => {
   try {
     await page.getByText('mesoctl master start --services').waitFor();
     cluster.master.servicesAt = services.address;
-    await page.getByRole('heading', { level: 1, name: /^\/mail is failing/ }).waitFor();
+    await page.getByRole('heading', { level: 1, name: /^mail is failing/ }).waitFor();
     await page.getByLabel('Filter', { exact: true }).fill('shop waiting');
     await until(
       'one app fits',
@@ -28,7 +28,7 @@ test('apps and jobs are listed, filtered and changed', async ({ web }) => {
     );
     await page.getByText('9 of 9 offers had too little memory').waitFor();
     await page.getByLabel('Filter', { exact: true }).fill('');
-    await page.getByRole('link', { name: '/shop/web' }).click();
+    await page.getByRole('link', { name: 'shop/web' }).click();
     await changeApp(page, services);
     await page.getByRole('link', { name: 'Jobs', exact: true }).click();
     await page.getByRole('link', { name: 'report' }).click();
@@ -85,10 +85,10 @@ async function changeApp(page: Page, services: FakeServices): Promise<void> {
   await dialog.getByText('shop/web is locked by deployment d-1').waitFor();
   await dialog.getByRole('checkbox').check();
   await dialog.getByRole('button', { name: 'Scale the app' }).click();
-  await page.getByRole('status').getByText('scaling /shop/web to 15').waitFor();
+  await page.getByRole('status').getByText('scaling shop/web to 15').waitFor();
   await page.getByRole('button', { name: 'Versions' }).click();
   await answer(page, 'Roll back…', 'Roll back the app');
-  await page.getByRole('status').getByText('rolling back /shop/web').waitFor();
+  await page.getByRole('status').getByText('rolling back shop/web').waitFor();
   const [current, older] = services.apps.get('/shop/web')?.versions ?? [];
   const app = { kind: 'app', name: 'shop/web' };
   assert.deepEqual(requestsOf(services), [

@@ -108,7 +108,7 @@ test('links, reloads, downloads, the terminal and the fallback transport work be
 
   await page.routeWebSocket(/socket/, (socket) => socket.close());
   await Promise.all([page.waitForResponse(`${cluster.url}/ui/stream`), page.goto(`${cluster.url}/ui/routes`)]);
-  await see(/shop.example.com \/shop\/web 1 .*ingress/);
+  await see(/shop.example.com shop\/web 1 .*ingress/);
   await checkAppearance(page, 'routes');
   const [session] = (await page.context().cookies()).map(({ name, value }) => `${name}=${value}`);
   const { key } = JSON.parse(await page.evaluate(() => String(localStorage.getItem('mesoctl-session/mesos'))));
@@ -142,7 +142,7 @@ test('a new app is validated, planned as by app deploy, and never replaces an ex
   await review('kind: app\nname: a\nbuild: .', /Line 3 ?: build: only the command line builds images/);
   await review(template.replaceAll('# ', ''), /Line 13 ?: env.DB_PASSWORD: no secret db-password/);
   await review(`${template}---\n${SHOP}`, 'takes one definition');
-  await review('id: shop/web\ncmd: x', 'app /shop/web already exists');
+  await review('id: shop/web\ncmd: x', 'app shop/web already exists');
   await review(template, (await cluster.deploy(template, '--dry-run')).trim());
   expect(await cluster.services.app('/hello', signal())).toBeUndefined();
   await press('Apply to prod');
@@ -296,7 +296,7 @@ test('an orphaned volume can be deleted, but not a volume that came into use dur
     await cluster.deploy(`{ id: db, cmd: sleep 1000, cpus: 0.1, volumes: { ${volumes} } }`);
   await cluster.run('app', 'rollback', 'db');
   const { page, press, see, unexpectedErrors } = await open(web.browser, '/ui/volumes?all=true');
-  await see(/1 of 2 volumes needs attention.*wal.*Orphaned \/db node-1 .*data In use/);
+  await see(/1 of 2 volumes needs attention.*wal.*Orphaned db node-1 .*data In use/);
   await checkAppearance(page, 'volumes');
   await press('Delete…');
   await checkAppearance(page, 'volume-delete');
@@ -327,7 +327,7 @@ test('a view-only account has no editing buttons, and a role-bound account is li
     expect(await viewer.page.locator('.btn', { hasText: /^(New|Edit|Change)/ }).count()).toBe(0);
   }
   const { follow, page, review, see } = await open(web.browser, '/ui/apps/shop%2Fweb/edit', 'eve');
-  await see('no app /shop/web');
+  await see('no app shop/web');
   await follow('Secrets');
   await see('No secrets yet');
   await page.goto(`${cluster.url}/ui/new-app`);

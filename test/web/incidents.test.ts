@@ -35,7 +35,7 @@ async function openOverview(browser: Browser, user: string) {
     expectText: (name: string, pattern: RegExp) => expect.poll(() => textOf(name), POLL).toMatch(pattern),
     open: (id: string) =>
       region(id.startsWith('/') ? 'Apps' : 'Jobs')
-        .getByRole('link', { name: id, exact: true })
+        .getByRole('link', { name: id.replace(/^\//, ''), exact: true })
         .click(),
     press: (name: string) => page.getByRole('button', { name, exact: true }).first().click(),
   };
@@ -89,11 +89,11 @@ test("an app's page has its usage, logs, configuration and versions, and preview
 test('the overview starts with apps, deployments, jobs and routes, and names the app that crashes', async ({ web }) => {
   const { expectText, open, page } = await openOverview(web.browser, 'ann');
   await cluster.startChanges();
-  await expectText('Apps', /\/mailer .*status 3.*\/auth Running/);
-  await expectText('Deployments', /\/shop\/api .*awaiting promotion/);
+  await expectText('Apps', /mailer .*status 3.* auth Running/);
+  await expectText('Deployments', /\bshop\/api .*awaiting promotion/);
   await expectText('Jobs', /backup Succeeded/);
-  await expectText('Routes', /login.example.com \/auth 1/);
-  await page.getByRole('list', { name: 'Problems' }).getByText('app /mailer').waitFor();
+  await expectText('Routes', /login.example.com auth 1/);
+  await page.getByRole('list', { name: 'Problems' }).getByText('app mailer').waitFor();
   await checkAppearance(page, 'services-overview');
   expect((await page.getByRole('main').allInnerTexts()).join()).not.toContain('marathon');
   expect(await cluster.run('top', '--once')).toMatch(
@@ -109,7 +109,7 @@ test('the cause and the remedy of ten incidents are one click from the overview,
 }) => {
   await cluster.plantIncidents();
   const { expectText, open, page, textOf } = await openOverview(web.browser, 'ann');
-  await expectText('Apps', /\/db .*volumes/);
+  await expectText('Apps', /\bdb .*volumes/);
   for (const { cause, id, remedy } of INCIDENTS) {
     await open(id);
     await expectText('Cause and remedy', cause);
@@ -124,10 +124,10 @@ test('the cause and the remedy of ten incidents are one click from the overview,
     await page.goBack();
   }
   // A first deployment has a grace period before its failing check is listed as a problem.
-  await expectText('Apps', /\/search ! Down/);
+  await expectText('Apps', /\bsearch ! Down/);
   await checkAppearance(page, 'incidents');
   await page.goto(new URL('/ui/apps?filter=mailer+down', page.url()).href);
-  await page.getByRole('heading', { name: '/mailer is down' }).waitFor();
+  await page.getByRole('heading', { name: 'mailer is down' }).waitFor();
   await page.getByRole('row', { name: /mailer.*Down/ }).waitFor();
   await checkAppearance(page, 'incident-apps');
 });
@@ -144,7 +144,7 @@ test('top shows the cause and the remedy of each incident two keys from the over
   await top.waitForText('APPS');
   for (const { cause, id, remedy } of INCIDENTS) {
     top.type('\r');
-    const row = new RegExp(`^.. +([A-Z]) +\\S+ +(?:app|job) ${id} `, 'm');
+    const row = new RegExp(`^.. +([A-Z]) +\\S+ +(?:app|job) ${id.replace(/^\//, '')} `, 'm');
     const list = await top.waitFor(`the problem of ${id}`, (screen) => row.test(screen));
     top.type(row.exec(list)?.[1] ?? '');
     await top.waitFor(`the cause and the remedy for ${id}`, (screen) =>

@@ -23,8 +23,8 @@ export async function checkRealApps(browser: Browser): Promise<void> {
     await signIn(page, 'ann');
     await page.getByText('No apps yet').waitFor();
     await runApp(secured);
-    await page.getByRole('link', { name: '/web' }).click();
-    await page.getByRole('heading', { level: 1, name: '/web is running' }).waitFor();
+    await page.getByRole('link', { name: 'web', exact: true }).click();
+    await page.getByRole('heading', { level: 1, name: 'web is running' }).waitFor();
     await page.getByRole('button', { name: 'Scale…' }).click();
     await page.getByRole('dialog').getByLabel('Instances').fill('2');
     await page.getByRole('dialog').getByRole('button', { name: 'Scale the app' }).click();
@@ -32,7 +32,7 @@ export async function checkRealApps(browser: Browser): Promise<void> {
     const address = page.url();
     await page.getByRole('link', { name: 'Log' }).first().click();
     await page.getByRole('log').getByText('hello from an app').waitFor();
-    await page.getByRole('region', { name: 'Details' }).getByRole('link', { name: '/web' }).click();
+    await page.getByRole('region', { name: 'Details' }).getByRole('link', { name: 'web', exact: true }).click();
     await page.waitForURL(address);
 
     await close();

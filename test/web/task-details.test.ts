@@ -37,15 +37,15 @@ test("an agent's page lists live tasks first, sums only those, and leads to thei
   await page.getByText('node-a@10.0.0.7 is unreachable').waitFor();
   expect(await column(2)).toEqual(['?Unreachable', 'Running', '!Failed']);
   expect(await column(5)).toEqual(['6.0', '3.0', '']);
-  expect(await column(4)).toEqual(['/shop/web', '/shop/web', '/shop/web']);
-  expect(await page.getByRole('link', { name: '/shop/web' }).first().getAttribute('href')).toBe('/ui/apps/shop%2Fweb');
+  expect(await column(4)).toEqual(['shop/web', 'shop/web', 'shop/web']);
+  expect(await page.getByRole('link', { name: 'shop/web' }).first().getAttribute('href')).toBe('/ui/apps/shop%2Fweb');
   await page.getByRole('heading', { level: 1, name: 'node-a@10.0.0.7' }).waitFor();
   await page.getByText('10.0.0.7', { exact: true }).waitFor();
   errors.push(...(await findAxeViolations(page, undefined)));
 
   await page.getByRole('link', { name: 'shop_web.instance-7f3a11d2', exact: true }).click();
   const link = (name: string) => page.getByRole('region', { name: 'Details' }).getByRole('link', { name, exact: true });
-  expect(await link('/shop/web').getAttribute('href')).toBe('/ui/apps/shop%2Fweb');
+  expect(await link('shop/web').getAttribute('href')).toBe('/ui/apps/shop%2Fweb');
   expect(await link('node-a@10.0.0.7').getAttribute('href')).toBe('/ui/agents/a1');
   expect([...errors, ...(await findAxeViolations(page, undefined))]).toEqual([]);
 });

@@ -177,3 +177,26 @@ function shortIdWithGeneration(id: string): string {
   const match = GENERATED.exec(id);
   return match === null ? id : `${match[2]}-${match[3]}`;
 }
+
+/** Returns `shop/web` for the app `/shop/web`, and `shop/migrate` for the job `shop.migrate`. `id` must be a stored ID. */
+export function workloadName(id: string): string {
+  return id.startsWith('/') ? id.slice(1) : id.replaceAll('.', '/');
+}
+
+/** Like `workloadName`, for an object of any kind. The dots of other names, such as a host's, stay. */
+export function subjectName(kind: string, id: string): string {
+  return kind === 'job' || id.startsWith('/') ? workloadName(id) : id;
+}
+
+/** Copies a verdict, advice or explanation for display. If its subject is a job, the name replaces the ID in all texts. */
+export function withJobName<Texts>(texts: Texts, subject?: { kind: string; name: string }): Texts {
+  if (!texts || subject?.kind !== 'job') return texts;
+  const rename = (text: string) =>
+    text.replace(/(?<!\S)[\w.-]*\w/g, (word) => (word === subject.name ? workloadName(word) : word));
+  return JSON.parse(JSON.stringify(texts), (_, value) => (typeof value === 'string' ? rename(value) : value));
+}
+
+/** Abbreviates a digest, alone or in an image reference, to its first 12 hex digits, as Docker does. */
+export function shortImageName(reference: string): string {
+  return reference.replace(/(sha256:[\da-f]{12})[\da-f]{52}/g, '$1');
+}

@@ -1,7 +1,6 @@
 /** Describes the plan and the progress of moving apps off an agent. Pure. */
-import { formatCountWithNoun, formatElapsedMs } from '../../base/text/format.js';
+import { formatCountWithNoun, formatElapsedMs, workloadName } from '../../base/text/format.js';
 import type { EvacuatedTask, StayReason } from '../../services/api/reports.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
 
 const STAY_TEXTS: Readonly<Record<StayReason, string>> = {
   'all-agents': 'runs on every agent, and stops with the drain',
@@ -17,7 +16,7 @@ export function describeObstacles(tasks: readonly EvacuatedTask[]): readonly str
 
 function obstacleOf(task: EvacuatedTask): string | undefined {
   if (task.state === 'job') return `job ${task.id ?? '(hidden)'} has a run that has not finished`;
-  const name = task.id === undefined ? 'a hidden app' : appDisplayName(task.id);
+  const name = task.id === undefined ? 'a hidden app' : workloadName(task.id);
   if (task.state === 'staying') return `${name} ${STAY_TEXTS[task.reason]}`;
   if (task.state !== 'moving') return undefined;
   return `${name} has no ready replacement${task.cause === undefined ? '' : `: ${task.cause}`}`;

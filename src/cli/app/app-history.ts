@@ -1,11 +1,11 @@
 /** Implements `app history`: lists an app's versions with their author, changes and message. */
 
-import { formatAgeSince } from '../../base/text/format.js';
+import { formatAgeSince, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { formatFileDiff } from '../../services/api/messages/describe-files.js';
 import { withVersionNumbers } from '../../services/api/records/app-versions.js';
 import type { App } from '../../services/api/records/apps.js';
-import { appDisplayName, findApp } from '../../views/fields/services/app-name.js';
+import { findApp } from '../../views/fields/services/app-name.js';
 import { describeVersionChange } from '../../views/fields/services/versions.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
@@ -36,8 +36,8 @@ export function showHistory(name: string, flags: AppShowFlags & { readonly diff:
     const body = lines.map((line, i) => `${line}\n${flags.diff ? (records[i]?.file_diff ?? '') : ''}`);
     await console.print(`${header}\n${body.join('')}`);
     if (!flags.diff && records.some(({ file_diff }) => file_diff !== null))
-      console.hint(`\nChanged lines of files: ${sh`mesoctl app history ${appDisplayName(id)} --diff`}`);
-    if (records.length > 1) console.hint(`\nRoll back: ${sh`mesoctl app rollback ${appDisplayName(id)} NUMBER`}`);
+      console.hint(`\nChanged lines of files: ${sh`mesoctl app history ${workloadName(id)} --diff`}`);
+    if (records.length > 1) console.hint(`\nRoll back: ${sh`mesoctl app rollback ${workloadName(id)} NUMBER`}`);
   });
 }
 

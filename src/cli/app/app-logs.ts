@@ -4,11 +4,11 @@
  */
 
 import { MesoError } from '../../base/error.js';
-import { formatAgeSince } from '../../base/text/format.js';
+import { formatAgeSince, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { formatContainerTaskId, parseTaskId } from '../../services/api/records/instance-id.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { appDisplayName, findAppAndInstance } from '../../views/fields/services/app-name.js';
+import { findAppAndInstance } from '../../views/fields/services/app-name.js';
 import type { LabelledTaskId } from '../../views/fields/services/log-tasks.js';
 import {
   findNewlyFailedTask,
@@ -38,7 +38,7 @@ export function showAppLogs(target: string, flags: AppLogFlags): Promise<number>
     const apps = await withinTimeout(timeoutMs, 'the list of apps', (signal) => session.services.apps(signal));
     const { app, instance } = findAppAndInstance(apps, target);
     const report = await withinTimeout(timeoutMs, 'the app', (signal) => session.services.app(app.id, signal));
-    if (report === undefined) throw new MesoError('NOT_FOUND', `app "${appDisplayName(app.id)}" no longer exists`);
+    if (report === undefined) throw new MesoError('NOT_FOUND', `app "${workloadName(app.id)}" no longer exists`);
     refuseUnknownContainer(report, flags.container);
     const source = new AppLogSource(session, report, instance, flags.container);
     return printLogs(flags.previous === true ? { list: (out) => source.listPrevious(out) } : source, flags, session);
@@ -57,7 +57,7 @@ class AppLogSource {
   /** Selects the running tasks, or else those that terminated last. */
   list(out: TaskLogSink): LogTasks {
     const { instance, report } = this;
-    const name = appDisplayName(report.id);
+    const name = workloadName(report.id);
     const tasks = this.#chosen(listTasksWithLogs(report, instance));
     const absent = listHostsNotReregistered(report, instance);
     if (absent.length > 0) {
@@ -82,7 +82,7 @@ class AppLogSource {
   /** Selects the task that terminated last, even if others are running. */
   listPrevious(out: TaskLogSink): LogTasks {
     const { instance, report, session } = this;
-    const name = appDisplayName(report.id);
+    const name = workloadName(report.id);
     const tasks = this.#lastEnded();
     if (tasks.length === 0)
       throw new MesoError('NOT_FOUND', `cannot show previous logs: ${this.#subject} has no recently terminated task`, {
@@ -142,6 +142,6 @@ class AppLogSource {
   }
 
   get #subject(): string {
-    return [appDisplayName(this.report.id), this.instance].filter(Boolean).join('/');
+    return [workloadName(this.report.id), this.instance].filter(Boolean).join('/');
   }
 }

@@ -1,5 +1,6 @@
 /** Sends documents to the scheduler to plan or apply, prints the changes that it reports, and waits for them. */
 
+import { subjectName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type {
   ApplyRequest,
@@ -69,7 +70,8 @@ export function printChanges(
   { console }: ServicesSession,
   { showsSummary = true, showsDiff = false } = {},
 ): void {
-  for (const { files = [], name, summary, warnings } of changes) {
+  for (const { files = [], kind, name: id, summary, warnings } of changes) {
+    const name = console.isTerminal ? subjectName(kind, id) : id;
     if (showsSummary) console.printMessage(`${name}: ${summary}`);
     for (const warning of warnings) console.printMessage(`${name}: warning: ${replaceControlChars(warning)}`);
     if (showsDiff) for (const line of files.flatMap(({ diff }) => diff)) console.printMessage(line);

@@ -4,7 +4,7 @@
  */
 
 import { MesoError } from '../../base/error.js';
-import { formatCountWithNoun } from '../../base/text/format.js';
+import { formatCountWithNoun, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ActionRequest, ChangeResponse, RolloutControlAction } from '../../services/api/changes.js';
 import type { InstanceCount } from '../../services/api/definition-rules.js';
@@ -13,7 +13,7 @@ import { previousReleaseOf, withInferredHealth, withVersionNumbers } from '../..
 import { uuidOf } from '../../services/api/records/instance-id.js';
 import type { AppHistory, AppReport } from '../../services/api/reports.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
-import { appDisplayName, findApp, findApps } from '../../views/fields/services/app-name.js';
+import { findApp, findApps } from '../../views/fields/services/app-name.js';
 import { unmountedVolumeWarnings } from '../../views/fields/services/app-volumes.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../input/confirm.js';
@@ -44,7 +44,7 @@ type Send = (
 
 function sendAction(toAction: (app: { kind: 'app'; name: string }) => ActionRequest): Send {
   return async ({ id }, { services }, signal) => ({
-    sent: await services.native.act(toAction({ kind: 'app', name: appDisplayName(id) }), signal),
+    sent: await services.native.act(toAction({ kind: 'app', name: workloadName(id) }), signal),
   });
 }
 
@@ -57,7 +57,7 @@ export function scaleApp(name: string, instances: InstanceCount, flags: AppChang
     const result = await send(report, session, signal);
     if (report.spec.autoscale !== undefined && report.wanted > 0 && instances !== 0)
       session.console.printMessage(
-        `${appDisplayName(report.id)} no longer autoscales. To resume, deploy its file again.`,
+        `${workloadName(report.id)} no longer autoscales. To resume, deploy its file again.`,
       );
     return result;
   });
@@ -66,9 +66,9 @@ export function scaleApp(name: string, instances: InstanceCount, flags: AppChang
 async function warnOfLostInstance(id: string, { console, services }: ServicesSession, signal: AbortSignal) {
   const lost = (await services.app(id, signal))?.reservations?.find(({ isAwaited, isSpare }) => isAwaited && !isSpare);
   if (lost === undefined) return;
-  const wipe = sh`mesoctl app wipe ${`${appDisplayName(id)}/${uuidOf(lost.instanceId).slice(0, 8)}`}`;
+  const wipe = sh`mesoctl app wipe ${`${workloadName(id)}/${uuidOf(lost.instanceId).slice(0, 8)}`}`;
   console.printMessage(
-    `${appDisplayName(id)}: warning: a scale-down keeps the oldest data, even if that was lost with ${lost.place.host}, and may stop a running instance. To give up the lost one instead, run: ${wipe}`,
+    `${workloadName(id)}: warning: a scale-down keeps the oldest data, even if that was lost with ${lost.place.host}, and may stop a running instance. To give up the lost one instead, run: ${wipe}`,
   );
 }
 
@@ -96,7 +96,7 @@ export function rollBackApp(
         : versionFrom(report, version);
     const accepted = flags['accept-data-risk'] ? { accept_data_risk: true } : undefined;
     const options = { version: target, force: flags.force, if_version: report.version, ...accepted };
-    const shown = appDisplayName(report.id);
+    const shown = workloadName(report.id);
     // The blocking deployment is usually the failed one, so waiting for it does not help.
     const suggestions = [
       `roll back anyway: ${sh`mesoctl app rollback ${shown} ${target} --force`}${accepted ? ' --accept-data-risk' : ''}`,
@@ -122,7 +122,7 @@ function previousVersionOf({ id, rollout }: AppReport, { versions }: AppHistory)
   // A scheduler of an earlier release does not report which versions were healthy.
   const previous = previousReleaseOf(withInferredHealth(versions, rollout));
   if (previous !== undefined) return previous.version;
-  const name = appDisplayName(id);
+  const name = workloadName(id);
   const message =
     versions.length > 1
       ? `${name} has no other release that was healthy. To restore a version anyway, name it.`
@@ -131,7 +131,7 @@ function previousVersionOf({ id, rollout }: AppReport, { versions }: AppHistory)
 }
 
 function versionFrom({ id, version: now, versions }: AppReport, wanted: string): string {
-  const name = appDisplayName(id);
+  const name = workloadName(id);
   const numbered = withVersionNumbers(versions).find(({ number }) => String(number) === wanted.replace(/^v/, ''));
   if (numbered?.version === now)
     throw new MesoError('BAD_INPUT', `${wanted} is the current version of ${name}`, {
@@ -160,7 +160,7 @@ export async function changeAppAndWait(name: string, flags: RolloutControlFlags,
     const { session, timeoutMs } = change;
     const { console } = session;
     const report = findApp(await appsOf(change, name), name);
-    const shown = appDisplayName(report.id);
+    const shown = workloadName(report.id);
     const { change: edit, sent } = await withinTimeout(timeoutMs, 'the response', (signal) =>
       send(report, session, signal, change.interrupts.stage(0)),
     );
@@ -196,9 +196,9 @@ export function deleteApps(names: readonly string[], flags: AppDeleteFlags): Pro
     if (!(await confirmDelete(reports, names, flags, { console, context: cluster.context }))) return 1;
     for (const { id } of reports)
       await withinTimeout(timeoutMs, 'the response', (signal) =>
-        services.native.delete({ kind: 'app', name: appDisplayName(id) }, signal),
+        services.native.delete({ kind: 'app', name: workloadName(id) }, signal),
       );
-    const deleted = reports.map(({ id, ready }) => ({ name: appDisplayName(id), ready }));
+    const deleted = reports.map(({ id, ready }) => ({ name: workloadName(id), ready }));
     if (flags.detach) for (const { name } of deleted) console.printMessage(`${name} is being deleted.`);
     const status = await waitForDeletions(change, flags.detach ? [] : deleted, ({ name, ready }) =>
       console.printMessage(
@@ -222,7 +222,7 @@ function confirmDelete(
     reports.length === 1 &&
     first !== undefined &&
     !hasPersistentVolumes(first.spec) &&
-    names.every((name) => [first.id, appDisplayName(first.id)].includes(name));
+    names.every((name) => [first.id, workloadName(first.id)].includes(name));
   if (isExplicit && promptContext.context?.confirm !== 'name') return Promise.resolve(true);
   const options: ConfirmOptions = { yes: flags.yes, noInput: flags['no-input'], confirm: flags.confirm };
   const items = reports.map(describeDeletion);
@@ -235,7 +235,7 @@ function confirmDelete(
 
 export function describeDeletion({ id, spec, wanted }: AppReport): string {
   const data = hasPersistentVolumes(spec) ? ', and all data in its persistent volumes' : '';
-  return `${appDisplayName(id)}, ${formatCountWithNoun(wanted, 'instance')}${data}`;
+  return `${workloadName(id)}, ${formatCountWithNoun(wanted, 'instance')}${data}`;
 }
 
 async function appsOf({ session, timeoutMs }: ChangeSession, name?: string): Promise<readonly AppReport[]> {

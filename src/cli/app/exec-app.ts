@@ -1,9 +1,10 @@
 /** Implements `app exec`: runs `task exec` in one instance of an app. */
 
 import { MesoError } from '../../base/error.js';
+import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { appDisplayName, findAppAndInstance, instanceUuid } from '../../views/fields/services/app-name.js';
+import { findAppAndInstance, instanceUuid } from '../../views/fields/services/app-name.js';
 import { INSTANCE_LABEL_LENGTH } from '../../views/fields/services/log-tasks.js';
 import { instanceTaskId, refuseUnknownContainer } from '../../views/fields/services/pod-containers.js';
 import { replaceControlChars } from '../../views/text/width.js';
@@ -44,7 +45,7 @@ export async function findAppContainer(
   const task = await findContainer(taskReference, cluster).catch((error) => {
     throw translateTaskNotFoundError(error, chosen);
   });
-  const name = `${appDisplayName(report.id)}/${instanceUuid(chosen.id).slice(0, INSTANCE_LABEL_LENGTH)}`;
+  const name = `${workloadName(report.id)}/${instanceUuid(chosen.id).slice(0, INSTANCE_LABEL_LENGTH)}`;
   return { ...task, choice: intended === undefined && (report.instances?.length ?? 0) > 1 ? name : undefined };
 }
 
@@ -75,7 +76,7 @@ export function chooseInstance(
   { id, instances = [] }: Pick<AppReport, 'id' | 'instances'>,
   instanceRef: string | undefined,
 ): Instance {
-  const name = appDisplayName(id);
+  const name = workloadName(id);
   if (instanceRef === undefined) {
     const running = instances.filter(({ phase }) => phase === 'running');
     const rank = ({ isAgentAway, isReady }: Instance): number => (isAgentAway === true ? 2 : Number(!isReady));

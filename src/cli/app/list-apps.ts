@@ -1,8 +1,8 @@
 /** Implements `app list`, which shows apps with problems first. */
 
+import { workloadName } from '../../base/text/format.js';
 import { compareApps } from '../../services/api/app-order.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
 import { APP_COLUMNS, type ListedApp, toListedApp } from '../../views/fields/services/service-fields.js';
 import { withinTimeout } from '../cluster/session.js';
 import { printList, type ServicesListFlags } from '../services/print-list.js';
@@ -16,7 +16,7 @@ export function listApps(flags: ServicesListFlags): Promise<void> {
         const reports = await withinTimeout(cluster.timeoutMs, 'the list of apps', (signal) => services.apps(signal));
         return reports.toSorted(compareApps).map((report) => ({ ...toListedApp(report, undefined), report }));
       },
-      nameOf: ({ report }) => appDisplayName(report.id),
+      nameOf: ({ report }) => workloadName(report.id),
       recordOf: ({ report }) => appToJson(report),
       empty: { text: 'No apps yet.', hint: "Try: mesoctl app run hello --port http -- 'python3 -m http.server $PORT'" },
       explain: 'mesoctl why app',

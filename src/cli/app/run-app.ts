@@ -1,12 +1,12 @@
 /** Implements `app run`: creates an app from a command, waits until it is ready and prints its addresses. */
 
 import { MesoError } from '../../base/error.js';
+import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { absoluteId, declaredPortsOf, validateAppId } from '../../services/api/definitions.js';
 import { checkDocuments } from '../../services/api/documents.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { formatRouteWarnings } from '../route/route-messages.js';
 import type { ServicesSession, ServicesSessionFlags } from '../services/services-session.js';
@@ -26,7 +26,7 @@ export async function runApp(name: string, input: AppDefinitionInput, flags: App
   const id = absoluteId(name);
   const invalid = validateAppId(id);
   if (invalid !== undefined) throw new MesoError('BAD_INPUT', `"${name}": ${invalid}`);
-  const app = documentOfFlags(buildAppDocument(appDisplayName(id), input, process.env));
+  const app = documentOfFlags(buildAppDocument(workloadName(id), input, process.env));
   const errors = checkDocuments([app.value]).map(({ message, path }) => app.locate(path.slice(1), message));
   if (errors.length > 0) throw new MesoError('BAD_INPUT', errors.join('\n'));
   return withChangeSession(flags, (change) => run(id, app, change, flags));
@@ -43,7 +43,7 @@ async function create(name: string, app: SourceDocument, session: ServicesSessio
 
 async function run(id: string, app: SourceDocument, change: ChangeSession, flags: AppRunFlags): Promise<number> {
   const { console } = change.session;
-  const name = appDisplayName(id);
+  const name = workloadName(id);
   const created = await create(name, app, change.session);
   if (flags.detach) {
     console.printMessage(`${name}: accepted. See: ${sh`mesoctl app show ${name}`}`);

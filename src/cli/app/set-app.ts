@@ -1,8 +1,8 @@
 /** Implements `app set`: updates fields of an app from flags, reports what restarts, and waits for the deployment. */
 import { MesoError } from '../../base/error.js';
+import { workloadName } from '../../base/text/format.js';
 import type { AppDocument, PodDocument } from '../../services/api/documents.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
 import { readDeployRules } from '../args/deploy-rules.js';
 import { type AppEditInput, parseAppEdit } from './app-edit.js';
 import { applyDocuments, applyOptionsOf, documentOfFlags, planDocuments, printChanges } from './apply-documents.js';
@@ -19,7 +19,7 @@ export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): P
   const edit = parseAppEdit(input, process.env);
   const rules = readDeployRules(process.env);
   return changeAppAndWait(name, flags, async ({ id, project, state }, session, signal, interrupt) => {
-    const shown = appDisplayName(id);
+    const shown = workloadName(id);
     if (state === 'deleting') throw new MesoError('NOT_FOUND', `${shown} is being deleted`);
     const app = await session.services.native.app({ name: shown }, signal);
     if (app === undefined) throw new MesoError('NOT_FOUND', `${shown} was deleted`);

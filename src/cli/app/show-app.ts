@@ -1,12 +1,13 @@
 /** Implements `app show`: prints an app's state, instances and last failure, and suggests a next step. */
 
+import { workloadName } from '../../base/text/format.js';
 import { toSymptom } from '../../services/api/messages/symptom.js';
 import { withVersionNumbers } from '../../services/api/records/app-versions.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { appDetails } from '../../views/fields/details/app.js';
 import { type DetailSection, tableSection, timeSpan } from '../../views/fields/details/details.js';
 import { appEventToJson } from '../../views/fields/services/app-events.js';
-import { appDisplayName, findApp, instanceUuid } from '../../views/fields/services/app-name.js';
+import { findApp, instanceUuid } from '../../views/fields/services/app-name.js';
 import { volumeState } from '../../views/fields/services/app-volumes.js';
 import { effectiveImageSemantics } from '../../views/fields/services/image-fields.js';
 import { podContainersToJson } from '../../views/fields/services/pod-containers.js';
@@ -39,7 +40,7 @@ export function showApp(name: string, flags: AppShowFlags & { readonly definitio
       const { formatDefinition } = await import('../../views/fields/services/definition.js');
       return console.print(formatDefinition(report.spec));
     }
-    if (format === 'name') return console.print(`${appDisplayName(report.id)}\n`);
+    if (format === 'name') return console.print(`${workloadName(report.id)}\n`);
     if (format === 'json' || format === 'yaml')
       return console.print(await formatJsonOrYaml(format, appDetailsToJson(report)));
     await console.print(describeApp(report, nowMs() / 1000));

@@ -4,9 +4,10 @@
  */
 
 import { MesoError } from '../../base/error.js';
+import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { appDisplayName, findApp, instanceUuid } from '../../views/fields/services/app-name.js';
+import { findApp, instanceUuid } from '../../views/fields/services/app-name.js';
 import { formatVolumeSizes, shortInstanceId } from '../../views/fields/services/app-volumes.js';
 import { withinTimeout } from '../cluster/session.js';
 import { confirmByName } from '../input/confirm.js';
@@ -31,7 +32,7 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
       return (await services.app(found.id, signal)) ?? found;
     });
     const { instanceId, place } = findVolumes(report, beginning);
-    const name = appDisplayName(report.id);
+    const name = workloadName(report.id);
     const shown = `${name}/${shortInstanceId({ instanceId })}`;
     const question = { text: `Delete the data of ${shown}?`, items: [`${formatVolumeSizes(report)} on ${place.host}`] };
     const options = { confirm: flags.confirm, noInput: flags['no-input'] };
@@ -47,7 +48,7 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
 
 /** Finds an instance's reservation by UUID prefix. Throws NOT_FOUND or AMBIGUOUS. */
 function findVolumes({ id, reservations = [] }: AppReport, beginning: string) {
-  const name = appDisplayName(id);
+  const name = workloadName(id);
   const suggestions = [sh`mesoctl app show ${name}`];
   const [first, ...others] = reservations.filter(
     ({ instanceId, state }) => state !== 'released' && instanceUuid(instanceId).startsWith(beginning),

@@ -4,9 +4,10 @@
 import { MesoError } from '../../base/error.js';
 import { groupBy } from '../../base/group-by.js';
 import { isRejection } from '../../base/rejection.js';
-import { formatAgeSince, formatBytes, formatCountWithNoun } from '../../base/text/format.js';
+import { formatAgeSince, formatBytes, formatCountWithNoun, subjectName, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import { shortDigest } from '../../services/api/messages/image-messages.js';
 import type { ClusterImageUse } from '../../services/api/reports.js';
 import { type Column, textColumn } from '../../views/fields/field.js';
 import { toJsonTimestamp } from '../../views/fields/json.js';
@@ -15,7 +16,6 @@ import { type ClusterImageName, formatClusterImageName, parseClusterImageName } 
 import type { ClusterImage, PruneImages } from '../../wire/gen/mesoctl-images.js';
 import type { ClusterSession, SessionFlags } from '../cluster/session.js';
 import { findServicesSession, send } from '../services/services-session.js';
-import { shortDigest } from './image-rows.js';
 import { callImageStore, findClusterImage } from './image-store-calls.js';
 import { type ImageListFlags, printImageRows } from './list-images.js';
 
@@ -35,7 +35,7 @@ const COLUMNS: readonly Column<Row>[] = [
   textColumn('size', 2, ({ image }) => formatBytes(Number(image.size)), { align: 'right' }),
   textColumn('pushed', 3, ({ image }, { now }) => formatAgeSince(image.pushed_at, now), { align: 'right' }),
   textColumn('by', 4, ({ image }) => image.pushed_by ?? '-'),
-  textColumn('used-by', 2, (row) => describeUsers(row) || '-', { isFlexible: true }),
+  textColumn('used-by', 2, (row, { isTerminal }) => describeUsers(row, isTerminal) || '-', { isFlexible: true }),
   textColumn('copies', 1, ({ image: { copies } }) => (copies === 0 ? 'lost' : String(copies ?? '-'))),
   textColumn('roles', 5, ({ image }) => image.roles?.join() ?? ''),
 ];
@@ -148,8 +148,10 @@ function rowsOf(images: readonly ClusterImage[], all: readonly Use[] = []): read
   }));
 }
 
-function describeUsers({ image: { tasks }, uses }: Omit<Row, 'severity'>): string {
-  const names = uses.map(({ id, isCurrent }) => `${id.replace(/^\//, '')}${isCurrent ? '' : ' (earlier)'}`);
+function describeUsers({ image: { tasks }, uses }: Omit<Row, 'severity'>, isTerminal = false): string {
+  const names = uses.map(
+    ({ id, isCurrent }) => `${isTerminal ? workloadName(id) : subjectName('app', id)}${isCurrent ? '' : ' (earlier)'}`,
+  );
   return names.length === 0 && tasks ? formatCountWithNoun(tasks, 'task') : [...new Set(names)].join(', ');
 }
 

@@ -1,5 +1,6 @@
 /** Formats the images of agents as table rows and as JSON records (docs/schemas/image-list.json). */
-import { formatAgeSince, formatBytes } from '../../base/text/format.js';
+import { formatAgeSince, formatBytes, shortImageName } from '../../base/text/format.js';
+import { shortDigest } from '../../services/api/messages/image-messages.js';
 import { type Column, textColumn } from '../../views/fields/field.js';
 import { toJsonTimestamp } from '../../views/fields/json.js';
 import type { Severity } from '../../views/fields/rows.js';
@@ -24,10 +25,13 @@ export interface ImageJson {
   readonly containers: readonly string[];
 }
 
-const SHORT_DIGEST = /^sha256:([0-9a-f]{12}).*$/;
-
 export const IMAGE_COLUMNS: readonly Column<ImageRow>[] = [
-  textColumn('image', 1, ({ image }) => imageDisplayName(image), { isFlexible: true, width: 12 }),
+  textColumn(
+    'image',
+    1,
+    ({ image }, { isTerminal }) => (isTerminal ? shortImageName(imageDisplayName(image)) : imageDisplayName(image)),
+    { isFlexible: true, width: 12 },
+  ),
   textColumn('agent', 1, ({ agent }) => agent, { width: 8, maxWidth: 32 }),
   textColumn('size', 2, ({ image }) => formatBytes(Number(image.size)), { align: 'right', width: 5 }),
   textColumn('containers', 3, ({ image }) => String(image.container_ids?.length ?? 0), { align: 'right' }),
@@ -68,8 +72,4 @@ export function imagesToJson(rows: readonly ImageRow[]): readonly ImageJson[] {
 /** Returns the image's names, or its digest if all its tags have moved to other images. */
 export function imageDisplayName({ digest, names = [] }: extension.Image): string {
   return names.length === 0 ? digest : names.join(', ');
-}
-
-export function shortDigest(digest: string): string {
-  return digest.replace(SHORT_DIGEST, '$1');
 }

@@ -44,7 +44,7 @@ export async function printImageRows<Row extends Pick<ImageRow, 'severity'>>(
   if (format === 'json' || format === 'yaml') return console.print(await formatJsonOrYaml(format, json));
   if (rows.length === 0) return;
   if (format === 'name') return console.print(`${[...new Set(names)].join('\n')}\n`);
-  const context = plainCellFormatContext(nowMs() / 1000);
+  const context = { ...plainCellFormatContext(nowMs() / 1000), isTerminal: console.isTerminal };
   const available = flags.columns === undefined ? console.columns : undefined;
   const table = new ListTable(rows, context, { columns, available, color: console.color });
   const lines = [...(flags['no-header'] ? [] : [table.header()]), ...rows.map((row) => table.line(row, context))];

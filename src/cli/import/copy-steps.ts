@@ -1,6 +1,6 @@
 /** Describes how to copy the data of an app that `app import --await-data` has left stopped. Pure. */
 
-import { formatCountWithNoun } from '../../base/text/format.js';
+import { formatCountWithNoun, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import {
   type AppSpec,
@@ -9,13 +9,12 @@ import {
   persistentVolumesOf,
 } from '../../services/api/definitions.js';
 import { labelOf } from '../../services/api/records/reservations.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { INSTANCE_LABEL } from '../../wire/app-reservations.js';
 
 /** `instances` is the app's number in the source, and `foreign` has the volumes of other frameworks in this cluster. */
 export function describeCopySteps(spec: AppSpec, instances: number, foreign: readonly VolumeRow[]): string {
-  const [app, prefix] = [appDisplayName(spec.id), instanceIdPrefix(spec.id)];
+  const [app, prefix] = [workloadName(spec.id), instanceIdPrefix(spec.id)];
   const names = persistentVolumesOf(spec).map(({ containerPath }) => containerPath);
   // Marathon keeps the volumes of an instance that it has scaled down, so there can be more sets than instances.
   const found = groupByInstance(foreign.filter(({ id }) => id.startsWith(`${prefix}#`)));

@@ -4,9 +4,8 @@
  */
 
 import { MesoError } from '../../base/error.js';
-import { formatCountWithNoun } from '../../base/text/format.js';
+import { formatCountWithNoun, workloadName } from '../../base/text/format.js';
 import { hasFiles } from '../../services/api/definitions.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { submitDocuments } from '../../views/operations/submit-documents.js';
 import { VolumeInventory } from '../../views/operations/volumes.js';
@@ -210,7 +209,7 @@ function describeDefaultUser(defaultUser: string, items: readonly ImportItem[], 
 }
 
 function nameOf({ id, kind }: Pick<ImportItem, 'id' | 'kind'>): string {
-  return `${kind} ${kind === 'job' ? id : appDisplayName(id)}`;
+  return `${kind} ${kind === 'job' ? id : workloadName(id)}`;
 }
 
 function lineOf({ fate, id, kind, notes, text }: ImportItem, { force }: ImportFlags): string {

@@ -64,8 +64,8 @@ export async function resolveRunConditions(
       const { report, run } = await fetchJobOf(target, session);
       const job = report.spec.id;
       if (report.runs.length === 0)
-        throw new MesoError('NOT_FOUND', `--${flag}: ${job} has no run to wait for`, {
-          suggestions: [sh`mesoctl job run ${job} --detach`],
+        throw new MesoError('NOT_FOUND', `--${flag}: ${target} has no run to wait for`, {
+          suggestions: [sh`mesoctl job run ${target} --detach`],
         });
       conditions.push({ job, run: run && findRun(report, run).id, on });
     }

@@ -1,7 +1,7 @@
 /** Implements `job delete`: deletes jobs and all their runs, including active ones. */
 
 import { MesoError } from '../../base/error.js';
-import { formatCountWithNoun } from '../../base/text/format.js';
+import { formatCountWithNoun, workloadName } from '../../base/text/format.js';
 import { hasChildrenMessage, parentsFirst } from '../../services/api/definitions.js';
 import type { JobReport } from '../../services/api/reports.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -26,14 +26,14 @@ export function deleteJobs(names: readonly string[], flags: JobDeleteFlags): Pro
     const options: ConfirmOptions = { yes: flags.yes, noInput: flags['no-input'], confirm: flags.confirm };
     const question = {
       text: `Delete ${formatCountWithNoun(ids.length, 'job')} with all runs?`,
-      items: ids,
+      items: ids.map(workloadName),
       hasDryRun: false,
     };
     const isExplicit = ids.length === 1 && cluster.context?.confirm !== 'name';
     if (!isExplicit && !(await confirm(question, options, { console, context: cluster.context }))) return 1;
     for (const id of ids) {
       await request((signal) => services.native.delete({ kind: 'job', name: id }, signal));
-      console.printMessage(`${id} is deleted.`);
+      console.printMessage(`${workloadName(id)} is deleted.`);
     }
     if (flags.json) await console.print(`${JSON.stringify(ids.map((id) => ({ id })))}\n`);
     return 0;
@@ -46,7 +46,8 @@ function childrenFirst(ids: ReadonlySet<string>, all: readonly JobReport[]): rea
   for (const { spec } of all) for (const parent of spec.dependencies ?? []) children.get(parent)?.push(spec.id);
   for (const [id, dependents] of children) {
     const remaining = dependents.filter((child) => !ids.has(child));
-    if (remaining.length > 0) throw new MesoError('REFUSED', hasChildrenMessage(id, remaining));
+    if (remaining.length > 0)
+      throw new MesoError('REFUSED', hasChildrenMessage(workloadName(id), remaining.map(workloadName)));
   }
   // With the edges reversed, the children come first.
   return parentsFirst(ids, (id) => children.get(id)).order;

@@ -1,6 +1,7 @@
 /** Implements `job logs`, which prints the output of a run, an array index or a gang rank. */
 
 import { MesoError } from '../../base/error.js';
+import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { parseArrayIndexes } from '../../services/api/definition-rules.js';
 import { jobIdOfName } from '../../services/api/definitions.js';
@@ -41,8 +42,8 @@ export function showJobLogs(target: string, flags: JobLogFlags): Promise<number>
 /** Returns the newest run that has started. A retry has only some indexes, so an index may be in an earlier run. */
 function selectRun(target: string, { runs, spec: { id } }: JobReport, { index, rank }: JobLogFlags): Run {
   const started = runs.filter(hasStarted);
-  if (started.length === 0)
-    throw noLogsError(id, target === id ? `${id} has not run yet` : `${runs[0]?.id} has no logs: it has not started`);
+  if (started.length === 0 && jobIdOfName(target) === id) throw noLogsError(id, `${workloadName(id)} has not run yet`);
+  if (started.length === 0) throw noLogsError(id, `${runs[0]?.id} has no logs: it has not started`);
   const run = started.find(({ spec }) =>
     index === undefined ? (rank ?? -1) < (spec.run.nodes ?? 0) : hasIndex(spec.run.array, index),
   );
@@ -95,5 +96,5 @@ function lastMemberTaskOf(run: Run, { agentId, attempt, index, preemptions, task
 }
 
 function noLogsError(jobId: string, message: string): MesoError {
-  return new MesoError('NOT_FOUND', message, { suggestions: [sh`mesoctl job show ${jobId}`] });
+  return new MesoError('NOT_FOUND', message, { suggestions: [sh`mesoctl job show ${workloadName(jobId)}`] });
 }

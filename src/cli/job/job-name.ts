@@ -1,6 +1,7 @@
 /** Resolves jobs by their name, with slashes or dots, and runs by an ID prefix or suffix. */
 
 import { MesoError } from '../../base/error.js';
+import { workloadName } from '../../base/text/format.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
 import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, jobIdOfName } from '../../services/api/definitions.js';
@@ -18,7 +19,7 @@ export function findJob<Found extends { readonly spec: { readonly id: string } }
     jobIdOfName(name),
     jobs.map(({ spec }) => spec.id),
   );
-  const guess = intended === undefined ? '' : `. Did you mean "${intended}"?`;
+  const guess = intended === undefined ? '' : `. Did you mean "${workloadName(intended)}"?`;
   throw new MesoError('NOT_FOUND', `job "${name}" not found${guess}`, { suggestions: ['mesoctl job list'] });
 }
 
@@ -55,8 +56,9 @@ export function findRun({ runs, spec }: JobReport, name: string): RunReport {
   const [first, ...others] = runs.filter(
     ({ id }) => id.startsWith(name) || id.startsWith(`${spec.id}.${name}`) || id.endsWith(name),
   );
-  const suggestions = [sh`mesoctl job show ${spec.id}`];
-  if (first === undefined) throw new MesoError('NOT_FOUND', `${spec.id} has no run ${name}`, { suggestions });
+  const job = workloadName(spec.id);
+  const suggestions = [sh`mesoctl job show ${job}`];
+  if (first === undefined) throw new MesoError('NOT_FOUND', `${job} has no run ${name}`, { suggestions });
   if (others.length === 0) return first;
-  throw new MesoError('AMBIGUOUS', `${others.length + 1} runs of ${spec.id} match "${name}"`, { suggestions });
+  throw new MesoError('AMBIGUOUS', `${others.length + 1} runs of ${job} match "${name}"`, { suggestions });
 }

@@ -4,6 +4,7 @@
  */
 
 import { MesoError } from '../../base/error.js';
+import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ChangeResponse, RunRequest } from '../../services/api/changes.js';
 import { SUBMIT_DIR_VARIABLE } from '../../services/api/definitions.js';
@@ -66,8 +67,8 @@ export function runJob(
     const resource = id === undefined ? undefined : await send(session, (signal) => native.job({ name: id }, signal));
     const stored = resource?.definition as JobDocument | undefined;
     if (id !== undefined && stored === undefined && !hasCommand)
-      throw new MesoError('NOT_FOUND', `job "${id}" not found`, {
-        suggestions: [sh`mesoctl job run ${id} -- COMMAND`, 'mesoctl job list'],
+      throw new MesoError('NOT_FOUND', `job "${name}" not found`, {
+        suggestions: [sh`mesoctl job run ${workloadName(id)} -- COMMAND`, 'mesoctl job list'],
       });
     if (flags['max-failures'] !== undefined && (flags.array ?? stored?.array) === undefined)
       throw invalidFlagError('--max-failures', 'applies only to an array: add --array');
@@ -135,13 +136,13 @@ function attachmentOf({ detach, tty }: JobRunFlags) {
 function lastFailed(report: JobReport): Run {
   const run = runToRetry(report);
   if (run !== undefined) return run;
-  const { id } = report.spec;
+  const job = workloadName(report.spec.id);
   if (report.runs.some(isRunActive))
-    throw new MesoError('REFUSED', `${id} still has an active run`, {
-      suggestions: [sh`mesoctl job logs -f ${id}`, sh`mesoctl job stop ${id}`],
+    throw new MesoError('REFUSED', `${job} still has an active run`, {
+      suggestions: [sh`mesoctl job logs -f ${job}`, sh`mesoctl job stop ${job}`],
     });
-  const why = report.runs.length === 0 ? `${id} has not run yet` : `the last run of ${id} has not failed`;
-  throw new MesoError('REFUSED', `${why}: there is nothing to retry`, { suggestions: [sh`mesoctl job run ${id}`] });
+  const why = report.runs.length === 0 ? `${job} has not run yet` : `the last run of ${job} has not failed`;
+  throw new MesoError('REFUSED', `${why}: there is nothing to retry`, { suggestions: [sh`mesoctl job run ${job}`] });
 }
 
 /** Starts a run and follows it unless `--detach` is set. Returns the exit status. */
@@ -156,9 +157,10 @@ export async function followNewRun(
     watch = flags.detach ? undefined : await watchRuns(session, interrupts.stage(0));
     const run = await fetchRun((await start()).name, session);
     if (watch !== undefined) return await new RunWatch(run, session, watch, interrupts, flags).follow(flags);
-    if (run.state === 'skipped') session.console.printMessage(`mesoctl: ${run.jobId} was skipped: ${run.message}`);
+    const job = workloadName(run.jobId);
+    if (run.state === 'skipped') session.console.printMessage(`mesoctl: ${job} was skipped: ${run.message}`);
     if (run.queued !== undefined && canNeverStart(run.queued))
-      session.console.printMessage(`mesoctl: warning: ${run.jobId} ${describeWaitReason(run.queued)}. It stays queued`);
+      session.console.printMessage(`mesoctl: warning: ${job} ${describeWaitReason(run.queued)}. It stays queued`);
     await session.console.print(`${flags.json ? JSON.stringify(jobRunToJson(run)) : run.id}\n`);
     return 0;
   } finally {

@@ -2,7 +2,7 @@
 
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
-import { formatElapsedMs } from '../../base/text/format.js';
+import { formatElapsedMs, withJobName, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
 import { describeWaitReason } from '../../services/api/messages/queue-messages.js';
@@ -97,10 +97,10 @@ export class RunWatch {
 
   /** Follows the run until it finishes or the command is interrupted. Returns the exit status. */
   async follow({ ignoresOutcome }: RunOutputOptions): Promise<number> {
-    const { id, jobId, spec } = this.#run;
+    const { id, spec } = this.#run;
     if ((spec.run.nodes ?? 0) > MAX_RELAYED_RANKS)
       this.#target.printMessage(
-        `showing the first ${MAX_RELAYED_RANKS} ranks. For others: ${sh`mesoctl job logs ${jobId} --rank N`}`,
+        `showing the first ${MAX_RELAYED_RANKS} ranks. For others: ${sh`mesoctl job logs ${this.#job} --rank N`}`,
       );
     const refresh = setInterval(() => this.#progress && this.#watch.invalidate(id), REASON_REFRESH_MS);
     try {
@@ -123,7 +123,9 @@ export class RunWatch {
       if (first === undefined) throw error;
       await Promise.all(this.#logs.values());
       if (this.#interactive === undefined)
-        this.#target.printMessage(`${jobId} continues in the background. See: ${sh`mesoctl job show ${jobId}`}`);
+        this.#target.printMessage(
+          `${this.#job} continues in the background. See: ${sh`mesoctl job show ${this.#job}`}`,
+        );
       return 128 + first.signal;
     } finally {
       clearInterval(refresh);
@@ -133,12 +135,12 @@ export class RunWatch {
   }
 
   async #fetch(signal: AbortSignal): Promise<RunSnapshot> {
-    const { id, jobId, spec } = this.#run;
+    const { id, spec } = this.#run;
     const { services } = this.#session;
     if (spec.run.array !== undefined) await pause(ARRAY_REFRESH_MS, signal);
     const job = await services.jobWithRun(this.#run, signal);
     const run = job?.runs.find((one) => one.id === id);
-    if (run === undefined) throw new MesoError('REFUSED', `${jobId} was deleted during the run`);
+    if (run === undefined) throw new MesoError('REFUSED', `${this.#job} was deleted during the run`);
     const ranks =
       spec.run.nodes === undefined ? [] : await services.runMembers(run, { first: MAX_RELAYED_RANKS }, signal);
     return { run, ranks, awaitedSecret: job?.awaitedSecret };
@@ -163,13 +165,13 @@ export class RunWatch {
   /** Shows the counts of an array, and the reason for a wait. Other runs need the terminal for their output. */
   #showProgress(run: RunReport): void {
     const { console, nowMs } = this.#session;
-    const { jobId, message, preemptions = 0, spec, state } = run;
+    const { message, preemptions = 0, spec, state } = run;
     const isArray = spec.run.array !== undefined;
     if (preemptions > this.#preemptions && !isArray) {
       this.#endProgress();
       this.#preemptions = preemptions;
       this.#target.printMessage(
-        `${jobId} was preempted and starts again${message && state === 'waiting' ? `: ${message}` : ''}`,
+        `${this.#job} was preempted and starts again${message && state === 'waiting' ? `: ${message}` : ''}`,
       );
     }
     const text = isArray || state === 'waiting' ? runProgressText(run) : '';
@@ -178,7 +180,7 @@ export class RunWatch {
       return;
     }
     const width = console.canAnimate ? (process.stderr.columns || 80) - ELAPSED_WIDTH : Number.POSITIVE_INFINITY;
-    const line = truncateEnd(replaceControlChars(`${jobId}: ${text}`), width);
+    const line = truncateEnd(replaceControlChars(`${this.#job}: ${text}`), width);
     this.#progress ??= new Progress(console, line, nowMs);
     this.#progress.update(line);
   }
@@ -216,11 +218,11 @@ export class RunWatch {
    * incomplete, or if a failed run has no non-zero exit status.
    */
   #statusOf(run: RunReport): number {
-    const { exitStatus, failedIndex, jobId, spec, state, verdict } = run;
-    if (spec.run.array !== undefined) this.#session.console.printMessage(`${jobId}: ${memberCountsText(run)}.`);
+    const { exitStatus, failedIndex, spec, state, verdict } = run;
+    if (spec.run.array !== undefined) this.#session.console.printMessage(`${this.#job}: ${memberCountsText(run)}.`);
     if (failedIndex !== undefined && verdict.state !== 'ok') {
       const member = `${memberNoun(run)} ${failedIndex}`;
-      const logs = `See: ${sh`mesoctl job logs ${jobId}`} --${member}`;
+      const logs = `See: ${sh`mesoctl job logs ${this.#job}`} --${member}`;
       const next = run.isAgentLost === true ? 'Its agent was lost, and its logs with it.' : logs;
       this.#target.printMessage(`${member} failed. ${next}`);
     }
@@ -231,13 +233,14 @@ export class RunWatch {
     const remedy = isLimited || (run.cause ?? 'launch') !== 'launch' ? verdict.advice : undefined;
     if (exitStatus !== undefined && exitStatus !== 0) {
       // The exit status identifies only the signal, not its sender.
-      if (state === 'timed-out') this.#target.printMessage(`${jobId} was killed because it reached its time limit`);
+      if (state === 'timed-out') this.#target.printMessage(`${this.#job} was killed because it reached its time limit`);
       if (remedy !== undefined) this.#target.printMessage(remedy);
       return exitStatus;
     }
-    throw new MesoError('TASK_FAILED', remedy === undefined ? verdict.message : `${verdict.message} ${remedy}`, {
+    const message = withJobName(verdict.message, { kind: 'job', name: run.jobId });
+    throw new MesoError('TASK_FAILED', remedy === undefined ? message : `${message} ${remedy}`, {
       details: { verdict },
-      suggestions: [sh`mesoctl job show ${jobId}`],
+      suggestions: [sh`mesoctl job show ${this.#job}`],
     });
   }
 
@@ -255,9 +258,13 @@ export class RunWatch {
     const reason = queued === undefined ? '' : `: it ${describeWaitReason(queued)}`;
     const cause = secret === undefined ? reason : `: ${describeUnavailableSecret(secret)}`;
     const outcome = this.#interactive === undefined ? 'stays queued' : 'is stopped';
-    return new MesoError('NO_FIT', `${jobId} was not placed within ${span}${cause}. Its run ${outcome}.`, {
+    return new MesoError('NO_FIT', `${this.#job} was not placed within ${span}${cause}. Its run ${outcome}.`, {
       details: { job: jobId, run: id, verdict },
-      suggestions: [sh`mesoctl why job ${jobId}`, sh`mesoctl job show ${jobId}`],
+      suggestions: [sh`mesoctl why job ${this.#job}`, sh`mesoctl job show ${this.#job}`],
     });
+  }
+
+  get #job(): string {
+    return workloadName(this.#run.jobId);
   }
 }

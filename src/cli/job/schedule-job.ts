@@ -2,6 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { withoutUndefined } from '../../base/json-object.js';
+import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { Schedule } from '../../services/api/definitions.js';
 import type { JobDocument, ScheduleKeys } from '../../services/api/documents.js';
@@ -30,6 +31,7 @@ const TIMES_SHOWN = 3;
 
 export function scheduleJob(name: string, input: JobInput, flags: JobScheduleFlags): Promise<void> {
   const id = parseJobName(name);
+  const shown = workloadName(id);
   validateTrigger(flags);
   const { after, cron } = flags;
   for (const parent of after ?? []) rejectJobList('after', parent);
@@ -40,8 +42,8 @@ export function scheduleJob(name: string, input: JobInput, flags: JobScheduleFla
     const known = stored && (await fetchJob(id, session));
     const hasCommand = input.words.length > 0 || input.image !== undefined;
     if (known === undefined && !hasCommand)
-      throw new MesoError('NOT_FOUND', `job "${id}" not found`, {
-        suggestions: [sh`mesoctl job schedule ${id} ${cron ? '--cron' : '--after'} ${cron ?? 'JOB'} -- COMMAND`],
+      throw new MesoError('NOT_FOUND', `job "${shown}" not found`, {
+        suggestions: [sh`mesoctl job schedule ${shown} ${cron ? '--cron' : '--after'} ${cron ?? 'JOB'} -- COMMAND`],
       });
     const before = (stored?.definition as JobDocument | undefined) ?? newJobDocument(id);
     const job = { ...withJobFlags(before, input, process.env), ...settings };
@@ -52,11 +54,11 @@ export function scheduleJob(name: string, input: JobInput, flags: JobScheduleFla
     const report = await fetchJob(id, session);
     const replaced = after === undefined ? known?.spec.dependencies : known?.spec.schedules;
     if (known !== undefined && replaced?.length)
-      console.printMessage(`Removed the previous trigger of ${id}: ${scheduleText(known.spec)}.`);
-    if (after !== undefined) console.printMessage(`${id} runs ${scheduleText(report.spec)}.`);
+      console.printMessage(`Removed the previous trigger of ${shown}: ${scheduleText(known.spec)}.`);
+    if (after !== undefined) console.printMessage(`${shown} runs ${scheduleText(report.spec)}.`);
     else if (isSuspended(report))
-      console.printMessage(`${id} stays suspended. After ${sh`mesoctl job resume ${id}`} it runs at:`);
-    else console.printMessage(`${id} is ${known === undefined ? '' : 'now '}scheduled, next at:`);
+      console.printMessage(`${shown} stays suspended. After ${sh`mesoctl job resume ${shown}`} it runs at:`);
+    else console.printMessage(`${shown} is ${known === undefined ? '' : 'now '}scheduled, next at:`);
     const times = timesOf(report.spec.schedules[0]);
     await console.print(
       flags.json

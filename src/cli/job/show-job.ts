@@ -3,6 +3,7 @@
 import { MesoError } from '../../base/error.js';
 import { formatAgeSince, formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { jobIdOfName } from '../../services/api/definitions.js';
 import type { Run, RunMember } from '../../services/api/records/jobs.js';
 import { hasLog } from '../../services/api/records/jobs.js';
 import type { JobReport } from '../../services/api/reports.js';
@@ -39,8 +40,10 @@ export function showJob(name: string, flags: AppShowFlags & { readonly definitio
     }
     if (format === 'name') return console.print(`${report.spec.id}\n`);
     const [run] = report.runs;
+    // In JSON and YAML, scripts that spell a job with slashes get all members of its last run.
+    const isJob = (format === 'json' || format === 'yaml' ? name : jobIdOfName(name)) === report.spec.id;
     const members = await withinTimeout(cluster.timeoutMs, 'the tasks of the run', (signal) =>
-      run?.members !== undefined && name !== report.spec.id
+      run?.members !== undefined && !isJob
         ? services.runMembers(run, { first: run.members.total }, signal)
         : new RunMemberLoader().load(services, run, signal),
     );
@@ -52,7 +55,7 @@ export function showJob(name: string, flags: AppShowFlags & { readonly definitio
         }),
       );
     // A run may override the job's settings, or predate a change of them.
-    const spec = name === report.spec.id || run === undefined ? report.spec : { ...report.spec, run: run.spec.run };
+    const spec = isJob || run === undefined ? report.spec : { ...report.spec, run: run.spec.run };
     await console.print(describeJob({ ...report, spec }, nowMs(), members));
     if (run?.state === 'failed' && run.isAgentLost !== true && (hasLog(run) || members.length > 0))
       console.hint(`\nNext: ${sh`mesoctl job logs ${name}`}`);

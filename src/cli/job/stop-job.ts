@@ -1,7 +1,7 @@
 /** Implements `job stop`: stops active runs and waits until they terminate. The job and its schedule remain. */
 
 import { MesoError } from '../../base/error.js';
-import { formatCountWithNoun, formatElapsedMs } from '../../base/text/format.js';
+import { formatCountWithNoun, formatElapsedMs, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
 import { type ArrayIndexes, memberIndexesOf, parseArrayIndexes } from '../../services/api/definition-rules.js';
@@ -82,7 +82,8 @@ async function findActiveRuns(
     const { report, run } = await fetchJobOf(target, session);
     runs.push(...(run === undefined ? report.runs : [findRun(report, run)]));
     if (!flags.mine)
-      ifNone = run === undefined ? `${report.spec.id} has no active runs.` : `${target} has already finished.`;
+      ifNone =
+        run === undefined ? `${workloadName(report.spec.id)} has no active runs.` : `${target} has already finished.`;
   } else {
     // The job list includes only one run per job, preferring an active run, so jobs with an active run are fetched in
     // full.
@@ -103,9 +104,9 @@ function withIndexes(runs: readonly Run[], indexes: ArrayIndexes | undefined): r
     ({ spec }) => spec.run.array && [...memberIndexesOf(spec.run)].some((one) => indexes.has(one)),
   );
   if (arrays.length > 0) return arrays;
-  const { jobId } = runs[0];
-  throw new MesoError('NOT_FOUND', `--index: ${jobId} has no active array with such an index`, {
-    suggestions: [sh`mesoctl job show ${jobId}`],
+  const job = workloadName(runs[0].jobId);
+  throw new MesoError('NOT_FOUND', `--index: ${job} has no active array with such an index`, {
+    suggestions: [sh`mesoctl job show ${job}`],
   });
 }
 

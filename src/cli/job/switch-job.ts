@@ -1,6 +1,6 @@
 /** Implements `job suspend` and `job resume`, which disable and enable a job's schedules. */
 
-import { formatCountWithNoun } from '../../base/text/format.js';
+import { formatCountWithNoun, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { dueTimeText } from '../../services/api/messages/due-time.js';
 import type { JobReport } from '../../services/api/reports.js';
@@ -32,10 +32,11 @@ export function suspendOrResumeJob(
 
 function describeSwitch(report: JobReport): string {
   const { nextDueAt, runs, spec } = report;
-  if (spec.dependencies !== undefined && !isSuspended(report)) return `${spec.id} runs ${scheduleText(spec)}.`;
+  const name = workloadName(spec.id);
+  if (spec.dependencies !== undefined && !isSuspended(report)) return `${name} runs ${scheduleText(spec)}.`;
   if (!isSuspended(report))
-    return `${spec.id} is scheduled${nextDueAt === undefined ? '' : `, next at ${dueTimeText(nextDueAt, spec.schedules)}`}.`;
+    return `${name} is scheduled${nextDueAt === undefined ? '' : `, next at ${dueTimeText(nextDueAt, spec.schedules)}`}.`;
   const live = runs.filter(isRunActive).length;
-  const going = `${formatCountWithNoun(live, 'run')} still active: ${sh`mesoctl job stop ${spec.id}`}`;
-  return `${spec.id} is suspended. ${live === 0 ? `Resume: ${sh`mesoctl job resume ${spec.id}`}` : going}`;
+  const going = `${formatCountWithNoun(live, 'run')} still active: ${sh`mesoctl job stop ${name}`}`;
+  return `${name} is suspended. ${live === 0 ? `Resume: ${sh`mesoctl job resume ${name}`}` : going}`;
 }

@@ -1,5 +1,6 @@
 /** Implements `why job`: explains the outcome of the last run, or what the run is waiting for. */
 
+import { withJobName } from '../../base/text/format.js';
 import { explainJob } from '../../views/explain/explain-job.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
@@ -25,6 +26,7 @@ export function runWhyJob(name: string | undefined, flags: WhyAppFlags & TaskFla
         await formatJsonOrYaml(format, { ...whyExplanationToJson(subject, explanation), verdict: report.verdict }),
       );
     if (format === 'name') return console.print(`${explanation.reasons?.[0]?.code ?? subject.state ?? '-'}\n`);
-    return console.print(formatWhyExplanation(explanation, { agents: flags.agents }));
+    const shown = withJobName(explanation, { kind: 'job', name: subject.id });
+    return console.print(formatWhyExplanation(shown, { agents: flags.agents }));
   });
 }

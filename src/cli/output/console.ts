@@ -9,6 +9,8 @@ import { wantsColor } from './color.js';
 import { mapTextKeepingColorCodes } from './severity-color.js';
 
 export interface Console {
+  /** Whether stdout is a terminal. Otherwise lists and plans have stored IDs, for scripts. */
+  readonly isTerminal?: boolean;
   /** Terminal width. Undefined if stdout is not a terminal, in which case output is not truncated. */
   readonly columns: number | undefined;
   /** Terminal height in lines. */
@@ -65,6 +67,7 @@ export function openConsole(
       return stdout.rows || DEFAULT_ROWS;
     },
     color,
+    isTerminal,
     canPrompt: stdin.isTTY === true && stderr.isTTY === true,
     canAnimate: stderr.isTTY === true && !isQuiet && isMoving,
     canRepaint: isTerminal && stdin.isTTY === true && isMoving,

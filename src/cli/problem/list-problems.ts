@@ -4,7 +4,7 @@ import { getErrorMessage, isUnknownCall } from '../../base/error.js';
 import { formatCount, formatTimeAndAge } from '../../base/text/format.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { toUngroupedProblem } from '../../services/api/messages/symptom.js';
-import { findUnreported } from '../../views/fields/health/problems.js';
+import { findUnreported, withNames } from '../../views/fields/health/problems.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import type { Problem, ProblemList } from '../../wire/gen/mesoctl-problems.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
@@ -29,7 +29,8 @@ export async function listProblems(format: OutputFormat, flags: ServicesSessionF
     return console.print(await formatJsonOrYaml(format, { total, apps_unknown, problems }));
   if (format === 'name') return console.print(problems.map(({ id }) => `${replaceControlChars(id)}\n`).join(''));
   if (total === 0) return console.printMessage(apps_unknown ? 'No other problems are known.' : 'No problems.');
-  await console.print(problems.map((problem) => formatProblem(problem, session.nowMs() / 1000)).join('\n'));
+  const shown = console.isTerminal ? problems.map(withNames) : problems;
+  await console.print(shown.map((problem) => formatProblem(problem, session.nowMs() / 1000)).join('\n'));
   if (total > problems.length) console.printMessage(`${formatCount(total - problems.length)} more are not listed.`);
 }
 

@@ -4,6 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { formatAge, formatCountWithNoun, formatLocalDateTime, formatTimeOfDay } from '../../base/text/format.js';
 import { jobIdOfName } from '../../services/api/definitions.js';
+import { withNames } from '../../views/fields/health/problems.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import type { GetHistory, History, ProblemPeriod } from '../../wire/gen/mesoctl-history.js';
 import type { ProblemSubject } from '../../wire/gen/mesoctl-problems.js';
@@ -88,7 +89,9 @@ function show(get_history: GetHistory, flags: HistoryFlags, toLines: (history: H
       return console.print(
         await formatJsonOrYaml(format, { problems, changes, gaps, omitted_problems, omitted_changes }),
       );
-    const lines = format === 'name' ? [...new Set(problems.map(({ problem }) => problem.id))] : toLines(history);
+    const periods = problems.map((period) => ({ ...period, problem: withNames(period.problem) }));
+    const shown = console.isTerminal ? { ...history, changes: changes.map(withNames), problems: periods } : history;
+    const lines = format === 'name' ? [...new Set(problems.map(({ problem }) => problem.id))] : toLines(shown);
     await console.print(lines.map((line) => `${replaceControlChars(line)}\n`).join(''));
     for (const { reason, since, until } of gaps)
       console.printMessage(

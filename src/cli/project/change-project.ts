@@ -1,6 +1,7 @@
 /** Implements `project promote`, `abort`, `restart`, `stop`, `start`, `rollback` and `delete`. */
 
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { subjectName, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ActionRequest } from '../../services/api/changes.js';
 import type { ProjectDocument } from '../../services/api/documents.js';
@@ -97,7 +98,7 @@ async function warnOfActiveRuns(name: string, session: ServicesSession): Promise
     const job = await send(session, (signal) => session.services.job(id, signal));
     if (job?.runs.some((run) => !isRunFinished(run)))
       session.console.printMessage(
-        `warning: ${id} still has an active run. Wait for it, or stop it with: ${sh`mesoctl job stop ${id}`}`,
+        `warning: ${workloadName(id)} still has an active run. Wait for it, or stop it with: ${sh`mesoctl job stop ${workloadName(id)}`}`,
       );
   }
 }
@@ -115,7 +116,7 @@ export function deleteProject(name: string, flags: AppDeleteFlags & { readonly v
     const volumes = [...new Set(stored.map((one) => sharedVolumeIn(one) ?? `${one.appId.slice(1)}:${one.name}`))];
     const secrets = Object.keys(definition.secrets ?? {}).map((key) => `${name}/${key}`);
     const data = [...volumes.map((one) => `volume ${one}`), ...secrets.map((one) => `secret ${one}`)];
-    const items = [...services.map(({ id, kind }) => `${kind} ${id}`), ...(flags.volumes ? data : [])];
+    const items = services.map(({ id, kind }) => `${kind} ${subjectName(kind, id)}`).concat(flags.volumes ? data : []);
     const options = { yes: flags.yes, confirm: flags.confirm, noInput: flags['no-input'] };
     const question = {
       text: `Delete the project ${name}${flags.volumes ? ' with all its data' : ''}?`,

@@ -1,5 +1,5 @@
 /** Prints the plan of a deployment or rollback. */
-import { formatMegabytes } from '../../base/text/format.js';
+import { formatMegabytes, workloadName } from '../../base/text/format.js';
 import type { ProjectChangeResponse } from '../../services/api/changes.js';
 import { describeSecretChange } from '../../views/fields/services/project-rows.js';
 import { printChanges } from '../app/apply-documents.js';
@@ -27,7 +27,8 @@ export function printPlan(
     if (change !== 'none')
       print(`volume ${name}:${volume}: ${change === 'grow' ? 'grows to' : 'new,'} ${formatMegabytes(size_mb)}.`);
   printChanges(changesOf(plan), session, { showsDiff: isDryRun });
-  for (const job of migrations) print(`${name}.${job}: ${isDryRun ? 'would run' : 'runs'}.`);
+  for (const id of migrations.map((job) => `${name}.${job}`))
+    print(`${session.console.isTerminal ? workloadName(id) : id}: ${isDryRun ? 'would run' : 'runs'}.`);
   for (const one of removed) print(`${whyRemoved}, and to be deleted: ${name}/${one}. Its data stays.`);
   for (const one of left_over) print(`No longer in the file, and kept without --prune: ${name}/${one}.`);
 }

@@ -1,5 +1,6 @@
 /** Implements `project list`, `show` and `history`, and `why project`. */
 import { MesoError } from '../../base/error.js';
+import { withJobName } from '../../base/text/format.js';
 import { projectNameOf } from '../../services/api/definitions.js';
 import { toSymptom } from '../../services/api/messages/symptom.js';
 import type { ProjectResource } from '../../services/api/projects.js';
@@ -71,7 +72,7 @@ export function showProject(name: string, flags: AppShowFlags & { readonly defin
     if (format === 'json' || format === 'yaml') return console.print(await formatJsonOrYaml(format, project));
     await console.print(formatDetails(projectDetails(project), nowMs() / 1000));
     const next = project.verdict.state === 'ok' ? [] : suggestionsOf(project.verdict).slice(0, 2);
-    if (next.length > 0) console.hint(`\nNext: ${next.join('   or   ')}`);
+    if (next.length > 0) console.hint(`\nNext: ${withJobName(next, project.verdict.subject).join('   or   ')}`);
   });
 }
 
@@ -102,8 +103,7 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
     );
     const json = { ...whyExplanationToJson({ kind: 'project', id, state: release.state }, explanation), verdict };
     if (format === 'json' || format === 'yaml') return session.console.print(await formatJsonOrYaml(format, json));
-    return session.console.print(
-      format === 'name' ? `${verdict.code}\n` : formatWhyExplanation(explanation, { agents: false }),
-    );
+    if (format === 'name') return session.console.print(`${verdict.code}\n`);
+    return session.console.print(formatWhyExplanation(withJobName(explanation, verdict.subject), { agents: false }));
   });
 }

@@ -1,7 +1,7 @@
 /** Waits for a project release. The scheduler runs the release, so it continues after a signal or the timeout. */
 import { MesoError } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
-import { formatElapsedMs } from '../../base/text/format.js';
+import { formatElapsedMs, shortImageName, subjectName, withJobName, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { shortDigest } from '../../services/api/messages/image-messages.js';
 import type { ProjectResource, ReleaseResource } from '../../services/api/projects.js';
@@ -135,7 +135,7 @@ class ReleaseWait extends VerdictWait {
   /** Prints a problem once, with the last output of its task. */
   async #report({ code, message, subject }: Verdict): Promise<void> {
     if (!this.isNew(`${subject.name} ${code}`)) return;
-    this.#print(message);
+    this.#print(withJobName(message, subject));
     for (const line of (await this.#readOutput(subject.task)).lines) this.#print(line);
   }
 
@@ -155,9 +155,10 @@ class ReleaseWait extends VerdictWait {
         { suggestions: [this.#showCommand] },
       );
     const { verdict } = release;
+    const nameOf = ({ id, kind }: ReleaseStep) => (this.change.session.console.isTerminal ? subjectName(kind, id) : id);
     for (const step of release.services)
       if (verdict.state !== 'ok' || step.change !== 'none' || step.run !== undefined)
-        this.#print(`${step.id}: ${this.#describeOutcome(release, step)}`);
+        this.#print(`${nameOf(step)}: ${this.#describeOutcome(release, step)}`);
     const isUndone = this.isAborted && verdict.code === 'cancelled';
     if (!isUndone) await this.#throwIfUnsuccessful(release);
     if (verdict.state === 'paused') this.#print(`${verdict.message} Next: ${verdict.try.slice(0, 2).join('   or   ')}`);
@@ -174,7 +175,7 @@ class ReleaseWait extends VerdictWait {
       isRestored &&
       (action === 'rollback' || step.run !== undefined)
     )
-      return `rolled back, but what its runs wrote stays. To run this version: ${sh`mesoctl job run ${step.id}`}`;
+      return `rolled back, but what its runs wrote stays. To run this version: ${sh`mesoctl job run ${workloadName(step.id)}`}`;
     const service = this.#services.find(({ name }) => name === step.name);
     const hasFailed = verdict.state === 'failed';
     const isUpdated = step.kind === 'app' && step.change === 'update' && step.state === 'applied';
@@ -187,7 +188,7 @@ class ReleaseWait extends VerdictWait {
       describeStep(verdict.state === 'pending' ? step : { ...step, message: undefined });
     const progress = service?.kind === 'app' && !(isUpdated && action === 'stop') ? [progressOf(service)] : [];
     const images = (hasFailed ? (service?.images ?? []) : []).map(({ digest, name }) =>
-      digest === undefined ? name : `${name} (${shortDigest(digest)})`,
+      digest === undefined ? shortImageName(name) : `${shortImageName(name)} (${shortDigest(digest)})`,
     );
     return `${[outcome, ...progress, ...images].join(', ')}.`;
   }
@@ -224,8 +225,9 @@ class ReleaseWait extends VerdictWait {
       ...(task !== undefined && { task, log }),
     };
     const timeout = `${this.name}: release ${this.number} did not end within ${formatElapsedMs(timeoutMs)}. It continues.`;
-    const message = [...(isLate ? [timeout] : []), verdict.message, ...lines].join('\n');
-    throw new MesoError(code, message, { details, suggestions: suggestionsOf(verdict) });
+    const shown = withJobName(verdict, verdict.subject);
+    const message = [...(isLate ? [timeout] : []), shown.message, ...lines].join('\n');
+    throw new MesoError(code, message, { details, suggestions: suggestionsOf(shown) });
   }
 
   #print(message: string): void {

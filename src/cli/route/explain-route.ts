@@ -1,6 +1,6 @@
 /** Explains which route gets a request, and the first thing that keeps it from reaching an instance. */
 import { MesoError } from '../../base/error.js';
-import { formatCountWithNoun } from '../../base/text/format.js';
+import { formatCountWithNoun, workloadName } from '../../base/text/format.js';
 import { typoDistance } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
 import { hostPatternsOf, matchRequest } from '../../services/api/definition-rules.js';
@@ -8,7 +8,6 @@ import { type RouteAddress, routeKey } from '../../services/api/definitions.js';
 import { type Route, type RoutesReport, routeStateOf } from '../../services/api/records/routes.js';
 import type { AppReport } from '../../services/api/reports.js';
 import type { WhyExplanation } from '../../views/fields/health/problems.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
 import { isPathRejected } from '../ingress/path-guards.js';
 import type { WhySubject } from '../why/why-output.js';
 
@@ -48,7 +47,7 @@ export async function explainRoute(
     return { subject: NO_MATCH, explanation: explainRejectedPath(request) };
   const state = routeStateOf(route);
   const cause = state === 'no-backend' ? explainNoBackend(route, await explainApp(route.app)) : explainServing(route);
-  const matches = `${routeKey(request)} ${isRedirect ? 'is redirected to' : 'matches'} the route ${route.key} of ${appDisplayName(route.app)}.`;
+  const matches = `${routeKey(request)} ${isRedirect ? 'is redirected to' : 'matches'} the route ${route.key} of ${workloadName(route.app)}.`;
   return {
     subject: { kind: 'route', id: route.key, state },
     explanation: { ...cause, summary: `${matches} ${cause.summary}` },
@@ -66,7 +65,7 @@ function explainServing({
     summary: `It has ${formatCountWithNoun(backends.length, 'ready instance')} and is served by ${servedBy.join(', ')}.`,
     first_step:
       'If requests fail, check that DNS points to the ingress, and that the app listens on the port of the route on all addresses.',
-    commands: [sh`mesoctl app logs ${appDisplayName(app)}`],
+    commands: [sh`mesoctl app logs ${workloadName(app)}`],
   };
 }
 
@@ -79,7 +78,7 @@ function explainNoBackend(route: Route, app: ExplainedApp | undefined): WhyExpla
     return {
       summary: `No ready instance has the route's port at an address that other machines can reach, so ${effect}.`,
       first_step: 'Give the port a host port ("host" in "ports"), or finish the deployment that adds it.',
-      commands: [sh`mesoctl app show ${appDisplayName(route.app)}`],
+      commands: [sh`mesoctl app show ${workloadName(route.app)}`],
     };
   const isRunning = report.instances?.some(({ phase }) => phase === 'running');
   return {
@@ -103,7 +102,7 @@ function explainNoMatch(routes: readonly Route[], request: RouteAddress): WhyExp
     .filter(({ distance }) => Number.isFinite(distance))
     .sort((a, b) => a.distance - b.distance)
     .slice(0, MAX_NEAR_MISSES)
-    .map(({ route }) => `${route.key} (${appDisplayName(route.app)})`);
+    .map(({ route }) => `${route.key} (${workloadName(route.app)})`);
   return {
     summary: `No route that you may see matches ${routeKey(request)}.${similar.length === 0 ? '' : ` Similar routes: ${similar.join(', ')}.`}`,
     first_step: 'Correct the address, or add it to the "routes" of an app.',

@@ -1,9 +1,10 @@
 /** Implements `route list` (docs/schemas/route-list.json). */
+
+import { workloadName } from '../../base/text/format.js';
 import { hostAndPort } from '../../net/address.js';
 import { type Route, type RouteServing, routeStateOf } from '../../services/api/records/routes.js';
 import { type Column, textColumn } from '../../views/fields/field.js';
 import type { Severity } from '../../views/fields/rows.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
 import { withinTimeout } from '../cluster/session.js';
 import { createListPrinter, type ServicesListFlags } from '../services/print-list.js';
 import { withServicesSession } from '../services/services-session.js';
@@ -15,7 +16,7 @@ const MAX_WARNINGS = 10;
 
 const COLUMNS: readonly Column<RouteRow>[] = [
   textColumn('route', 1, ({ key }) => key, { isFlexible: true }),
-  textColumn('app', 1, ({ app }) => appDisplayName(app)),
+  textColumn('app', 1, ({ app }) => workloadName(app)),
   textColumn('ready', 1, ({ backends }) => String(backends.length), { align: 'right' }),
   textColumn('served_by', 2, ({ servedBy }) => servedBy.join(',') || '-'),
 ];

@@ -1,8 +1,7 @@
 /** Formats the URLs of an app and the warnings about routes. Pure. */
-import { formatCountWithNoun } from '../../base/text/format.js';
+import { formatCountWithNoun, workloadName } from '../../base/text/format.js';
 import type { Route, RouteServing } from '../../services/api/records/routes.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
 
 /** Returns one line for each distinct problem, however many routes have it. */
 export function formatRouteWarnings(routes: readonly (Pick<Route, 'key'> & RouteServing)[]): readonly string[] {
@@ -21,5 +20,5 @@ export function formatRouteWarnings(routes: readonly (Pick<Route, 'key'> & Route
 /** Returns the lines with which a deployment ends: the app's URLs, and what keeps them from being served. */
 export function formatAppUrls({ id, routes = [] }: AppReport): readonly string[] {
   const urls = routes.flatMap(({ key, urls }) => (urls.length > 0 ? urls : `${key} (not served)`));
-  return [...urls, ...formatRouteWarnings(routes)].map((line) => `${appDisplayName(id)}: ${line}`);
+  return [...urls, ...formatRouteWarnings(routes)].map((line) => `${workloadName(id)}: ${line}`);
 }

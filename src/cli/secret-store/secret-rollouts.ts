@@ -1,10 +1,10 @@
 /** Waits for the deployments that the scheduler starts for a new version of a secret, one for each app. */
 import { MesoError } from '../../base/error.js';
+import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
 import type { SecretUpdate } from '../../services/api/records/secrets.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import { waitForChanges } from '../app/rollout/wait-for-changes.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
@@ -26,7 +26,7 @@ export async function waitForSecretRollouts(
   if (ids.length === 0) return 0;
   const interrupts = new InterruptSignalListener(1);
   const { console } = session;
-  const changes = ids.map(appDisplayName).map((name) => ({
+  const changes = ids.map(workloadName).map((name) => ({
     name,
     hasBegun: (report: AppReport | undefined) => hasBegun(name, progressOf(report, secret), console),
   }));

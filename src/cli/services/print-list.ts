@@ -1,5 +1,6 @@
 /** Shared output of `app list`, `job list`, `route list` and `volume list`: a table, names or records, and a suggested next step. */
 
+import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { type Column, plainCellFormatContext } from '../../views/fields/field.js';
 import type { Severity } from '../../views/fields/rows.js';
@@ -49,12 +50,13 @@ export function createListPrinter<Row extends { readonly severity: Severity }>(
       return console.print(await formatJsonOrYaml(format, rows.map(recordOf)));
     if (first === undefined) return console.hint(empty.hint);
     if (format === 'name') return console.print(rows.map((row) => `${nameOf(row)}\n`).join(''));
-    const context = plainCellFormatContext(nowMs() / 1000);
+    const context = { ...plainCellFormatContext(nowMs() / 1000), isTerminal: console.isTerminal };
     const available = flags.columns === undefined ? console.columns : undefined;
     const columns = chosen.filter(({ key }) => optional?.[key] === undefined || rows.some(optional[key]));
     const table = new ListTable(rows, context, { columns, available, color: console.color });
     const lines = [...(flags['no-header'] ? [] : [table.header()]), ...rows.map((row) => table.line(row, context))];
     await console.print(`${lines.join('\n')}\n`);
-    if (first.severity === 'bad' && explain !== undefined) console.hint(`\nNext: ${explain} ${sh`${nameOf(first)}`}`);
+    const name = known[0]?.key === 'job' ? workloadName(nameOf(first)) : nameOf(first);
+    if (first.severity === 'bad' && explain !== undefined) console.hint(`\nNext: ${explain} ${sh`${name}`}`);
   };
 }

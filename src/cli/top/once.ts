@@ -30,7 +30,7 @@ export async function runOnce(settings: TopSettings): Promise<number> {
     const connect = (signal: AbortSignal) => findDisplayServicesClient({ access, client, model }, signal);
     const source = { connect, clock: { unixMs, pause } };
     model.setServiceProblems(await fetchServiceProblems(source, AbortSignal.timeout(SNAPSHOT_DEADLINE_MS)));
-    process.stdout.write(`${overviewLines(model, unixMs()).join('\n')}\n`);
+    process.stdout.write(`${overviewLines(model, unixMs(), process.stdout.isTTY).join('\n')}\n`);
     return 0;
   } finally {
     client.close();

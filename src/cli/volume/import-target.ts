@@ -2,10 +2,11 @@
 
 import { MesoError } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
+import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { type AppSpec, persistentVolumesOf, volumeMountPathOf } from '../../services/api/definitions.js';
 import { outlivesApp } from '../../services/api/records/reservations.js';
-import { appDisplayName, findAppAndInstance } from '../../views/fields/services/app-name.js';
+import { findAppAndInstance } from '../../views/fields/services/app-name.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { volumeInUseError } from '../../views/operations/volumes.js';
 import { AgentVolumes } from './agent-volumes.js';
@@ -146,7 +147,7 @@ function chooseExisting(matches: readonly VolumeRow[], reference: string): Volum
 }
 
 function chooseVolumeName(spec: AppSpec, wanted: string | undefined): string {
-  const app = appDisplayName(spec.id);
+  const app = workloadName(spec.id);
   const volumes = persistentVolumesOf(spec).map(({ containerPath: name }) => ({
     name,
     path: volumeMountPathOf(spec, name),
@@ -189,7 +190,7 @@ async function untilCreated(
   { appId, host, instanceId }: { readonly appId: string; readonly instanceId: string; readonly host: string },
   signal: AbortSignal,
 ): Promise<void> {
-  const failure = `cannot create the volumes of ${appDisplayName(appId)} on ${host}`;
+  const failure = `cannot create the volumes of ${workloadName(appId)} on ${host}`;
   for (let waitedMs = 0; waitedMs < CREATE_TIMEOUT_MS; waitedMs += POLL_MS) {
     await pause(POLL_MS, signal);
     signal.throwIfAborted();

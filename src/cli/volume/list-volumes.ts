@@ -1,11 +1,10 @@
 /** Implements `volume list` and `volume show`. */
 
 import { MesoError } from '../../base/error.js';
-import { formatBytes, formatMegabytes, formatPercent } from '../../base/text/format.js';
+import { formatBytes, formatMegabytes, formatPercent, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import { detailFields } from '../../views/fields/details/details.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
 import {
   formatReservationOwner,
   sortVolumes,
@@ -94,7 +93,7 @@ async function readUsage(row: VolumeRow, catalog: VolumeCatalog): Promise<Volume
 
 function formatVolume(row: VolumeRow, { directory, error, size_bytes, used_by, usedBytes }: VolumeUsage): string {
   const fields = detailFields([
-    [sharedVolumeIn(row) ? 'Shared as' : 'App', row.appId && appDisplayName(row.appId)],
+    [sharedVolumeIn(row) ? 'Shared as' : 'App', row.appId && workloadName(row.appId)],
     [
       'Framework',
       row.framework && `${formatReservationOwner(row.framework)}${row.framework.isRemoved ? ', removed' : ''}`,

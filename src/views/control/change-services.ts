@@ -1,8 +1,8 @@
 /** Sends a view's project, app and job changes to the services scheduler. Rejections keep the scheduler's own message. */
 import { MesoError } from '../../base/error.js';
+import { workloadName } from '../../base/text/format.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
-import { appDisplayName } from '../fields/services/app-name.js';
 import type { AppChange, JobChange, ProjectChange } from '../fields/services/service-rows.js';
 
 /** Applies `change` to an app. Resolves once the scheduler has accepted it. */
@@ -12,7 +12,7 @@ export async function changeApp(
   signal: AbortSignal,
 ): Promise<void> {
   const { native } = requireServices(client);
-  const target = { kind: 'app', name: appDisplayName(app) } as const;
+  const target = { kind: 'app', name: workloadName(app) } as const;
   const send = () => {
     if (change.action === 'delete') return native.delete(target, signal);
     if (change.action !== 'rollback') return native.act({ ...target, ...change }, signal);

@@ -36,6 +36,6 @@ function toTaskDisplayField(base: Field<TaskRow>): Field<TaskRow> {
   if (key === 'owner') return field('framework', kind, ({ frameworkName }) => frameworkName);
   if (!isColumn(base)) return base;
   if (key === 'task') return column(key, kind, value, { ...base, text: (row) => sanitizeCell(taskDisplayName(row)) });
-  const { priority, width } = base;
-  return key === 'framework' ? { ...base, ...column('owner', kind, ownerOrFrameworkName, { priority, width }) } : base;
+  const options = { priority: base.priority, width: base.width, alternateValue: ({ owner }: TaskRow) => owner?.key };
+  return key === 'framework' ? { ...base, ...column('owner', kind, ownerOrFrameworkName, options) } : base;
 }

@@ -29,6 +29,8 @@ export interface CellFormatContext {
   readonly asTree: boolean;
   /** Whether bars may use Unicode characters. */
   readonly unicode: boolean;
+  /** Whether a list command prints to a terminal, which shows names in place of stored IDs. */
+  readonly isTerminal?: boolean | undefined;
 }
 
 export interface Column<R> {
@@ -80,6 +82,8 @@ export interface Field<R> {
   readonly displayValue?: (row: R) => string | undefined;
   /** Another name for a text value, which filters on this field match too. */
   readonly alternateValue?: (row: R) => string | undefined;
+  /** Only `==` matches `alternateValue`. */
+  readonly isAlternateExact?: true;
   /** The field is meant for generated filters (`agent_id==...`). It is excluded from text search and from menus. */
   readonly isHidden?: true;
   /** All possible values of an enum field. A filter may list several of them; any other value is an error. */
@@ -179,11 +183,12 @@ const ID_PREFIX_LENGTH = 36;
 /** Returns the lowercase text of a row in which a filter's free-text terms are searched. */
 export function buildRowSearchText<R>(fields: readonly Field<R>[], row: R): string {
   const parts: string[] = [];
-  for (const { kind, key, value, isHidden } of fields) {
+  for (const { kind, key, value, alternateValue, isHidden } of fields) {
     if (kind !== 'text' || key === 'severity' || isHidden === true) continue;
     const text = value(row);
     // Drop the shared ID prefix, because its digits would match almost any number.
     if (typeof text === 'string') parts.push(text.length > ID_PREFIX_LENGTH ? shortId(text) : text);
+    if (alternateValue !== undefined) parts.push(alternateValue(row) ?? '');
   }
   return parts.join('\n').toLowerCase();
 }

@@ -107,6 +107,8 @@ export interface ProblemEntry {
   readonly since: number;
   /** The name of the object that has the problem, such as an agent or app. */
   readonly name: string;
+  /** The same texts with stored IDs, for `top --once` in a pipe. */
+  readonly piped?: Pick<ProblemEntry, 'commands' | 'name' | 'text'>;
   readonly link: ViewLink | undefined;
   readonly cause: string;
   readonly advice: string;

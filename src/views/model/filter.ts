@@ -162,7 +162,7 @@ function textTerm<R>(column: Field<R>, operator: Operator, value: string, isNega
   if (operator !== '=' && operator !== '!=') return `${column.key} is text: use ${column.key}= or ${column.key}!=`;
   return {
     isNegated: isNegated !== (operator === '!='),
-    matches: (row) => textOf(row).includes(part) || alternateOf(row).includes(part),
+    matches: (row) => textOf(row).includes(part) || (!column.isAlternateExact && alternateOf(row).includes(part)),
   };
 }
 

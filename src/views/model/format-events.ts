@@ -216,14 +216,14 @@ function taskLine(
   const row = isSameAgent ? model.tables.tasks.get(key) : undefined;
   const host = (model.displayNames && row?.agentName) || row?.hostname || hostOf(model, task.agent_id?.value);
   const state = becameUnhealthy ? 'unhealthy' : taskStateLabel(task.state);
-  const text = `${taskSubject(task)} ${state}${causeText(task, note)}${host === '' ? '' : `  ${host}`}`;
+  const text = `${taskSubject(task, !model.displayNames)} ${state}${causeText(task, note)}${host === '' ? '' : `  ${host}`}`;
   return line({ time, severity, kind: 'task', key, text }, weight);
 }
 
 /** Names a task by its app or job if it has one, because the ID of such a task is mostly a UUID. */
-function taskSubject(task: api.Task): string {
+function taskSubject(task: api.Task, keepsId: boolean): string {
   const id = task.task_id.value;
-  const owner = taskOwnerName({ task });
+  const owner = taskOwnerName({ task }, keepsId);
   if (owner === undefined) return `task ${id}`;
   const name = parseTaskId(id);
   return name === undefined

@@ -2,7 +2,7 @@
 
 import { assertPresent } from '../../base/assert.js';
 import { MesoError } from '../../base/error.js';
-import { formatMegabytes } from '../../base/text/format.js';
+import { formatMegabytes, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { withinTimeout } from '../../client/within-timeout.js';
 import { outlivesApp, reservingFrameworkOf, sharedVolumeIn } from '../../services/api/records/reservations.js';
@@ -10,7 +10,6 @@ import type { VolumesReport } from '../../services/api/reports.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
 import type * as master from '../../wire/gen/master.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { appDisplayName } from '../fields/services/app-name.js';
 import {
   formatReservationOwner,
   instanceReference,
@@ -85,7 +84,7 @@ function volumesOfAgent({
 
 export function volumeInUseError({ appId, reference, state }: VolumeRow, user = 'a task'): MesoError {
   const [project] = sharedVolumeIn({ appId })?.split(':') ?? [];
-  const stop = project === undefined ? sh`app scale ${appDisplayName(appId ?? '')} 0` : sh`project stop ${project}`;
+  const stop = project === undefined ? sh`app scale ${workloadName(appId ?? '')} 0` : sh`project stop ${project}`;
   return new MesoError('REFUSED', `the volume ${reference} is in use by ${user}`, {
     suggestions: appId === undefined || state !== 'in-use' ? [] : [`mesoctl ${stop}`],
   });
@@ -105,7 +104,7 @@ export function isDeletedWith(first: VolumeRow, other: VolumeRow): boolean {
 export function volumeDeletionPrompt(first: VolumeRow, rows: readonly VolumeRow[]) {
   // The name of an app confirms the deletion of a shared volume only if no other app mounts it.
   const { appId } = (first.mounts?.every((one) => one.appId === first.mount?.appId) && first.mount) || first;
-  const name = appId === undefined ? first.id : appDisplayName(appId);
+  const name = appId === undefined ? first.id : workloadName(appId);
   const items = rows.map(({ host, path, size = 0, state }) => `${path} ${formatMegabytes(size)} on ${host} (${state})`);
   const shown = rows.length === 1 ? first.reference : instanceReference(first);
   const isNewest =

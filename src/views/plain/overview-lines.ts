@@ -14,7 +14,7 @@ import {
 } from '../../base/text/format.js';
 import { RESOURCE_KINDS } from '../fields/amounts.js';
 import { problemCountText } from '../fields/health/problems.js';
-import type { FrameworkRow, RoleRow } from '../fields/rows.js';
+import type { FrameworkRow, ProblemEntry, RoleRow } from '../fields/rows.js';
 import type { ClusterModel, SortedView } from '../model/cluster-model.js';
 import { padEndTo, padStartTo, replaceControlChars, truncateEnd, truncateMiddle } from '../text/width.js';
 import { wrapWords } from '../text/wrap.js';
@@ -28,12 +28,12 @@ const MAX_PROBLEMS = 20;
 const MAX_ROWS = 10;
 
 /** Returns the overview as lines of at most 80 cells. */
-export function overviewLines(model: ClusterModel, nowUnixMs: number): readonly string[] {
+export function overviewLines(model: ClusterModel, nowUnixMs: number, isTerminal = false): readonly string[] {
   const now = model.masterTime(nowUnixMs);
   const sections = [
     identityLines(model, now),
-    problemLines(model, now),
-    serviceOverviewLines(model.servicesOverview, now),
+    problemLines(model, now, isTerminal),
+    serviceOverviewLines(model.servicesOverview, now, isTerminal),
     resourceLines(model),
     countLines(model, now),
     roleLines(model),
@@ -53,14 +53,16 @@ function identityLines({ cluster }: ClusterModel, now: number): readonly string[
   return [details.join('  '), `as of ${formatLocalDateTime(now)}${shown}`];
 }
 
-function problemLines(model: ClusterModel, now: number): readonly string[] {
+function problemLines(model: ClusterModel, now: number, isTerminal: boolean): readonly string[] {
   const list = model.problems(MAX_PROBLEMS);
+  const spell = <Entry extends ProblemEntry>(one: Entry) => (isTerminal ? one : { ...one, ...one.piped });
+  const shown = list.first.map((problem) => ({ ...spell(problem), affected: problem.affected.map(spell) }));
   const { first, notice, total } = list;
   const entry = (glyph: string, text: string, details: readonly string[] = []) =>
     [...wrapWords(text, WIDTH - 2), ...details].map((line, index) => `${index === 0 ? glyph : ' '} ${line}`);
   return [
     problemCountText(list),
-    ...first.flatMap((problem) => entry('!', problemHeadline(problem, now), problemDetailLines(problem, WIDTH - 2))),
+    ...shown.flatMap((problem) => entry('!', problemHeadline(problem, now), problemDetailLines(problem, WIDTH - 2))),
     ...more(total - first.length),
     ...(notice === '' ? [] : entry('?', notice)),
   ];

@@ -1,6 +1,6 @@
 /** Renders the overview of apps and jobs as sentences, for `top --once` and for screen readers. Pure. */
 
-import { formatAge, formatCount } from '../../base/text/format.js';
+import { formatAge, formatCount, workloadName } from '../../base/text/format.js';
 import { replaceControlChars } from '../../base/text/sanitize.js';
 import { appStatusLabel, readyInstancesText } from '../fields/services/headlines.js';
 import type { JobRow, OverviewList, ServicesOverview } from '../fields/services/service-rows.js';
@@ -8,15 +8,20 @@ import type { JobRow, OverviewList, ServicesOverview } from '../fields/services/
 const MAX_ALIGNED_WIDTH = 32;
 
 /** `now` is in Unix seconds. Returns no lines for a cluster without apps and jobs. */
-export function serviceOverviewLines(overview: ServicesOverview | undefined, now: number): readonly string[] {
+export function serviceOverviewLines(
+  overview: ServicesOverview | undefined,
+  now: number,
+  isTerminal = true,
+): readonly string[] {
   if (overview === undefined) return [];
   const { apps, deployments, jobs, projects, routes } = overview;
+  const nameOf = (id: string) => (isTerminal ? workloadName(id) : id);
   return [
     ...listLines('projects', projects, ({ release, state }) => `${state}, release #${release}`),
-    ...listLines('apps', apps, (app) => `${appStatusLabel(app)}, ${readyInstancesText(app)}`),
-    ...listLines('deployments', deployments, ({ done, text, wanted }) => `${done} of ${wanted} done. ${text}`),
-    ...listLines('jobs', jobs, (job) => jobText(job, now)),
-    ...listLines('routes', routes, ({ app, ready }) => `to ${app}, ${formatCount(ready)} ready`),
+    ...listLines('apps', apps, (app) => `${appStatusLabel(app)}, ${readyInstancesText(app)}`, nameOf),
+    ...listLines('deployments', deployments, ({ done, text, wanted }) => `${done} of ${wanted} done. ${text}`, nameOf),
+    ...listLines('jobs', jobs, (job) => jobText(job, now), nameOf),
+    ...listLines('routes', routes, ({ app, ready }) => `to ${nameOf(app)}, ${formatCount(ready)} ready`),
   ].map((line) => replaceControlChars(line));
 }
 
@@ -24,12 +29,13 @@ function listLines<Row extends { readonly key: string }>(
   title: string,
   { rows, total }: OverviewList<Row>,
   describe: (row: Row) => string,
+  nameOf = (key: string) => key,
 ): readonly string[] {
   if (total === 0) return [];
-  const width = Math.min(MAX_ALIGNED_WIDTH, Math.max(...rows.map(({ key }) => key.length)));
+  const width = Math.min(MAX_ALIGNED_WIDTH, Math.max(...rows.map(({ key }) => nameOf(key).length)));
   return [
     `${title}: ${formatCount(total)}`,
-    ...rows.map((row) => `  ${row.key.padEnd(width)}  ${describe(row)}`),
+    ...rows.map((row) => `  ${nameOf(row.key).padEnd(width)}  ${describe(row)}`),
     ...(total > rows.length ? [`  and ${formatCount(total - rows.length)} more`] : []),
   ];
 }

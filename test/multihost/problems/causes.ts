@@ -175,21 +175,21 @@ export const CAUSES = {
   },
   'crashing release': {
     cause: 'RELEASE',
-    title: /app \/cart .*deployment/,
+    title: /app \/?cart .*deployment/,
     reason: /status 7|failed/,
     prepare: (site) => site.deploy([CART]),
     plant: (site) => site.deploy([{ ...CART, cmd: 'exit 7' }], '--detach'),
   },
   'release without its file': {
     cause: 'RELEASE',
-    title: /app \/search .*deployment/,
+    title: /app \/?search .*deployment/,
     reason: /index\.tar/,
     prepare: (site) => site.deploy([SEARCH]),
     plant: (site) => site.deploy([{ ...SEARCH, fetch: [{ uri: '/nonexistent/index.tar' }] }], '--detach'),
   },
   'deleted secret': {
     cause: 'OTHER',
-    title: /app \/billing is down/,
+    title: /app \/?billing is down/,
     reason: /api-key/,
     prepare: async (site) => {
       await setKey(site);

@@ -54,7 +54,7 @@ test.each([
   ['rollback', { runs: ['running'] }, false],
 ] as const)('%s with %j warns of an active run: %s', async (action, scenario, warns) => {
   const output = await act(action, { ...scenario, runs: [...scenario.runs] });
-  expect(output.includes('mesoctl job stop shop.report')).toBe(warns);
+  expect(output.includes('mesoctl job stop shop/report')).toBe(warns);
 });
 
 test.each([

@@ -96,9 +96,7 @@ test("a project's apps stay together at the position of the worst, without the o
   const driver = new ServicesDriver();
   const own = [...view.apps.values()].map((one) => buildAppReport(view, one, world.unixMs));
   driver.trouble = appListUpdate([...driver.apps.values(), ...own], 'others', FRAMEWORK, [world.summary]);
-  expect(driver.press('8').text()).toMatch(
-    /!>project shop +FAILING.*\n! {3}\/shop\/worker.*\n {4}\/shop\/api.*\n! \/mail/,
-  );
+  expect(driver.press('8').text()).toMatch(/!>project shop +FAILING.*\n! {3}shop\/worker.*\n {4}shop\/api.*\n! mail/);
   expect(driver.press('a p y').takeCommands()).toContainEqual({
     kind: 'change-project',
     project: 'shop',

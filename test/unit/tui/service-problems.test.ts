@@ -49,9 +49,9 @@ test("top explains the leader's problem on its first screen, and opens an affect
   model.apply({ type: 'PROBLEMS', time: NOW, problems: problemList(LOST) }, NOW_MS);
   const top = new Driver(model);
   expect(top.text()).toMatch(
-    /1 problem .*oak is unreachable +for 4m.*2 apps: \/db, \/mail.*stopped responding.*restart.*agent show oak/s,
+    /1 problem .*oak is unreachable +for 4m.*2 apps: db, mail.*stopped responding.*restart.*agent show oak/s,
   );
-  top.press(/([B-Z]) +\S+ +app \/mail/.exec(top.press('enter').text())?.[1] ?? '');
+  top.press(/([B-Z]) +\S+ +app mail/.exec(top.press('enter').text())?.[1] ?? '');
   expect(top.takeCommands()).toContainEqual({ kind: 'follow-services', topic: { kind: 'app', id: '/mail' } });
   expect(announceChanges(model, cursor, NOW_MS).lines).toEqual([expect.stringMatching(/ oak is unreachable$/)]);
 });
@@ -68,7 +68,7 @@ test.each([
   const model = modelWith(list);
   model.setServiceProblems(serviceProblemList(REPORT));
   expect(new Driver(model).text()).toMatch(
-    new RegExp(`2 problems.*${notice}.*/db is down.*drained.*mesoctl why app db`, 's'),
+    new RegExp(`2 problems.*${notice}.*app db is down.*drained.*mesoctl why app db`, 's'),
   );
   expect(model.problems(2).first[1]?.commands).toEqual(['mesoctl app resume api']);
 });
@@ -77,7 +77,7 @@ test('a new leader that has restored the symptoms of apps does not list them twi
   const model = modelWith({ ...problemList(LOST), apps_unknown: true });
   expect(model.problems(9, serviceProblemList(REPORT))).toMatchObject({
     total: 2,
-    first: [{ name: 'oak' }, { name: '/api' }],
+    first: [{ name: 'oak' }, { name: 'api' }],
   });
 });
 
@@ -115,6 +115,6 @@ test("the web UI keeps one user's poll of the scheduler out of the shared model"
   const part = createSubscription(context, { part: 'problems', count: 1 });
   onTestFinished(() => part.close());
   await vi.waitFor(() => expect(part.value()?.total).toBe(2), { timeout: 60_000 });
-  expect(part.value()).toMatchObject({ notice: expect.stringContaining('earlier release'), rows: [{ name: '/db' }] });
+  expect(part.value()).toMatchObject({ notice: expect.stringContaining('earlier release'), rows: [{ name: 'db' }] });
   expect(context.model.problems(0).total).toBe(0);
 });

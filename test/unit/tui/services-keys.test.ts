@@ -13,7 +13,7 @@ const REPORT = '8 8';
 const RUN = 'report.20260102T030000Z';
 
 function names(driver: ServicesDriver): readonly string[] {
-  return driver.frame().flatMap((line) => /^..(\/\S+) +[A-Z]+ /.exec(line)?.[1] ?? []);
+  return driver.frame().flatMap((line) => /^..([a-z]\S*) +[A-Z]+ /.exec(line)?.[1] ?? []);
 }
 
 function changeApp(driver: ServicesDriver, id: string, change: (app: AppReport) => Partial<AppReport>): ServicesDriver {
@@ -68,36 +68,37 @@ describe('the followed services topic', () => {
 describe('the list of apps', () => {
   it('has the order of the web UI and of the command line', () => {
     const driver = changeApp(new ServicesDriver().press('8'), '/pay/ledger', () => ({ state: 'suspended' }));
-    expect(names(driver)).toEqual([...driver.apps.values()].sort(compareApps).map(({ id }) => id));
+    expect(names(driver)).toEqual([...driver.apps.values()].sort(compareApps).map(({ id }) => id.slice(1)));
   });
 
   it.each([
-    ['shop', ['/shop/search', '/shop/web']],
-    ['state=running', ['/auth/login', '/pay/ledger']],
-    ['wanted>5 !web', ['/shop/search']],
-    ['memory', ['/shop/search']],
+    ['shop', ['shop/search', 'shop/web']],
+    ['app==shop/web app==/shop/web', ['shop/web']],
+    ['state=running', ['auth/login', 'pay/ledger']],
+    ['wanted>5 !web', ['shop/search']],
+    ['memory', ['shop/search']],
     ['changed<30m', []],
-    ['changed>30m mail', ['/mail']],
+    ['changed>30m mail', ['mail']],
   ])('is filtered by %s', (filter, fitting) => {
     expect(names(new ServicesDriver().press('8 /').type(filter))).toEqual(fitting);
   });
 
   it('is filtered by what follows :app', () => {
-    expect(names(new ServicesDriver().press(':').type('app ledger').press('enter'))).toEqual(['/pay/ledger']);
+    expect(names(new ServicesDriver().press(':').type('app ledger').press('enter'))).toEqual(['pay/ledger']);
   });
 
   it('is sorted by any column', () => {
     const driver = new ServicesDriver().press('8 s j j j enter');
     expect(driver.status).toContain('sort: ready desc');
-    expect(names(driver)).toEqual(['/shop/web', '/shop/search', '/auth/login', '/pay/ledger', '/mail']);
+    expect(names(driver)).toEqual(['shop/web', 'shop/search', 'auth/login', 'pay/ledger', 'mail']);
   });
 
   it('keeps the selection on its app, and does not act on another app after that one is deleted', () => {
     const driver = new ServicesDriver().press(SEARCH).wait(3000);
     changeApp(driver, '/shop/search', () => ({ state: 'running' }));
-    expect(driver.selected).toMatch(/\/shop\/search +RUNNING/);
+    expect(driver.selected).toMatch(/>shop\/search +RUNNING/);
     driver.ui.onServices(appListUpdate([], ['/shop/search'], FRAMEWORK));
-    expect(driver.press('a').status).toBe('/shop/search no longer exists.');
+    expect(driver.press('a').status).toBe('shop/search no longer exists.');
     expect(driver.text()).toContain('Apps 4');
   });
 
@@ -109,7 +110,7 @@ describe('the list of apps', () => {
     driver
       .press('8')
       .ui.onServices(appListUpdate([{ ...app, id: '/a9876', state: 'failing', ready: 0 }], [], FRAMEWORK));
-    expect(names(driver).slice(0, 2)).toEqual(['/a9876', '/a0']);
+    expect(names(driver).slice(0, 2)).toEqual(['a9876', 'a0']);
     expect(driver.text()).toContain('Apps 10,000  running 9,999  ! failing 1');
     expect(driver.text()).toContain('9,999 of 10,000 apps have all instances ready.');
   });
@@ -133,7 +134,7 @@ describe('navigation from apps and jobs to tasks', () => {
 
   it('reports when there is no task to open', () => {
     expect(new ServicesDriver().press(`${MAIL} enter l`).status).toBe('The selected row has no task.');
-    expect(new ServicesDriver().press(`${WEB} l`).status).toContain('No task of /shop/web has failed');
+    expect(new ServicesDriver().press(`${WEB} l`).status).toContain('No task of shop/web has failed');
   });
 
   it('opens a shell in an instance, and kills its task after confirmation', () => {
@@ -170,7 +171,7 @@ describe('changes to apps and jobs', () => {
   ])('%s prompts, and y then sends for %s the change %j', (keys, app, change) => {
     expect(new ServicesDriver().press(`${keys} enter`).takeChanges()).toEqual([]);
     const driver = new ServicesDriver().press(keys);
-    expect(driver.text()).toContain(`${app} on prod?`);
+    expect(driver.text()).toContain(` ${app.slice(1)} on prod?`);
     expect(driver.text().includes('This cancels the deployment')).toBe('force' in change && change.force);
     expect(driver.takeChanges()).toEqual([]);
     expect(driver.press('y').takeChanges()).toEqual([{ kind: 'change-app', app, change }]);
@@ -261,7 +262,7 @@ describe('changes to apps and jobs', () => {
   it('are refused for a deleted app, whose last state stays on screen', () => {
     const driver = new ServicesDriver().press(`${WEB} enter`);
     driver.apps.clear();
-    expect(driver.publishServices().press('a').status).toBe('! /shop/web no longer exists.');
+    expect(driver.publishServices().press('a').status).toBe('! shop/web no longer exists.');
     expect(driver.text()).toContain('Instances 12');
   });
 });

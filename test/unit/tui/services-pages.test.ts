@@ -9,7 +9,7 @@ import { ServicesDriver } from './services-driver.js';
 describe('the overview of a cluster with apps', () => {
   it('shows the cause and the remedy of a failing app after two keys', () => {
     const text = new ServicesDriver().press('j enter').text();
-    expect(text).toMatch(/apps > \/mail.*exits with status 3.*Fix the command.*\$ mesoctl app logs mail/s);
+    expect(text).toMatch(/apps > mail.*exits with status 3.*Fix the command.*\$ mesoctl app logs mail/s);
   });
 
   it('shows the reasons too after w', () => {
@@ -25,7 +25,7 @@ describe('the overview of a cluster with apps', () => {
   it('keeps its rows while paused', () => {
     const driver = new ServicesDriver().press('p');
     driver.model.setServiceProblems({ total: 0, first: [] });
-    expect(driver.text()).toContain('/mail');
+    expect(driver.text()).toContain('mail');
     expect(driver.press('p').text()).not.toContain('APPS');
   });
 });

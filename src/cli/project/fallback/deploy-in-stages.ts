@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import { MesoError } from '../../../base/error.js';
-import { formatCountWithNoun } from '../../../base/text/format.js';
+import { formatCountWithNoun, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { PlanResponse, ProjectChangeResponse } from '../../../services/api/changes.js';
 import { toAppRequest } from '../../../services/api/definition-formats.js';
@@ -20,7 +20,6 @@ import { type AppDocument, findBuilds, readNativeDocument } from '../../../servi
 import { withVersionNumbers } from '../../../services/api/records/app-versions.js';
 import { isRunFinished, type Run } from '../../../services/api/records/jobs.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
-import { appDisplayName } from '../../../views/fields/services/app-name.js';
 import type { SourceDocument } from '../../../views/operations/parse-definitions.js';
 import {
   type AppDeployFlags,
@@ -263,7 +262,7 @@ async function releaseSteps(
         .some((claim) => claimsOf(spec).includes(claim)),
     );
     if (successors.length === 0) continue;
-    const app = await send(session, (signal) => session.services.native.app({ name: appDisplayName(id) }, signal));
+    const app = await send(session, (signal) => session.services.native.app({ name: workloadName(id) }, signal));
     if (app === undefined) continue;
     const value = { ...(app.definition as AppDocument), routes: undefined, aliases: undefined, instances: 0 };
     setForeignSetting(value, 'routes', undefined);
@@ -348,7 +347,7 @@ async function applyStages(plan: ProjectPlan, session: ServicesSession, flags: C
       }
       const apps = stage.filter(({ kind }) => kind === 'app');
       if (apps.length === 0) continue;
-      for (const { id } of apps) pending.delete(appDisplayName(id));
+      for (const { id } of apps) pending.delete(workloadName(id));
       const sources = apps.map(({ source }) => source);
       const apply = async () => (await applyDocuments(sources, applyOptionsOf(flags), session)).changes;
       const status = await applyAndWait(
@@ -435,8 +434,8 @@ async function runToCompletion(
 async function prune({ apps, jobs }: Workloads, session: ServicesSession): Promise<void> {
   const { console, services } = session;
   for (const { id } of apps) {
-    await send(session, (signal) => services.native.delete({ kind: 'app', name: appDisplayName(id) }, signal));
-    console.printMessage(`${appDisplayName(id)} is being deleted.`);
+    await send(session, (signal) => services.native.delete({ kind: 'app', name: workloadName(id) }, signal));
+    console.printMessage(`${workloadName(id)} is being deleted.`);
   }
   for (const { spec } of jobs) {
     await send(session, (signal) => services.native.delete({ kind: 'job', name: spec.id }, signal));

@@ -1,5 +1,6 @@
 /** Prints a stored definition as the shortest native document with the same meaning. It loads no schemas, so commands that only read stay fast. Pure. */
 import { mapValues } from '../../../base/map-values.js';
+import { workloadName } from '../../../base/text/format.js';
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
 import type { AppSpec } from '../app-spec.js';
 import {
@@ -220,7 +221,7 @@ function printJob(job: JobSpec): JobDocument {
   };
   return compact({
     kind: 'job',
-    name: jobNameOf(job.id),
+    name: workloadName(job.id),
     ...process,
     ...options,
     ...printOwners(run),
@@ -230,7 +231,7 @@ function printJob(job: JobSpec): JobDocument {
     scope: run.scope,
     ...placement,
     schedule: hasNativeSchedules ? oneOrList(job.schedules.map(printSchedule)) : undefined,
-    after: job.dependencies?.map(jobNameOf),
+    after: job.dependencies?.map(workloadName),
     retries: retries === UNLIMITED_RETRIES ? ('unlimited' as const) : retries || undefined,
     timeout: formatUnlessDefault(DURATION, run.timeoutSeconds),
     wait: wait > 0 && wait < UNLIMITED_WAIT_SECONDS ? DURATION.format(wait) : undefined,
@@ -250,11 +251,6 @@ function printJob(job: JobSpec): JobDocument {
       run: foreignRun,
     }),
   });
-}
-
-/** Returns the name of a job: `shop/migrate` for the stored id `shop.migrate`. */
-export function jobNameOf(id: string): string {
-  return id.replaceAll('.', '/');
 }
 
 function isNativeSchedule({ cron, dialect, start }: Schedule): boolean {

@@ -1,6 +1,6 @@
 /** Describes an app for `app show`, `top` and the web UI. Pure. */
 
-import { formatAge, formatCountWithNoun } from '../../../base/text/format.js';
+import { formatAge, formatCountWithNoun, workloadName } from '../../../base/text/format.js';
 import { type AppSpec, type HealthCheck, isPrivatePort } from '../../../services/api/definitions.js';
 import { outdatedText } from '../../../services/api/messages/outdated.js';
 import type { AppReport } from '../../../services/api/reports.js';
@@ -12,7 +12,6 @@ import {
   unresolvedFailureOf,
 } from '../services/app.js';
 import { eventSection } from '../services/app-events.js';
-import { appDisplayName } from '../services/app-name.js';
 import { formatVolumeSizes, volumeSection } from '../services/app-volumes.js';
 import { buildImageDetailFields } from '../services/image-fields.js';
 import { podContainerSection } from '../services/pod-containers.js';
@@ -44,7 +43,7 @@ import {
 export function appDetails(report: AppReport): Details {
   const { events = [], id, instances = [], ready, secrets, spec, verdict, wanted } = report;
   return {
-    name: appDisplayName(id),
+    name: workloadName(id),
     status: `${appStateLabel(report)}, ${ready} of ${wanted}${verdict.code === 'completed' ? '' : ' ready'}${verdict.state === 'ok' ? '' : ` (${verdict.code})`}`,
     severity: severityOfApp(report),
     fields: detailFields([...statusFields(report), ...definitionFields(report)]),

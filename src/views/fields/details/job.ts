@@ -1,6 +1,12 @@
 /** Describes a job for `job show`, `top` and the web UI. Pure. */
 
-import { formatCountWithNoun, formatElapsedMs, formatMegabytes } from '../../../base/text/format.js';
+import {
+  formatCountWithNoun,
+  formatElapsedMs,
+  formatMegabytes,
+  withJobName,
+  workloadName,
+} from '../../../base/text/format.js';
 import {
   maxLatenessMs,
   priorityOf,
@@ -41,17 +47,18 @@ export function jobDetails({
   const { members, usage } = runs.find((one) => one.usage !== undefined) ?? {};
   const highest = members === undefined ? '' : ' (highest of its tasks)';
   const { dependencies, id, run, schedules, suspended } = spec;
-  const parents = joinSpans((dependencies ?? []).map((parent) => linkSpan('jobs', parent)));
+  const message = withJobName(verdict.message, { kind: 'job', name: id });
+  const parents = joinSpans((dependencies ?? []).map((parent) => linkSpan('jobs', parent, workloadName(parent))));
   const { array, maxFailures, nodes, preemptible, priority, retries, retryDeadlineSeconds, timeoutSeconds } = run;
   return {
-    name: id,
+    name: workloadName(id),
     status: last === undefined ? 'has not run yet' : `last run ${runStateLabel(last)}`,
     severity: severityOfRun(last),
     fields: detailFields([
-      ['Verdict', verdict.state !== 'ok' && `${verdict.code}: ${verdict.message}`, 'headline'],
+      ['Verdict', verdict.state !== 'ok' && `${verdict.code}: ${message}`, 'headline'],
       ['Project', project && linkSpan('projects', project)],
       ['Command', codeSpan(formatSpecCommand(run))],
-      ...buildImageDetailFields(run, imageDigests),
+      ...buildImageDetailFields(spec, imageDigests),
       workloadGraceField(run),
       ['Resources', workloadResourcesText(run)],
       ['Using', workloadUsedText(used)],

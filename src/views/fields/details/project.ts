@@ -1,5 +1,5 @@
 /** Describes a project for `project show`, `top` and the web UI. Pure. */
-import { formatMegabytes } from '../../../base/text/format.js';
+import { formatMegabytes, shortImageName, withJobName } from '../../../base/text/format.js';
 import type { ProjectSummary, ReleaseResource } from '../../../services/api/projects.js';
 import type { VolumeReport } from '../../../services/api/reports.js';
 import { describeReleaseAction, describeStep, releaseRow, severityOfVerdict } from '../services/project-rows.js';
@@ -14,28 +14,22 @@ import {
   timeSpan,
 } from './details.js';
 
-const SHORT_DIGEST_LENGTH = 'sha256:'.length + 12;
-
 export function projectDetails({ name, release, role, rollback_to, services, verdict }: ProjectSummary): Details {
+  const pinnedName = ({ digest, name }: ProjectSummary['services'][number]['images'][number]) =>
+    digest && !name.includes('@') ? `${name}@${digest}` : name;
+  const messageOf = ({ message, subject }: ProjectSummary['verdict']) => withJobName(message, subject);
   const rows = services.map(({ id, images, kind, name, ready, verdict, wanted }) => [
     kind === 'app' ? linkSpan('apps', `/${id}`, name) : linkSpan('jobs', id.replace('/', '.'), name),
     { text: verdict.code, severity: severityOfVerdict(verdict) },
     wanted === undefined ? '' : `${ready}/${wanted}`,
-    codeSpan(
-      images
-        .map(
-          ({ digest, name }) =>
-            name + (digest && !name.includes('@') ? `@${digest.slice(0, SHORT_DIGEST_LENGTH)}` : ''),
-        )
-        .join(' '),
-    ),
+    codeSpan(shortImageName(images.map(pinnedName).join(' '))),
   ]);
   const routes = services.flatMap(({ name, routes }) => routes.map((route) => [route, name]));
   const steps = release.state === 'succeeded' ? [] : release.services;
   const needsNote = ({ code, message, state }: ProjectSummary['verdict']) =>
     state !== 'ok' && code !== 'stabilizing' && !steps.some((step) => step.message === message);
   const notes = services.flatMap(({ deferred, modified, name, verdict }) => [
-    ...(needsNote(verdict) ? [[name, verdict.message]] : []),
+    ...(needsNote(verdict) ? [[name, messageOf(verdict)]] : []),
     ...(modified ? [[name, 'It was changed outside a release.']] : []),
     ...(deferred.length === 0 ? [] : [[name, `Its next change or restart also applies: ${deferred.join(', ')}.`]]),
   ]);
@@ -48,7 +42,7 @@ export function projectDetails({ name, release, role, rollback_to, services, ver
     status: verdict.code,
     severity: severityOfVerdict(verdict),
     fields: detailFields([
-      ['Verdict', verdict.state !== 'ok' && `${verdict.code}: ${verdict.message}`, 'headline'],
+      ['Verdict', verdict.state !== 'ok' && `${verdict.code}: ${messageOf(verdict)}`, 'headline'],
       ['Role', role],
       [
         'Release',
@@ -56,7 +50,7 @@ export function projectDetails({ name, release, role, rollback_to, services, ver
       ],
       [
         'Cause',
-        release.verdict.state !== 'ok' && release.verdict.message !== verdict.message && release.verdict.message,
+        release.verdict.state !== 'ok' && release.verdict.message !== verdict.message && messageOf(release.verdict),
         'headline',
       ],
       ['Rollback to', rollback_to?.toString(), 'minor'],

@@ -1,16 +1,15 @@
 /** Describes a secret, the apps and jobs that use it, and the effects of a change. No description contains a value. Pure. */
 
-import { formatCountWithNoun } from '../../../base/text/format.js';
+import { formatCountWithNoun, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { secretAllowsRole } from '../../../security/secrets/secret-rules.js';
 import type { SecretUse } from '../../../services/api/reports.js';
 import type { SecretInfo, SetSecret, SetSecretResult } from '../../../wire/gen/mesoctl-secrets.js';
-import { appDisplayName } from '../services/app-name.js';
 import { type Details, detailFields, linkSpan, tableSection, timeSpan } from './details.js';
 
 /** Lists each app and job once, such as `web, job report and 2 more`. */
 export function formatSecretUsers(uses: readonly SecretUse[], limit = 10): string {
-  const names = [...new Set(uses.map(({ id, kind }) => (kind === 'app' ? appDisplayName(id) : `job ${id}`)))];
+  const names = [...new Set(uses.map(({ id, kind }) => (kind === 'app' ? workloadName(id) : `job ${id}`)))];
   return `${names.slice(0, limit).join(', ')}${names.length > limit ? ` and ${names.length - limit} more` : ''}`;
 }
 

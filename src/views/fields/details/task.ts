@@ -1,6 +1,6 @@
 /** Describes a task: its state and cause, placement, resources and status history. Pure. */
 
-import { formatElapsedMs } from '../../../base/text/format.js';
+import { formatElapsedMs, workloadName } from '../../../base/text/format.js';
 import type { Response_Match, Task } from '../../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import { formatAmountList } from '../amounts.js';
@@ -52,7 +52,7 @@ function fieldsOf(row: TaskRow, match: TaskFindMatch): DetailField[] {
   return detailFields([
     ['ID', id, 'headline'],
     name === id ? ['Name', name, 'headline'] : ['Name', name],
-    [owner?.table === 'jobs' ? 'Job' : 'App', owner && linkSpan(owner.table, owner.key)],
+    [owner?.table === 'jobs' ? 'Job' : 'App', owner && linkSpan(owner.table, owner.key, workloadName(owner.key))],
     ['State', task.state, 'headline'],
     ['Since', timeSpan(task.since), 'headline'],
     ['Message', !health?.endsWith(message ?? '') && message],

@@ -31,15 +31,18 @@ export function workloadPlacementFields({ constraints, role, scope }: Workload):
 /** Formats constraints with the keys of the native format, such as `where: {rack: b2}, unique: hostname`. */
 function formatConstraints(constraints: Workload['constraints']): string {
   const { others, ...keys } = printPlacement(constraints);
+  return [...formatKeys(keys), ...others.map((constraint) => constraint.join(' '))].join(', ');
+}
+
+/** Formats each key that has a value in YAML's flow style. */
+export function formatKeys(map: object): string[] {
   const flow = (value: unknown): string => {
     if (Array.isArray(value)) return `[${value.map(flow).join(', ')}]`;
-    return typeof value === 'object' && value !== null ? `{${entries(value).join(', ')}}` : String(value);
+    return typeof value === 'object' && value !== null ? `{${formatKeys(value).join(', ')}}` : String(value) || '""';
   };
-  const entries = (map: object) =>
-    Object.entries(map).flatMap(([key, value]) =>
-      value === undefined || flow(value) === '{}' ? [] : `${key}: ${flow(value)}`,
-    );
-  return [...entries(keys), ...others.map((constraint) => constraint.join(' '))].join(', ');
+  return Object.entries(map).flatMap(([key, value]) =>
+    value === undefined || flow(value) === '{}' ? [] : `${key}: ${flow(value)}`,
+  );
 }
 
 /** Returns the kill grace period, or an empty field if the agent's default applies. */

@@ -1,4 +1,6 @@
 /** Finds the app or job that a task belongs to. Pure. */
+
+import { workloadName } from '../../../base/text/format.js';
 import { appIdFromInstanceId, parseTaskId } from '../../../services/api/records/instance-id.js';
 import { jobIdFromRunId, runIdFromTaskId } from '../../../services/api/records/run-id.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
@@ -13,15 +15,15 @@ export function taskOwner({ task }: Pick<TaskRow, 'task'>): TaskRow['owner'] {
   return runId === undefined ? undefined : { table: 'jobs', key: jobIdFromRunId(runId) };
 }
 
-/** Returns `app /shop/web` or `job report`, or undefined like `taskOwner`. */
-export function taskOwnerName(row: Pick<TaskRow, 'task'>): string | undefined {
+/** Returns `app shop/web` or `job report`, or undefined like `taskOwner`. */
+export function taskOwnerName(row: Pick<TaskRow, 'task'>, keepsId: boolean): string | undefined {
   const owner = taskOwner(row);
-  return owner && `${owner.table === 'apps' ? 'app' : 'job'} ${owner.key}`;
+  return owner && `${owner.table === 'apps' ? 'app' : 'job'} ${keepsId ? owner.key : workloadName(owner.key)}`;
 }
 
-/** Returns the ID of the task's app or job, or otherwise the name of its framework. */
+/** Returns the name of the task's app or job, or otherwise the name of its framework. */
 export function ownerOrFrameworkName({ frameworkName, owner }: TaskRow): string {
-  return owner?.key ?? frameworkName;
+  return owner ? workloadName(owner.key) : frameworkName;
 }
 
 /**

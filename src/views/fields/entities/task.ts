@@ -96,7 +96,12 @@ export const TASK_FIELDS: readonly Field<TaskRow>[] = [
   }),
   field('network', 'text', ({ task }) => task.networks?.join(',')),
   field('launched', 'age', ({ task }) => task.launched_at),
-  hiddenField('owner', ownerOrFrameworkName),
+  field('owner', 'text', ({ frameworkName, owner }) => owner?.key ?? frameworkName, {
+    isHidden: true,
+    isAlternateExact: true,
+    // In scripts, a name without a slash selects only a job or framework.
+    alternateValue: (row) => (ownerOrFrameworkName(row).includes('/') ? ownerOrFrameworkName(row) : undefined),
+  }),
   // Matches what `host` matches in the web UI, for the command in its footer.
   field('display_host', 'text', ({ hostname }) => hostname || undefined, {
     isHidden: true,

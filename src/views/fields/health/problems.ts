@@ -1,6 +1,6 @@
 /** Prepares the leader's problems for display. Pure. */
 
-import { formatCountWithNoun } from '../../../base/text/format.js';
+import { formatCountWithNoun, subjectName, withJobName } from '../../../base/text/format.js';
 import { toUngroupedProblem } from '../../../services/api/messages/symptom.js';
 import type { ProblemsReport } from '../../../services/api/reports.js';
 import type { Response_Why } from '../../../wire/gen/mesoctl-api.js';
@@ -72,18 +72,30 @@ export function toProblem(problem: wire.Problem): Problem {
   };
 }
 
+/** Replaces the stored IDs of apps and jobs in a problem, a symptom or a change with their names. */
+export function withNames<T extends Pick<wire.Problem, 'advice' | 'subject' | 'symptoms' | 'title'>>(entry: T): T {
+  const { id, kind, name = subjectName(kind, id) } = entry.subject;
+  const title = entry.title.replace(`${kind} ${id}`, () => `${kind} ${subjectName(kind, id)}`);
+  const advice = withJobName(entry.advice, { kind, name: id });
+  return { ...entry, advice, subject: { id, kind, name }, symptoms: entry.symptoms?.map(withNames), title };
+}
+
 function toEntry(entry: wire.Problem | wire.Symptom): ProblemEntry {
-  const { advice, id, reason = '', severity, since, subject, title } = entry;
+  const { advice, id, reason = '', severity, since } = entry;
+  const textsOf = ({ advice, subject, title }: typeof entry) => ({
+    text: replaceControlChars(title),
+    name: replaceControlChars(subject.name ?? subject.id),
+    commands: advice?.commands?.map(replaceControlChars) ?? [],
+  });
   return {
     id,
     since,
     severity: severity === 'CRITICAL' ? 'bad' : 'waiting',
-    text: replaceControlChars(title),
-    name: replaceControlChars(subject.name ?? subject.id),
+    ...textsOf(withNames({ ...entry, symptoms: [] })),
+    piped: textsOf(entry),
     link: subjectLink(entry),
     cause: replaceControlChars(reason),
     advice: replaceControlChars(advice?.text ?? ''),
-    commands: advice?.commands?.map(replaceControlChars) ?? [],
   };
 }
 

@@ -1,14 +1,10 @@
 /** Resolves app names: the full ID, the ID without its leading slash, or a unique path suffix. */
 import { MesoError } from '../../../base/error.js';
+import { workloadName } from '../../../base/text/format.js';
 import { findNearest } from '../../../base/text/nearest.js';
 import { absoluteId } from '../../../services/api/definitions.js';
 
 const MAX_SHOWN = 5;
-
-/** Returns the display name, which commands also accept: "shop/web" for the ID "/shop/web". */
-export function appDisplayName(id: string): string {
-  return id.slice(1);
-}
 
 /** Extracts the UUID from an instance ID: "7f3a..." from "shop_web.instance-7f3a...". */
 export function instanceUuid(instanceId: string): string {
@@ -22,16 +18,16 @@ export function findApp<App extends { readonly id: string }>(apps: readonly App[
   if (exact !== undefined) return exact;
   const [first, ...others] = name.startsWith('/') ? [] : apps.filter((app) => app.id.endsWith(id));
   if (first === undefined) {
-    const names = apps.map((app) => appDisplayName(app.id));
+    const names = apps.map((app) => workloadName(app.id));
     const ends = names.map((one) => one.slice(one.lastIndexOf('/') + 1));
     const intended = findNearest(name, names) ?? names[ends.indexOf(findNearest(name, ends) ?? '')];
     const guess = intended === undefined ? '' : `. Did you mean "${intended}"?`;
-    const members = appsBelow(apps, name).map((app) => appDisplayName(app.id));
+    const members = appsBelow(apps, name).map((app) => workloadName(app.id));
     const hint = members.length === 0 ? guess : `. It is a group, with the apps ${listNames(members)}`;
     throw new MesoError('NOT_FOUND', `app "${name}" not found${hint}`, { suggestions: ['mesoctl app list'] });
   }
   if (others.length === 0) return first;
-  const found = [first, ...others].map((app) => appDisplayName(app.id));
+  const found = [first, ...others].map((app) => workloadName(app.id));
   throw new MesoError('AMBIGUOUS', `${found.length} apps end in "${name}": ${listNames(found)}`, {
     details: { apps: found },
     suggestions: ['the full app ID'],

@@ -1,6 +1,6 @@
 /** Describes the persistent volumes of an app: their sizes, where they are, and what keeps them from being used. */
 
-import { formatMegabytes } from '../../../base/text/format.js';
+import { formatMegabytes, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { type AppSpec, persistentVolumesOf } from '../../../services/api/definitions.js';
 import {
@@ -11,7 +11,7 @@ import {
 import { dataHoldOf } from '../../../services/api/records/reservations.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { type DetailSection, linkSpan, tableSection } from '../details/details.js';
-import { appDisplayName, instanceUuid } from './app-name.js';
+import { instanceUuid } from './app-name.js';
 
 type Reservation = NonNullable<AppReport['reservations']>[number];
 
@@ -34,7 +34,7 @@ export function volumeState({ isSpare, state }: Reservation): string {
 /** Returns a warning for each persistent volume that `after` lacks. Only a rollback can remove one. */
 export function unmountedVolumeWarnings(before: AppSpec, after: AppSpec): readonly string[] {
   const remaining = new Set(persistentVolumesOf(after).map(({ containerPath }) => containerPath));
-  const list = sh`mesoctl volume list ${appDisplayName(after.id)}`;
+  const list = sh`mesoctl volume list ${workloadName(after.id)}`;
   return persistentVolumesOf(before)
     .filter(({ containerPath }) => !remaining.has(containerPath))
     .map(

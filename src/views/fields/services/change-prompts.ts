@@ -1,6 +1,6 @@
 /** Confirmation prompts and success messages for project, app and job changes, shared by the web UI and `top`. Pure. */
 
-import { formatCount, formatCountWithNoun } from '../../../base/text/format.js';
+import { formatCount, formatCountWithNoun, workloadName } from '../../../base/text/format.js';
 import type { AppChange, AppRow, AppVersion, JobChange, ProjectChange, RolloutControlAction } from './service-rows.js';
 
 /** Maximum instance count that a user can enter when scaling an app. */
@@ -9,7 +9,7 @@ export const MAX_APP_INSTANCES = 100_000;
 export interface ChangePrompt {
   /** Label of the button or menu item. */
   readonly name: string;
-  /** Title of the confirmation prompt, without the cluster name: `Restart /shop/web`. */
+  /** Title of the confirmation prompt, without the cluster name: `Restart shop/web`. */
   readonly summary: string;
   /** The effect of the change, in one or two sentences. */
   readonly description: string;
@@ -43,33 +43,33 @@ export function appChangePrompt(
       const suspended = change.instances === 0 ? ' This suspends the app.' : '';
       return {
         name: 'Scale',
-        summary: `Scale ${key}`,
+        summary: `Scale ${workloadName(key)}`,
         description: `From ${instances} to ${formatCount(change.instances)}.${suspended}`,
       };
     }
     case 'restart':
       return {
         name: 'Restart',
-        summary: `Restart ${key}`,
+        summary: `Restart ${workloadName(key)}`,
         description: `Replaces ${instances} in a rolling restart.`,
       };
     case 'rollback':
       return {
         name: 'Roll back',
-        summary: `Roll back ${key}`,
+        summary: `Roll back ${workloadName(key)}`,
         description: `Deploys ${target ? `v${target.number}` : `version ${change.version}`}, a few instances at a time.`,
       };
     case 'delete': {
       const data = hasData === true ? ' All data in its persistent volumes is deleted.' : '';
       return {
         name: 'Delete',
-        summary: `Delete ${key}`,
+        summary: `Delete ${workloadName(key)}`,
         description: `Stops ${instances} and deletes the version history.${data}`,
       };
     }
     default: {
       const { description, name } = STEPS[change.action];
-      return { name, summary: `${name} the rollout of ${key}`, description };
+      return { name, summary: `${name} the rollout of ${workloadName(key)}`, description };
     }
   }
 }
@@ -77,15 +77,15 @@ export function appChangePrompt(
 export function appChangeAcceptedText(app: string, change: AppChange): string {
   switch (change.action) {
     case 'scale':
-      return `scaling ${app} to ${change.instances}`;
+      return `scaling ${workloadName(app)} to ${change.instances}`;
     case 'restart':
-      return `restarting ${app}`;
+      return `restarting ${workloadName(app)}`;
     case 'rollback':
-      return `rolling back ${app}`;
+      return `rolling back ${workloadName(app)}`;
     case 'delete':
-      return `deleting ${app}`;
+      return `deleting ${workloadName(app)}`;
     default:
-      return `the rollout of ${app} ${STEPS[change.action].done}`;
+      return `the rollout of ${workloadName(app)} ${STEPS[change.action].done}`;
   }
 }
 
@@ -94,44 +94,44 @@ export function jobChangePrompt(job: string, change: JobChange): ChangePrompt & 
     case 'run':
       return {
         name: 'Run now',
-        summary: `Run ${job}`,
+        summary: `Run ${workloadName(job)}`,
         description: 'Starts one run in addition to any scheduled runs.',
-        outcome: `started a run of ${job}`,
+        outcome: `started a run of ${workloadName(job)}`,
       };
     case 'stop':
       return {
         name: 'Stop',
-        summary: `Stop this run of ${job}`,
+        summary: `Stop this run of ${workloadName(job)}`,
         description: `Stops ${change.run} without retrying it.`,
-        outcome: `stopping a run of ${job}`,
+        outcome: `stopping a run of ${workloadName(job)}`,
       };
     case 'retry':
       return {
         name: 'Retry',
-        summary: `Retry this run of ${job}`,
+        summary: `Retry this run of ${workloadName(job)}`,
         description: `Starts a new run from the current job definition, with the command and environment variables of ${change.run}.`,
-        outcome: `retrying a run of ${job}`,
+        outcome: `retrying a run of ${workloadName(job)}`,
       };
     case 'suspend':
       return {
         name: 'Suspend',
-        summary: `Suspend ${job}`,
+        summary: `Suspend ${workloadName(job)}`,
         description: 'Disables the schedule until the job is resumed. Active runs continue.',
-        outcome: `suspended ${job}`,
+        outcome: `suspended ${workloadName(job)}`,
       };
     case 'resume':
       return {
         name: 'Resume',
-        summary: `Resume ${job}`,
+        summary: `Resume ${workloadName(job)}`,
         description: 'Enables the schedule. Runs that were due while the job was suspended are skipped.',
-        outcome: `resumed ${job}`,
+        outcome: `resumed ${workloadName(job)}`,
       };
     case 'delete':
       return {
         name: 'Delete',
-        summary: `Delete ${job}`,
+        summary: `Delete ${workloadName(job)}`,
         description: 'Stops active runs and deletes the run history.',
-        outcome: `deleted ${job}`,
+        outcome: `deleted ${workloadName(job)}`,
       };
   }
 }

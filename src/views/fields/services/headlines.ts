@@ -1,5 +1,5 @@
 /** Headlines and summary texts for apps and jobs, shared by the web UI and `top`. Pure. */
-import { formatCount, formatCountWithNoun } from '../../../base/text/format.js';
+import { formatCount, formatCountWithNoun, workloadName } from '../../../base/text/format.js';
 import type { Severity } from '../rows.js';
 import type { AppRow, JobRow } from './service-rows.js';
 
@@ -48,8 +48,8 @@ export function appStatusLabel({ state, verdict }: Pick<AppRow, 'state' | 'verdi
 }
 
 export function appHeadline(row: AppRow): Headline {
-  const { key, note, severity } = row;
-  return { title: `${key} is ${appStatusLabel(row)}`, severity, lead: `${readyInstancesText(row)}. ${note}` };
+  const title = `${workloadName(row.key)} is ${appStatusLabel(row)}`;
+  return { title, severity: row.severity, lead: `${readyInstancesText(row)}. ${row.note}` };
 }
 
 export function readyInstancesText({ ready, verdict, wanted }: AppRow): string {
@@ -65,7 +65,7 @@ export function shortInstanceId(key: string): string {
 }
 
 export function jobStatusTitle({ key, last }: JobRow): string {
-  return last === null ? `${key} has not run yet` : `${key}: last run ${last.state}`;
+  return last === null ? `${workloadName(key)} has not run yet` : `${workloadName(key)}: last run ${last.state}`;
 }
 
 /** Describes a job that has no scheduled next run and only runs on demand. */

@@ -1,20 +1,19 @@
 /** Selects and formats the containers of a pod. */
 
 import { MesoError } from '../../../base/error.js';
-import { formatMegabytes, formatScalar } from '../../../base/text/format.js';
+import { formatMegabytes, formatScalar, shortImageName, workloadName } from '../../../base/text/format.js';
 import type { PodSpec } from '../../../services/api/definitions.js';
 import { formatContainerTaskId } from '../../../services/api/records/instance-id.js';
 import { findContainerStatus, liveContainerNames } from '../../../services/api/records/instances.js';
 import type { AppReport, InstanceReport } from '../../../services/api/reports.js';
 import { type DetailSection, tableSection } from '../details/details.js';
-import { appDisplayName } from './app-name.js';
 
 /** Throws NOT_FOUND if the app has no container called `wanted`. */
 export function refuseUnknownContainer({ id, spec }: Pick<AppReport, 'id' | 'spec'>, wanted: string | undefined): void {
   const names = spec.pod?.containers.map(({ name }) => name);
   if (wanted === undefined || names?.includes(wanted) === true) return;
   const has = names === undefined ? 'it is not a pod' : `its containers are ${names.join(', ')}`;
-  throw new MesoError('NOT_FOUND', `${appDisplayName(id)} has no container "${wanted}": ${has}`);
+  throw new MesoError('NOT_FOUND', `${workloadName(id)} has no container "${wanted}": ${has}`);
 }
 
 /** Returns an instance's task ID. For a pod, `container` selects the task and defaults to the first live container. */
@@ -51,7 +50,8 @@ export function podContainerSection({ containers }: PodSpec, instances: readonly
       counts.set(word, (counts.get(word) ?? 0) + 1);
     }
     const states = Array.from(counts, ([word, count]) => `${count} ${word}`).join(', ');
-    const runs = [image?.id, exec?.command.shell ?? exec?.command.argv?.join(' ')].filter(Boolean).join(': ');
+    const command = exec?.command.shell ?? exec?.command.argv?.join(' ');
+    const runs = [image && shortImageName(image.id), command].filter(Boolean).join(': ');
     return [name, states, formatScalar(resources.cpus), formatMegabytes(resources.mem), runs.replaceAll(/\s+/g, ' ')];
   });
   return tableSection(

@@ -1,5 +1,6 @@
 /** Builds the table rows of projects and releases, and describes the actions of a release. Pure. */
 
+import { withJobName } from '../../../base/text/format.js';
 import type { ProjectSummary, ReleaseResource } from '../../../services/api/projects.js';
 import { isReleaseActive } from '../../../services/api/records/projects.js';
 import type { Verdict } from '../../../services/api/verdict.js';
@@ -65,7 +66,8 @@ function stateOf({ release, services, verdict }: ProjectSummary): ListedProject[
 
 /** Returns the verdict to explain: the release's if the release failed or the project is ok, else the project's. */
 export function causeOf({ release, verdict }: ProjectSummary): Verdict {
-  return verdict.state === 'ok' || release.state === 'failed' ? release.verdict : verdict;
+  const cause = verdict.state === 'ok' || release.state === 'failed' ? release.verdict : verdict;
+  return withJobName(cause, cause.subject);
 }
 
 function changesOf({ release, rollback_to, services, stopped }: ProjectSummary): readonly ProjectChange[] {

@@ -1,5 +1,6 @@
 /** Assembles the contents of the page of an app or job. Without a framework ID, rows have no task keys. Pure. */
 
+import { withJobName } from '../../../base/text/format.js';
 import type { RunMember } from '../../../services/api/records/jobs.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
 import { appDetails } from '../details/app.js';
@@ -36,7 +37,7 @@ export function jobDetail(
   const [first] = report.runs;
   const counts = first?.members;
   return {
-    explanation,
+    explanation: withJobName(explanation, { kind: 'job', name: report.spec.id }),
     row: jobRow(report, frameworkId),
     details: jobDetails(report),
     definition: formatDefinition(report.spec).split('\n').slice(0, -1),

@@ -4,7 +4,7 @@
  * keys, order and values.
  */
 import { shallowMerge } from '../../../base/merged.js';
-import { formatAge, formatCount, formatElapsedMs } from '../../../base/text/format.js';
+import { formatAge, formatCount, formatElapsedMs, subjectName, workloadName } from '../../../base/text/format.js';
 import { APP_STATE_SORT_RANKS, rankOfApp } from '../../../services/api/app-order.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
 import { replaceControlChars } from '../../text/width.js';
@@ -17,10 +17,10 @@ import {
   field,
   problemsFirstSortField,
   severityField,
+  textColumn,
 } from '../field.js';
 import type { Severity } from '../rows.js';
 import { oldestVersionUnixSeconds } from './app.js';
-import { appDisplayName } from './app-name.js';
 import { appRollout, appRow, jobRow } from './app-rows.js';
 import { shortInstanceId } from './headlines.js';
 import { earlierSuccessCount } from './job.js';
@@ -171,8 +171,9 @@ export const APP_FIELDS: readonly Field<ListedApp>[] = [
     width: 12,
     maxWidth: 48,
     isFlexible: true,
+    alternateValue: ({ key }) => subjectName('app', key),
     text: ({ group, key, project }, { asTree }) =>
-      replaceControlChars(project ? `project ${key}` : `${group && asTree ? '  ' : ''}${key}`),
+      replaceControlChars(project ? `project ${key}` : `${group && asTree ? '  ' : ''}${workloadName(key)}`),
   }),
   stateColumn(({ state }) => state, {
     enumValues: [...Object.keys(APP_STATE_SORT_RANKS), 'down', 'stopped'].map((state) => state.toUpperCase()),
@@ -227,7 +228,7 @@ function usedColumns<R extends Pick<AppRow, 'used'>>(): readonly Column<R>[] {
 }
 
 export const APP_COLUMNS: readonly Column<ListedApp>[] = [
-  listColumn('app', 'text', 1, ({ key }) => appDisplayName(key), NAME),
+  listColumn('app', 'text', 1, ({ key }) => workloadName(key), NAME),
   listColumn('state', 'text', 1, ({ state }) => state, { isState: true }),
   listColumn('ready', 'number', 1, ({ ready, wanted }) => `${ready}/${wanted}`),
   listColumn('cpus', 'number', 4, ({ cpus, wanted }) => cpus * wanted, { heading: 'CPU' }),
@@ -259,7 +260,7 @@ export const RELEASE_COLUMNS: readonly Column<ReleaseRow>[] = [
 ];
 
 export const JOB_COLUMNS: readonly Column<ListedJob>[] = [
-  listColumn('job', 'text', 1, ({ key }) => key, NAME),
+  textColumn('job', 1, ({ key }, { isTerminal }) => (isTerminal ? workloadName(key) : key), NAME),
   listColumn('last', 'text', 1, ({ last }) => last?.state, { heading: 'LAST RUN', isState: true }),
   listColumn('ended', 'age', 3, ({ last }) => last?.at, { heading: 'AGE' }),
   listColumn('next', 'left', 2, ({ nextAt }) => nextAt ?? undefined, { heading: 'NEXT IN', text: nextRunText }),
@@ -286,7 +287,7 @@ const QUEUE_PLAN_COLUMNS = [
 
 export const QUEUE_COLUMNS: readonly Column<QueueRow>[] = [
   listColumn('pos', 'number', 1, ({ position }) => position?.toString()),
-  listColumn('run', 'text', 1, ({ name }) => name, { isState: true }),
+  textColumn('run', 1, ({ name }, { isTerminal }) => (isTerminal ? workloadName(name) : name), { isState: true }),
   listColumn('role', 'text', 2, ({ role }) => role),
   listColumn('by', 'text', 4, ({ account }) => account),
   listColumn('priority', 'number', 5, ({ priority }) => String(priority)),
@@ -302,7 +303,8 @@ function nextRunText({ nextAt }: Pick<JobRow, 'nextAt'>, { now }: CellFormatCont
 
 export const JOB_FIELDS: readonly Field<ListedJob>[] = [
   field('problem', 'problem', ({ severity }) => Number(severity !== 'bad')),
-  column('job', 'text', ({ key }) => key, {
+  column('job', 'text', ({ key }) => workloadName(key), {
+    alternateValue: ({ key }) => key,
     aliases: ['id', 'name'],
     priority: 1,
     width: 12,
@@ -367,7 +369,8 @@ export const RUN_FIELDS: readonly Field<ListedRun>[] = [
 export const QUEUE_FIELDS: readonly Field<QueueRow>[] = [
   field('problem', 'problem', ({ index, severity }) => (severity === 'bad' ? -1 : index)),
   column('pos', 'number', ({ position }) => position ?? undefined, { priority: 2, width: 3 }),
-  column('run', 'text', ({ name }) => name, {
+  column('run', 'text', ({ name }) => workloadName(name), {
+    alternateValue: ({ name }) => name,
     aliases: ['id', 'job', 'name'],
     priority: 1,
     width: 12,

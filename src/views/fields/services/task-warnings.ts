@@ -1,6 +1,6 @@
 /** Warns of lost data and missing instances that a successful deployment hides, and of a hidden cause of failures. Pure. */
 
-import { formatCountWithNoun } from '../../../base/text/format.js';
+import { formatCountWithNoun, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import {
   DOCKER_STOP_GRACE_SECONDS,
@@ -13,7 +13,6 @@ import { formatFullAgents } from '../../../services/api/messages/offer-rejection
 import { HOST_PATH_REMEDY } from '../../../services/api/messages/symptom.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { replaceControlChars } from '../../text/width.js';
-import { appDisplayName } from './app-name.js';
 
 interface TaskWarning {
   readonly code:
@@ -107,7 +106,7 @@ function forcedKillWarning(
     code: 'killed-after-grace',
     message: `${formatCountWithNoun(graces.length, 'task')} ${graces.length === 1 ? 'was' : 'were'} ${forcedKillText(seconds)}.`,
     remedy: `Raise ${isPod ? '"grace" of that container' : '--grace ("grace" in a file)'}, or check that the program handles its stop signal.`,
-    commands: isPod ? [] : [sh`mesoctl app set ${appDisplayName(id)} --grace ${`${longer}s`}`],
+    commands: isPod ? [] : [sh`mesoctl app set ${workloadName(id)} --grace ${`${longer}s`}`],
   };
 }
 

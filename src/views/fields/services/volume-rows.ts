@@ -1,12 +1,11 @@
 /** Persistent volumes as table rows and JSON records (docs/schemas/volume-list.json). Pure. */
 
-import { formatAgeSince, formatMegabytes } from '../../../base/text/format.js';
+import { formatAgeSince, formatMegabytes, workloadName } from '../../../base/text/format.js';
 import { sharedVolumeIn } from '../../../services/api/records/reservations.js';
 import type { VolumeReport } from '../../../services/api/reports.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { type Column, textColumn } from '../field.js';
 import type { Severity } from '../rows.js';
-import { appDisplayName } from './app-name.js';
 import { shortInstanceId } from './app-volumes.js';
 
 /** The framework that the labels of a reservation name. The masters forget the name of a removed one after some time. */
@@ -34,7 +33,7 @@ export interface VolumeRow extends Omit<VolumeReport, 'appId' | 'instanceId' | '
 const PROBLEM_STATES: readonly VolumeRow['state'][] = ['orphaned', 'lost', 'failed'];
 
 export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
-  textColumn('app', 1, ({ appId, mount }) => (appId === undefined ? '-' : appDisplayName(mount?.appId ?? appId))),
+  textColumn('app', 1, ({ appId, mount }) => (appId === undefined ? '-' : workloadName(mount?.appId ?? appId))),
   textColumn('instance', 1, ({ id, instanceId }) => (instanceId === undefined ? id : shortInstanceId({ instanceId }))),
   textColumn('host', 2, ({ host }) => host),
   textColumn('path', 3, ({ mount, path }) => (mount?.path ?? path) || '-'),
@@ -75,7 +74,7 @@ export function sortVolumes(rows: readonly VolumeRow[]): readonly VolumeRow[] {
 export function instanceReference({ appId, id, instanceId }: Pick<VolumeRow, 'appId' | 'id' | 'instanceId'>): string {
   return appId === undefined || instanceId === undefined
     ? id
-    : `${appDisplayName(appId)}/${shortInstanceId({ instanceId })}`;
+    : `${workloadName(appId)}/${shortInstanceId({ instanceId })}`;
 }
 
 export function volumeToJson({

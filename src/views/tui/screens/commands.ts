@@ -1,6 +1,6 @@
 /** Builds the CLI commands that are equivalent to a screen, so that users can copy and learn them. Pure. */
 
-import { shortId } from '../../../base/text/format.js';
+import { shortId, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { TableName, ViewLink } from '../../fields/rows.js';
 
@@ -40,9 +40,9 @@ export function formatShowCommand(table: ViewLink['table'], key: string): string
     case 'projects':
       return sh`mesoctl project show ${key}`;
     case 'apps':
-      return key === '' ? 'mesoctl app list' : sh`mesoctl app show ${key.slice(1)}`;
+      return key === '' ? 'mesoctl app list' : sh`mesoctl app show ${workloadName(key)}`;
     case 'jobs':
-      return key === '' ? 'mesoctl job list' : sh`mesoctl job show ${key}`;
+      return key === '' ? 'mesoctl job list' : sh`mesoctl job show ${workloadName(key)}`;
   }
 }
 

@@ -1,8 +1,10 @@
 /** The detail screen of a task: its state and log, resource usage, status updates and events. */
+
+import { workloadName } from '../../../base/text/format.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import { taskUsageSection } from '../../fields/details/resources.js';
 import { taskDetails } from '../../fields/details/task.js';
-import { isServicesTaskId, taskOwner } from '../../fields/entities/task-owner.js';
+import { isServicesTaskId, ownerOrFrameworkName, taskOwner } from '../../fields/entities/task-owner.js';
 import { detailItems, FieldSummary, Headline, sectionItems } from '../components/details.js';
 import { Fill, Stack, useBorder, WIDE_MIN_COLUMNS } from '../components/layout.js';
 import { DetailScreen, usePage } from '../components/screen.js';
@@ -27,7 +29,7 @@ export function TaskScreen({ taskKey }: { readonly taskKey: string }) {
   const border = useBorder('left');
   const { row, isGone, found, refresh, screen: base } = useEntity('tasks', taskKey);
   const log = useLog(taskKey);
-  const path = [row?.owner?.key ?? row?.frameworkName ?? 'tasks', taskIdFromRowKey(taskKey)];
+  const path = [row ? ownerOrFrameworkName(row) : 'tasks', taskIdFromRowKey(taskKey)];
   const logPage = (screen: PageProps) => (
     <DetailScreen
       {...log.addTo(screen)}
@@ -49,7 +51,7 @@ export function TaskScreen({ taskKey }: { readonly taskKey: string }) {
   const mayChange = !isGone && !isTerminal(row.task.state) && top.changesDisabledReason() === undefined;
   const screen: PageProps = {
     ...base,
-    path: owner === undefined ? path : path.with(0, owner.key),
+    path: owner === undefined ? path : path.with(0, workloadName(owner.key)),
     pages: PAGES,
     keys: {
       l: () => ({ kind: 'page', page: 'Log' }),

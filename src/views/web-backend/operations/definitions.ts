@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { assertPresent } from '../../../base/assert.js';
 import { MesoError, type MesoErrorCode } from '../../../base/error.js';
+import { workloadName } from '../../../base/text/format.js';
 import { diffLines } from '../../../base/text/line-diff.js';
 import { stringify } from '../../../base/text/yaml.js';
 import { exceedsYamlTokens, type ParsedYamlDocument, parseYamlDocuments } from '../../../base/text/yaml-text.js';
@@ -31,7 +32,7 @@ export async function fetchDefinition(
   { id, kind }: { readonly kind: DefinitionKind; readonly id: string },
 ): Promise<StoredDefinition> {
   const found = await readStored(requireServices(await findScheduler(context)).native, kind, id);
-  if (found === undefined) throw new MesoError('NOT_FOUND', `no ${kind} ${id}`);
+  if (found === undefined) throw new MesoError('NOT_FOUND', `no ${kind} ${workloadName(id)}`);
   return found.stored;
 }
 
@@ -47,12 +48,12 @@ export async function deployDefinition(context: BrowserClientContext, request: D
     throw errorAtName(
       definition,
       'REFUSED',
-      `${kind} ${id} already exists. Choose another name, or edit that ${kind}.`,
+      `${kind} ${workloadName(id)} already exists. Choose another name, or edit that ${kind}.`,
     );
   if (base !== undefined && current === undefined)
     throw new MesoError(
       'NOT_FOUND',
-      `The ${kind} ${id} has been deleted. To create it again, copy this text into a new ${kind}.`,
+      `The ${kind} ${workloadName(id)} has been deleted. To create it again, copy this text into a new ${kind}.`,
     );
   const { changes, isLocked, warnings } = await plan(native, source);
   const planned = assertPresent(changes[0], 'the plan of one definition has one change');
@@ -150,7 +151,7 @@ function requireOneDefinition(
     throw errorAtName(
       first,
       'BAD_INPUT',
-      `the name must remain ${base.id.replace(/^\//, '')}. For a copy, create a new ${kind}.`,
+      `the name must remain ${workloadName(base.id)}. For a copy, create a new ${kind}.`,
     );
   return first;
 }

@@ -2,7 +2,7 @@
 
 import { formatAge } from '../../../base/text/format.js';
 import type { History } from '../../../wire/gen/mesoctl-history.js';
-import { subjectLink, toProblem } from '../../fields/health/problems.js';
+import { subjectLink, toProblem, withNames } from '../../fields/health/problems.js';
 import { replaceControlChars } from '../../text/width.js';
 import type { TimelineResponse, TimelineRow } from '../../web/operations-protocol.js';
 import type { BrowserClientContext } from '../subscriptions/subscription.js';
@@ -64,7 +64,7 @@ function toRows({ changes = [], gaps = [], problems = [] }: History, until: numb
         kind: change.kind,
         link: subjectLink(change),
         severity: 'normal',
-        text: replaceControlChars(change.title),
+        text: replaceControlChars(withNames(change).title),
         note: change.author === undefined ? '' : `by ${replaceControlChars(change.author)}`,
       }),
     ),

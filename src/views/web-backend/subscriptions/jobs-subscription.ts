@@ -1,5 +1,6 @@
 /** Subscriptions for the job list and for one job with its runs. */
 
+import { jobIdOfName } from '../../../services/api/definitions.js';
 import { ServiceDetailLoader } from '../../control/service-loader.js';
 import { jobRow, queueRow } from '../../fields/services/app-rows.js';
 import { compareJobs } from '../../fields/services/job.js';
@@ -43,7 +44,7 @@ export function subscribeToJob(
   const framework = new FrameworkIdCache();
   const loader = new ServiceDetailLoader(context);
   return createServicesSubscription<JobPayload>(context, NO_JOB, async ({ before, services, signal }) => {
-    const report = await services.job(id, signal);
+    const report = await services.job(jobIdOfName(id), signal);
     if (report === undefined) return NO_JOB;
     const members = await loader.members.load(services, report.runs[0], signal);
     const detail = jobDetail(report, await framework.of(services, signal), await loader.job(report, signal), members);

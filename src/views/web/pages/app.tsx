@@ -35,7 +35,7 @@ export default function App({ params: { app: name = '' } }: PageProps) {
   const command = shellCommand(['mesoctl', 'app', 'show', name]);
   if (payload?.row == null) {
     if (payload === undefined || payload.services === 'none' || payload.error !== '')
-      return <ServicesPlaceholder payload={payload} title={`/${name}`} command={command} />;
+      return <ServicesPlaceholder payload={payload} title={name} command={command} />;
     return <NoApp name={name} />;
   }
   return (
@@ -53,7 +53,7 @@ function NoApp({ name }: { readonly name: string }) {
   return (
     <Page title="App not found" command="mesoctl app list" crumbs={<Link to="/apps">Apps</Link>}>
       <EmptyState title="Unknown app ID">
-        <code>/{name}</code> does not exist, or you lack permission to view it.
+        <code>{name}</code> does not exist, or you lack permission to view it.
       </EmptyState>
     </Page>
   );

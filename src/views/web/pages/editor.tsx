@@ -1,6 +1,7 @@
 /** The page that creates or edits an app or job as YAML. A change can be applied only after its plan has been shown. */
 
 import { type ReactNode, useEffect, useRef, useState } from 'react';
+import { workloadName } from '../../../base/text/format.js';
 import { diffLines } from '../../../base/text/line-diff.js';
 import { splitPosition } from '../../../base/text/source-position.js';
 import { ConfirmButton } from '../components/confirm-button.js';
@@ -69,14 +70,14 @@ function Editor({ kind, id }: EditorProps) {
       {id !== undefined && (
         <>
           {' '}
-          / <Link to={servicePath(kind, id)}>{id.replace(/^\//, '')}</Link>
+          / <Link to={servicePath(kind, id)}>{workloadName(id)}</Link>
         </>
       )}
     </>
   );
   return (
     <Page
-      title={id === undefined ? `New ${kind}` : `Edit ${id}`}
+      title={id === undefined ? `New ${kind}` : `Edit ${workloadName(id)}`}
       crumbs={crumbs}
       command="mesoctl app deploy FILE --dry-run"
     >
@@ -247,7 +248,7 @@ function Conflict({ before, current, onContinue }: ConflictProps) {
     <>
       <p className="editor-message">
         <SeverityGlyph severity="waiting" />
-        <b>{current.id} was changed while you were editing it. Your text was not applied.</b>
+        <b>{workloadName(current.id)} was changed while you were editing it. Your text was not applied.</b>
       </p>
       <DiffView label="Concurrent changes" lines={diffLines(before, current.text)} />
       <p>Your text would undo these changes. Copy those that you want to keep into it, or discard your draft.</p>

@@ -1,6 +1,6 @@
 /** Job detail page: runs with log links, the next scheduled time, and actions. */
 
-import { formatElapsedMs } from '../../../base/text/format.js';
+import { formatElapsedMs, workloadName } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import { jobStatusTitle, onDemandJobText } from '../../fields/services/headlines.js';
 import type { JobRow, RunRow } from '../../fields/services/service-rows.js';
@@ -26,14 +26,14 @@ import { DefinitionPanel, ExplanationBox } from './apps/service-panels.js';
 export default function Job({ params: { job: id = '' } }: PageProps) {
   const payload = useSubscription({ part: 'job', job: id });
   const cluster = useSubscription({ part: 'cluster' });
-  const command = shellCommand(['mesoctl', 'job', 'show', id]);
+  const command = shellCommand(['mesoctl', 'job', 'show', workloadName(id)]);
   if (payload?.row == null) {
     if (payload === undefined || payload.services === 'none' || payload.error !== '')
-      return <ServicesPlaceholder payload={payload} title={id} command={command} />;
+      return <ServicesPlaceholder payload={payload} title={workloadName(id)} command={command} />;
     return (
       <Page title="Job not found" command="mesoctl job list" crumbs={<Link to="/jobs">Jobs</Link>}>
         <EmptyState title="Unknown job ID">
-          <code>{id}</code> does not exist, or you lack permission to view it.
+          <code>{workloadName(id)}</code> does not exist, or you lack permission to view it.
         </EmptyState>
       </Page>
     );

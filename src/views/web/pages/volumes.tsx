@@ -1,5 +1,6 @@
 /** List page for persistent volumes, on which those that no task uses can be deleted. */
 import { useState } from 'react';
+import { workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { FormattedSize } from '../components/amount.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
@@ -36,7 +37,8 @@ const COLUMNS: readonly GridColumn<VolumeListRow>[] = [
     heading: 'App',
     cardSlot: 'hidden',
     style: 'name',
-    cell: ({ appId, state }) => (appId === undefined || state === 'orphaned' ? appId : <AppLink id={appId} />),
+    cell: ({ appId, state }) =>
+      appId === undefined || state === 'orphaned' ? appId && workloadName(appId) : <AppLink id={appId} />,
   },
   {
     heading: 'Agent',

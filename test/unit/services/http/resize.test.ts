@@ -43,7 +43,7 @@ it.each(['/v2/apps/shop/db', '/v2/groups/shop'])(
     expect(reservations[0].volumes.map(({ size }: { size: number }) => size).sort()).toEqual([200, 50]);
     expect(serviceProblemList(await get('/mesoctl/v1/problems')).first).toMatchObject([
       {
-        text: expect.stringMatching(/^volume \/shop\/db\/\d+:log on a1 is orphaned$/),
+        text: expect.stringMatching(/^volume shop\/db\/\d+:log on a1 is orphaned$/),
         link: { table: 'volumes' },
         cause: 'the definition of /shop/db no longer names log',
         commands: ['mesoctl volume list --orphaned'],

@@ -7,12 +7,12 @@ import { taskRow } from '../../../../src/views/fields/entities/task-detail.js';
 import type { Framework, Task } from '../../../../src/wire/gen/mesoctl-api.js';
 
 it.each([
-  ['shop_web.instance-9f._app.2', {}, { table: 'apps', key: '/shop/web' }],
-  ['pod.instance-9f.sidecar.1', {}, { table: 'apps', key: '/pod' }],
-  ['db.backup.20260102T030400Z-ab12cd.1', {}, { table: 'jobs', key: 'db.backup' }],
-  ['web.11d0', {}, undefined],
-  ['web.instance-9f._app.2', { framework_id: { value: 'm1-0000' } }, undefined],
-])('links the task %s of the framework %j to %j', (id, overrides, link) => {
+  ['shop_web.instance-9f._app.2', {}, { table: 'apps', key: '/shop/web' }, 'shop/web'],
+  ['pod.instance-9f.sidecar.1', {}, { table: 'apps', key: '/pod' }, 'pod'],
+  ['db.backup.20260102T030400Z-ab12cd.1', {}, { table: 'jobs', key: 'db.backup' }, 'db/backup'],
+  ['web.11d0', {}, undefined, undefined],
+  ['web.instance-9f._app.2', { framework_id: { value: 'm1-0000' } }, undefined, undefined],
+])('links the task %s of the framework %j to %j', (id, overrides, link, text) => {
   const framework: Framework = {
     framework_id: { value: 'services-0123456789ab' },
     name: 'marathon',
@@ -21,9 +21,7 @@ it.each([
   };
   const task: Task = { framework_id: framework.framework_id, task_id: { value: id }, state: 'TASK_RUNNING' };
   const { fields } = taskDetails(taskRow({ task, framework }, 0), { framework });
-  expect(fields.find(({ label }) => label === 'App' || label === 'Job')?.value).toEqual(
-    link && { text: link.key, link },
-  );
+  expect(fields.find(({ label }) => label === 'App' || label === 'Job')?.value).toEqual(link && { text, link });
 });
 
 it('flags usage at a limit, but not CPU usage above an allocation', () => {

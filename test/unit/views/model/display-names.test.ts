@@ -75,8 +75,8 @@ it.each([
 });
 
 it.each([
-  [`${INSTANCE}._app.1`, 'shop_web.instance-7f3a11d0', '/shop/web'],
-  [`${INSTANCE}.proxy.3`, 'shop_web.instance-7f3a11d0 proxy #3', '/shop/web'],
+  [`${INSTANCE}._app.1`, 'shop_web.instance-7f3a11d0', 'shop/web'],
+  [`${INSTANCE}.proxy.3`, 'shop_web.instance-7f3a11d0 proxy #3', 'shop/web'],
   ['backup.20260102T030400Z.1', 'backup.20260102T030400Z.1', 'backup'],
   ['other.11d0', 'other.11d0', 'marathon'],
 ])('lists the task %s as %s of %s', (id, task, owner) => {
@@ -85,6 +85,7 @@ it.each([
 
 it.each([
   [`host==oak host==10.0.0.1 owner==/shop/web framework==marathon task=${INSTANCE}`, true],
+  ['owner==shop/web', true],
   ['built_in==true', true],
   ['host!=oak', false],
   ['!host:oak', false],

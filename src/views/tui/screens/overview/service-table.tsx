@@ -1,6 +1,6 @@
 /** The projects, apps, deployments, jobs and routes at the top of the overview. */
 import { Box } from 'ink';
-import { formatAge, formatCount } from '../../../../base/text/format.js';
+import { formatAge, formatCount, subjectName } from '../../../../base/text/format.js';
 import type { Severity, ViewLink } from '../../../fields/rows.js';
 import { appStatusLabel } from '../../../fields/services/headlines.js';
 import type { JobRow, ServicesOverview } from '../../../fields/services/service-rows.js';
@@ -16,6 +16,7 @@ const MIN_ITEMS = 4;
 
 interface ServiceItem extends ViewLink {
   readonly id: string;
+  readonly name: string;
   readonly kind: 'project' | 'app' | 'deploy' | 'job' | 'route';
   readonly severity: Severity;
   readonly state: string;
@@ -37,6 +38,7 @@ export function serviceItems({ services, now }: Overview, terminalRows: number):
     table: kind === 'job' || kind === 'project' ? `${kind}s` : 'apps',
     kind,
     key,
+    name: subjectName(kind, key),
     state,
     note,
     severity,
@@ -80,7 +82,7 @@ interface ServiceTableProps {
 export function ServiceTable({ services, items, selectedId }: ServiceTableProps) {
   const { apps, deployments, jobs, projects, routes } = services;
   const { columns } = useTop();
-  const widthOf = (field: 'kind' | 'key' | 'state') =>
+  const widthOf = (field: 'kind' | 'name' | 'state') =>
     Math.min(
       Math.floor(columns * (field === 'state' ? 0.4 : 1 / 3)),
       Math.max(...items.map((item) => displayWidth(item[field]))),
@@ -96,13 +98,13 @@ export function ServiceTable({ services, items, selectedId }: ServiceTableProps)
           {routes.total > 0 && <Label>ROUTES {formatCount(routes.total)}</Label>}
         </FitRow>
       </Box>
-      {items.map(({ id, kind, key, severity, state, note }) => (
+      {items.map(({ id, kind, name, severity, state, note }) => (
         <SelectableRow key={id} isSelected={id === selectedId} severity={severity}>
           <Cell width={widthOf('kind')} tone="secondary">
             {kind}
           </Cell>
-          <Cell width={widthOf('key')} wrap="truncate-middle">
-            {key}
+          <Cell width={widthOf('name')} wrap="truncate-middle">
+            {name}
           </Cell>
           <Cell width={widthOf('state')} tone={severity}>
             {state}

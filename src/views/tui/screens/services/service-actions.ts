@@ -1,6 +1,6 @@
 /** Builds the available actions for a project, app, job or run, with confirmation prompts that match the web UI's wording. */
 
-import { formatCount } from '../../../../base/text/format.js';
+import { formatCount, workloadName } from '../../../../base/text/format.js';
 import {
   appChangePrompt,
   type ChangePrompt,
@@ -97,7 +97,7 @@ export function confirmAppChange(
     diff: version?.rollbackDiff,
     command: { kind: 'change-app', app: app.key, change },
     more: isForced ? ['This cancels the deployment that is in progress.'] : [],
-    typed: change.action === 'delete' ? app.key.slice(1) : undefined,
+    typed: change.action === 'delete' ? workloadName(app.key) : undefined,
   });
 }
 
@@ -129,7 +129,7 @@ export function confirmJobChange(
 ): ScreenEffect {
   return confirmEffect(jobChangePrompt(key, change), context, {
     command: { kind: 'change-job', job: key, change },
-    typed: change.action === 'delete' ? key : undefined,
+    typed: change.action === 'delete' ? workloadName(key) : undefined,
   });
 }
 

@@ -1,6 +1,6 @@
 /** The app-specific and job-specific behaviour that the shared list and detail screens use. */
 
-import { formatAgeSince } from '../../../../base/text/format.js';
+import { formatAgeSince, workloadName } from '../../../../base/text/format.js';
 import type { RowsUpdate, ServicesUpdate, WorkloadRef } from '../../../control/services-updates.js';
 import type { Field } from '../../../fields/field.js';
 import { EXAMPLE_APP_COMMAND, EXAMPLE_JOB_COMMAND, readyAppsText } from '../../../fields/services/headlines.js';
@@ -67,7 +67,12 @@ export const APP_SCREEN_SPEC: ServiceScreenSpec<ListedApp> = {
   openLog: ({ failedTask, key, project }, context) =>
     project
       ? { kind: 'open-service', topic: { kind: 'project', id: key }, page: 'Logs' }
-      : openTaskEffect(context, failedTask, 'Log', `No task of ${key} has failed. Select an instance to view its log.`),
+      : openTaskEffect(
+          context,
+          failedTask,
+          'Log',
+          `No task of ${workloadName(key)} has failed. Select an instance to view its log.`,
+        ),
 };
 
 export const JOB_SCREEN_SPEC: ServiceScreenSpec<ListedJob> = {
@@ -86,7 +91,7 @@ export const JOB_SCREEN_SPEC: ServiceScreenSpec<ListedJob> = {
       context,
       last?.task ?? '',
       'Log',
-      last === null ? `${key} has not run yet.` : 'The last run has no task.',
+      last === null ? `${workloadName(key)} has not run yet.` : 'The last run has no task.',
     ),
 };
 

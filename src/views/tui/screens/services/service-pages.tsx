@@ -1,6 +1,6 @@
 /** The data and the pages that the detail screens of projects, apps and jobs share. */
 import type { ReactElement, ReactNode } from 'react';
-import { formatCount } from '../../../../base/text/format.js';
+import { formatCount, subjectName } from '../../../../base/text/format.js';
 import type { ServicesUpdate, WorkloadRef } from '../../../control/services-updates.js';
 import type { AppDetail, JobDetail, ProjectDetail } from '../../../fields/services/service-rows.js';
 import type { AnyRow } from '../../../model/row-slot.js';
@@ -34,6 +34,7 @@ export function useService<Found extends ServiceDetail>(
   { pages, read, actions }: ServiceOptions<Found>,
 ) {
   const { id, kind } = topic;
+  const name = subjectName(kind, id);
   const [found, setFound] = useRetainedState<Found | undefined>('found', undefined);
   const [isGone, setIsGone] = useRetainedState('is gone', false);
   const services = useServices(topic, (update) => {
@@ -42,13 +43,13 @@ export function useService<Found extends ServiceDetail>(
     setIsGone(latest === undefined);
     if (latest !== undefined) setFound(latest);
   });
-  const disabledReason = isGone ? `${id} no longer exists.` : services.disabledReason;
+  const disabledReason = isGone ? `${name} no longer exists.` : services.disabledReason;
   const screen: PageProps = {
-    path: [`${kind}s`, id],
+    path: [`${kind}s`, name],
     pages,
     keys: {
       ...services.keys,
-      a: () => unlessDisabled(disabledReason, () => found && openActionMenuEffect(id, actions(found))),
+      a: () => unlessDisabled(disabledReason, () => found && openActionMenuEffect(name, actions(found))),
       w: () => ({ kind: 'page', page: 'Why' }),
       i: () => ({ kind: 'ids', ids: { [kind]: id } }),
     },
@@ -62,7 +63,7 @@ export function useService<Found extends ServiceDetail>(
   const banner = (
     <>
       {services.banner}
-      {isGone && <Paragraph severity="unknown">{`${id} ${absence}`}</Paragraph>}
+      {isGone && <Paragraph severity="unknown">{`${name} ${absence}`}</Paragraph>}
     </>
   );
   return { page: usePage(pages), found, disabledReason, screen, banner };

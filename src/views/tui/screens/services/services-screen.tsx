@@ -1,5 +1,5 @@
 /** The apps, the jobs and the queue, which are the pages of screen 8. The selected row's full note appears below the table. */
-import { formatCount } from '../../../../base/text/format.js';
+import { formatCount, subjectName } from '../../../../base/text/format.js';
 import { severityRank } from '../../../fields/health/health.js';
 import type { Severity } from '../../../fields/rows.js';
 import type { AnyRow } from '../../../model/row-slot.js';
@@ -59,15 +59,16 @@ export function ServicesScreen<R extends AnyRow>({ spec, initialFilter }: Servic
   const other = pageAt(1);
   const isTall = top.rows >= TALL_MIN_ROWS;
 
+  const nameOf = (row: R) => (ownerOf(row).id === row.key ? subjectName(ownerOf(row).kind, row.key) : row.key);
   const onRow = (act: (row: R) => KeyResult) => () => {
     if (selected === undefined) return toast('No row is selected.');
-    return rows.has(selected.key) ? act(selected) : toast(`${selected.key} no longer exists.`);
+    return rows.has(selected.key) ? act(selected) : toast(`${nameOf(selected)} no longer exists.`);
   };
   const onAction = (shortcut?: string) =>
     onRow((row) =>
       unlessDisabled(services.disabledReason, () => {
         const actions = spec.actions(row, top);
-        return actions.find(({ key }) => key === shortcut)?.effect ?? openActionMenuEffect(row.key, actions);
+        return actions.find(({ key }) => key === shortcut)?.effect ?? openActionMenuEffect(nameOf(row), actions);
       }),
     );
   const keys: Keymap = {

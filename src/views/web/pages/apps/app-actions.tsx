@@ -1,6 +1,7 @@
 /** Buttons and confirmation dialogs for app changes. The page's subscription shows their progress. */
 
 import { type ComponentProps, useState } from 'react';
+import { workloadName } from '../../../../base/text/format.js';
 import { appChangeAcceptedText, appChangePrompt, MAX_APP_INSTANCES } from '../../../fields/services/change-prompts.js';
 import type { AppChange, AppRow, AppVersion, RolloutControlAction } from '../../../fields/services/service-rows.js';
 import type { AppPayload } from '../../apps-protocol.js';
@@ -50,7 +51,7 @@ export function AppActions({ row, payload, cluster }: AppProps) {
       <ConfirmButton
         name="Delete…"
         title={`${deletion.summary} on ${cluster}?`}
-        typed={key.slice(1)}
+        typed={workloadName(key)}
         action="Delete the app"
         onConfirm={() => change(key, { action: 'delete' })}
       >
@@ -95,7 +96,7 @@ function ScaleDialog({ row: { key, wanted }, isLocked, cluster, onClose }: Scale
   const instances = Number(text);
   return (
     <ForceConfirmDialog
-      title={`Scale ${key} on ${cluster}?`}
+      title={`Scale ${workloadName(key)} on ${cluster}?`}
       action={text !== '' && instances === 0 ? 'Suspend the app' : 'Scale the app'}
       isNonDestructive={instances >= wanted}
       isLocked={isLocked}

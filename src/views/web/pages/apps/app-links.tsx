@@ -1,6 +1,7 @@
 /** Links to apps, jobs and the tasks of their instances. */
 
 import type { ReactNode } from 'react';
+import { workloadName } from '../../../../base/text/format.js';
 import { entityPath } from '../../components/entity-link.js';
 import type { DefinitionKind } from '../../operations-protocol.js';
 import { ForOperators } from '../../shell/account.js';
@@ -8,11 +9,11 @@ import { detailPath, Link } from '../../shell/router.js';
 
 /** Links to an app's page. The URL omits the leading slash of `id` (`/shop/web`). */
 export function AppLink({ id }: { readonly id: string }) {
-  return <Link to={detailPath('apps', id.slice(1))}>{id}</Link>;
+  return <Link to={detailPath('apps', id.slice(1))}>{workloadName(id)}</Link>;
 }
 
 export function JobLink({ id, text = id }: { readonly id: string; readonly text?: string }) {
-  return <Link to={detailPath('jobs', id)}>{text}</Link>;
+  return <Link to={detailPath('jobs', id)}>{workloadName(text)}</Link>;
 }
 
 /** Links to the task with row key `task`. Renders plain text if the key is empty. */

@@ -1,5 +1,6 @@
 /** Buttons and confirmation dialogs for actions on a job and its runs. */
 
+import { workloadName } from '../../../../base/text/format.js';
 import { jobChangePrompt } from '../../../fields/services/change-prompts.js';
 import type { JobChange, JobRow, RunRow } from '../../../fields/services/service-rows.js';
 import { ConfirmButton } from '../../components/confirm-button.js';
@@ -32,7 +33,7 @@ function Change({ job, change, cluster }: ChangeProps) {
       key={action}
       name={`${name}…`}
       title={`${summary} on ${cluster}?`}
-      {...(action === 'delete' ? { typed: job } : {})}
+      {...(action === 'delete' ? { typed: workloadName(job) } : {})}
       action={CONFIRM_LABELS[action]}
       isNonDestructive={NON_DESTRUCTIVE_ACTIONS.has(action)}
       onConfirm={async () => {

@@ -1,5 +1,5 @@
 /** Panel that lists other tasks of the same app, job or framework with the same failure cause, to reveal patterns. */
-import { formatCount } from '../../../../base/text/format.js';
+import { formatCount, workloadName } from '../../../../base/text/format.js';
 import { EntityLink } from '../../components/entity-link.js';
 import { Panel } from '../../components/panel.js';
 import { Age } from '../../live/age.js';
@@ -28,7 +28,7 @@ export function SimilarFailures({
   return (
     <Panel
       title="Same cause"
-      about={`${formatCount(payload.size)} tasks of ${owner?.key ?? 'this framework'}: ${note}`}
+      about={`${formatCount(payload.size)} tasks of ${owner ? workloadName(owner.key) : 'this framework'}: ${note}`}
     >
       <ul className="similar-failures">
         {others.map(({ key: other, cells }) => (
