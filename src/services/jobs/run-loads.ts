@@ -1,6 +1,7 @@
 /** Tracks the placed runs and members of each agent, and when the planner can expect their resources to be free. */
 import type { Run } from '../api/records/jobs.js';
 import type { RunFilter } from '../core/protocol/job-hooks.js';
+import { LAUNCH_MS } from '../placement/backfill/planner.js';
 import { UNLIMITED_MS, type Use } from '../placement/backfill/timeline.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
 import { attemptStartOf } from './run.js';
@@ -47,12 +48,14 @@ function toUses(units: readonly Run[], now: number): readonly Use[] {
   return units.map((unit, index) => {
     const { amounts, sparesGpus } = resourceProfileOf(taskTemplateOf(unit.spec));
     const limitMs = limitMsOf(unit) ?? UNLIMITED_MS;
+    // The end of a starting task must not slip into the slots behind it. Its own slot allows for this much time.
+    const expectedStart = Math.max(now, (unit.place?.launchedAt ?? 0) + LAUNCH_MS / 2);
     // Add `index` to give tasks without a time limit distinct end times, so that a planned start waits for only as many
     // of them as it needs.
     const startedAt =
       limitMs >= UNLIMITED_MS
         ? (unit.place?.launchedAt ?? now) + index
-        : (attemptStartOf(unit) ?? now) - (unit.spentMs ?? 0);
+        : (attemptStartOf(unit) ?? expectedStart) - (unit.spentMs ?? 0);
     return { amounts, sparesGpus, endsAt: Math.max(now + OVERDUE_MS, startedAt + Math.min(limitMs, UNLIMITED_MS)) };
   });
 }

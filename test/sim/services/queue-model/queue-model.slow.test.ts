@@ -6,8 +6,8 @@ import { checkSeed, play } from './check-seed.js';
 import { plantProduct, QUEUE_BUGS } from './planted-bugs.js';
 import { isFortnight, scenarioOf } from './scenario.js';
 
-/** Many seeds check no estimate, so these are always played. The last has estimates under a quota limit. */
-const SEEDS_WITH_ESTIMATES = [160, 303, 495];
+/** Many seeds check no estimate, so these are always played. The last two have estimates under a quota limit. */
+const SEEDS_WITH_ESTIMATES = [160, 303, 495, 31_000_077];
 const SHORT_FORM_SEED_COUNT = 3;
 const SOAK_MS = isLong ? soakDurationMs('1h') : 0;
 /** A fortnight that begins late in the soak is played to its end. */
