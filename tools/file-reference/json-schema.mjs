@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { completeApp } from '../../src/services/spec/apps/complete-app.ts';
+import { withAppDefaults } from '../../src/services/spec/completion/app-defaults.ts';
 import { jobFileSchema } from '../../src/services/spec/jobs/job-schema.ts';
 import { documentSchemas, projectSchema, serviceSchemas } from '../../src/services/spec/native/document-schema.ts';
 import {
@@ -47,7 +47,7 @@ export function buildOlderSchemas() {
   for (const { routes } of [app.properties, pod.properties])
     routes.items = { anyOf: [{ type: 'string' }, routes.items] };
   // An app's top-level defaults are applied after parsing, because a partial update has none.
-  for (const [key, value] of Object.entries(completeApp({}, {})))
+  for (const [key, value] of Object.entries(withAppDefaults({}, {})))
     if (isScalar(value) && value !== '') app.properties[key].default = value;
   for (const kind of ['app', 'pod', 'group']) group.properties[`${kind}s`].items = ref(kind);
   const definitions = { app, pod, job, group };

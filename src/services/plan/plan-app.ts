@@ -8,11 +8,11 @@ import { readAppOrPod } from '../spec/apps/read-pod.js';
 import { withoutShortPortLabels } from '../spec/apps/short-forms.js';
 import { warnOfUncoveredMounts } from '../spec/backup-coverage.js';
 import { isDeepEqual } from '../spec/configuration.js';
+import { APP_FIELDS, explicitExtensions } from '../spec/fields.js';
 import { isNativeDocument } from '../spec/native/parse-document.js';
 import { readNativeDocument } from '../spec/native/read-document.js';
 import { keepServicePorts } from '../spec/network/service-ports.js';
 import { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../spec/rules/instance-count.js';
-import { hasFiles } from '../spec/secrets/file-map.js';
 import { isSpecErrors, type SpecErrors } from '../spec/spec-errors.js';
 import type { PlannedApp, PlanState } from './plan-state.js';
 import type { Definition } from './read-documents.js';
@@ -54,16 +54,12 @@ function readOlderFormat(written: Json, options: Omit<ReadAppOptions, 'isPartial
   const { existing } = options;
   const read = (json: Json) => readAppOrPod(json, { ...options, isPartial: false });
   if (existing === undefined) return read(written);
-  // Set these keys to null if the document omits them. The API would keep their stored values, but a document is the
-  // whole definition.
-  const retained = (['priority', 'restart', 'rollout', 'routes', 'scope', 'aliases', 'backup'] as const).filter(
-    (key) => existing[key] !== undefined,
-  );
+  // The API would keep the extensions that the document omits, but a document is the whole definition. Only the scaling
+  // stays, unless the document has `instances`.
   const whole = {
-    ...(existing.autoscale && written.instances !== undefined && { autoscale: null }),
     ...withExplicitCount(written, existing),
-    ...Object.fromEntries(retained.map((key) => [key, written[key] ?? null])),
-    ...(hasFiles(existing) && { files: written.files ?? null }),
+    ...explicitExtensions(APP_FIELDS, written),
+    ...(written.instances === undefined && { autoscale: written.autoscale }),
   };
   // For an app deployed by an earlier release, add port labels only if the change replaces its tasks anyway.
   const withoutLabels = withoutShortPortLabels(whole);

@@ -2,8 +2,8 @@
 import { fileEncodingWarnings } from '../api/messages/describe-files.js';
 import { dueTimeText } from '../api/messages/due-time.js';
 import { isDeepEqual } from '../spec/configuration.js';
+import { explicitExtensions, RUN_FIELDS } from '../spec/fields.js';
 import type { JobSpec } from '../spec/job-spec.js';
-import { writeBatchSettings } from '../spec/jobs/batch-settings.js';
 import { jobWarnings } from '../spec/jobs/job-warnings.js';
 import { normalizeJobDefinition } from '../spec/jobs/normalize-job.js';
 import { isNativeDocument } from '../spec/native/parse-document.js';
@@ -50,16 +50,7 @@ export function compareJob(
  * definition.
  */
 function asWholeDefinition(json: Definition['json'], before: JobSpec | undefined): object {
-  const { files, pullSecret, resourceLimits, scope, workdir } = before?.run ?? {};
-  const run = {
-    ...(files && { files: null }),
-    ...(pullSecret && { pull_secret: null }),
-    ...(resourceLimits && { resourceLimits: null }),
-    ...(workdir && { workdir: null }),
-    ...(scope && { scope: null }),
-    ...Object.fromEntries(Object.keys(writeBatchSettings(before?.run)).map((key) => [key, null])),
-    ...(json.run as object),
-  };
+  const run = { ...(json.run as object), ...explicitExtensions(RUN_FIELDS, json.run as object) };
   return { ...(before?.suspended && { suspended: false }), ...json, run };
 }
 

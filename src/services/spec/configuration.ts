@@ -4,26 +4,10 @@
  * rollout. An instance's checks therefore never change, and their results can be stored by index.
  */
 import type { AppSpec } from './app-spec.js';
+import { APP_FIELDS, fieldsWith } from './fields.js';
 import type { ImageDigests } from './image-digests.js';
 
-const IN_PLACE: ReadonlySet<string> = new Set<keyof AppSpec>([
-  'instances',
-  'allAgents',
-  'autoscale',
-  'dependencies',
-  'backoffSeconds',
-  'backoffFactor',
-  'maxLaunchDelaySeconds',
-  'upgradeStrategy',
-  'killSelection',
-  'unreachableStrategy',
-  'rollout',
-  'priority',
-  'routes',
-  'aliases',
-  'backup',
-  'accountDefaults',
-]);
+const IN_PLACE: ReadonlySet<string> = new Set(fieldsWith(APP_FIELDS, 'inPlace').map(({ name }) => name));
 
 export function needsNewTasks(before: AppSpec, after: AppSpec): boolean {
   return !isDeepEqual(partOfTasks(before), partOfTasks(after));

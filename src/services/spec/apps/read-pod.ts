@@ -1,27 +1,18 @@
-/** Parses pod JSON into the canonical form, an `AppSpec` with `pod` set. Pure. */
+/** Reads a pod in Marathon's format, and adds what it inherits from the stored pod. Pure. */
 
-import { buildAccountDefaultsField, defaultsInRole, effectiveDefaults } from '../account-defaults.js';
-import { absoluteId } from '../app-id.js';
-import type { AppNetwork, AppSpec } from '../app-spec.js';
-import { isOnHostNetwork } from '../app-traits.js';
-import { withTeamNetwork } from '../network/scope.js';
-import { podAsApp } from '../pod-as-app.js';
-import type { PodContainer } from '../pod-spec.js';
-import { validateScaleRequest, withAutoscaledCount } from '../rules/autoscale-rules.js';
+import type { AppSpec } from '../app-spec.js';
+import { completePod, validateSameKind } from '../completion/complete-app.js';
+import { withInheritedFields } from '../completion/inherit-fields.js';
+import type { PodDraft } from '../drafts.js';
+import { APP_FIELDS } from '../fields.js';
+import { validateScaleRequest } from '../rules/autoscale-rules.js';
 import { podWarnings } from '../rules/definition-warnings.js';
 import { instanceCountOf, requestsAllAgents, validateRequestedCount } from '../rules/instance-count.js';
-import { validatePod, validateResidentPodChange } from '../rules/pod-rules.js';
-import type { AppJson } from '../schemas/app-schema.js';
 import { type PodJson, podRequestSchema } from '../schemas/pod-schema.js';
 import { parseWithSchema } from '../schemas/schema.js';
-import { nonEmptyFiles } from '../secrets/file-map.js';
-import { withInheritedFiles } from '../secrets/inherit-files.js';
-import { type FieldError, SpecErrors } from '../spec-errors.js';
+import { type FieldError, isSpecErrors, SpecErrors } from '../spec-errors.js';
 import { unknownKeyWarnings } from '../warnings.js';
-import { resolveAppRoles } from './app-roles.js';
-import { completeApp, completePersistentVolume } from './complete-app.js';
-import { type ReadAppOptions, readApp, resolveRolloutSpec, resolveRoutes, resolveScheduling } from './read-app.js';
-import { keepStoredForm } from './stored-form.js';
+import { type ReadAppOptions, readApp } from './read-app.js';
 import { writePod } from './write-pod.js';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -37,52 +28,23 @@ const PARTIAL_UPDATE_FIELDS: ReadonlySet<string> = new Set([
   'routes',
 ]);
 
-export function readPod(
-  json: unknown,
-  options: Pick<
-    ReadAppOptions,
-    'defaults' | 'existing' | 'enforceRole' | 'isService' | 'onWarnings' | 'reportedInstancesOf'
-  > = {},
-): AppSpec | SpecErrors {
-  const { existing, enforceRole = false } = options;
-  const ofAccount = effectiveDefaults(options.defaults, existing);
+export function readPod(json: unknown, options: Omit<ReadAppOptions, 'isPartial'> = {}): AppSpec | SpecErrors {
+  const { existing } = options;
   const read = parseWithSchema<PodJson>(podRequestSchema, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
   const pod = read as PodJson;
-  const id = absoluteId(pod.id);
-  const needsUser = pod.containers.some(({ user }) => user === undefined);
-  const keys = appKeysOf(pod, existing);
-  const isResident = keys.container !== undefined;
-  const { role, roles } = resolveAppRoles(id, keys, { enforceRole, existing, isResident, accountRole: ofAccount.role });
-  const defaults = defaultsInRole(ofAccount, keys.role ?? role);
-  const user = pod.user ?? (needsUser ? defaults.user : undefined);
-  const app = completeApp(
-    { ...keys, user, networks: withTeamNetwork(keys, defaults).networks },
-    { id, base: '/', role, isPod: true },
-  );
-  const { executorResources, legacySharedCgroups } = pod;
-  const volumes = pod.volumes.map(({ persistent, ...volume }) =>
-    persistent === undefined ? volume : { ...volume, persistent: completePersistentVolume(persistent) },
-  );
-  const containers = pod.containers.map((container) =>
-    withHostPorts({ ...container, files: nonEmptyFiles(container.files) }, app.networks),
-  );
-  const whole = podAsApp(app, { containers, volumes, executorResources, legacySharedCgroups });
-  const spec = {
-    ...withInheritedFiles(whole, json, existing),
-    ...buildAccountDefaultsField(whole, defaults, existing),
-    ...resolveRoutes(json, pod, existing),
-    ...resolveScheduling(json, pod, existing),
-    rollout: resolveRolloutSpec(json, pod, { existing, isChecked: whole.healthChecks.length > 0 }),
+  const count = { allAgents: pod.allAgents, instances: pod.scaling?.instances ?? pod.instances };
+  const draft: PodDraft = {
+    ...withInheritedFields(APP_FIELDS, pod, json as object, existing?.pod && existing),
+    ...(pod.instances === 'all' && { autoscale: pod.autoscale }),
+    instances: requestsAllAgents(count, existing) ? 'all' : count.instances,
+    // Marathon's responses have the dependencies of apps, but not those of pods.
+    dependencies: pod.dependencies ?? existing?.dependencies,
   };
-  const errors = [
-    ...validateRequestedCount(requestedCountOf(pod), options),
-    ...validatePod(pod, spec, roles),
-    ...(existing ? validateResidentPodChange(spec, existing, options.isService) : []),
-  ];
-  if (errors.length > 0) return new SpecErrors('rule', errors);
-  options.onWarnings?.([...unknownKeyWarnings(json, pod), ...podWarnings(pod, spec)]);
-  return keepStoredForm(withAutoscaledCount(spec, existing), existing);
+  const errors = [...validateRequestedCount(count, options), ...validateMarathonKeys(pod)];
+  const spec = completePod(pod.id, draft, { ...options, errors });
+  if (!isSpecErrors(spec)) options.onWarnings?.([...unknownKeyWarnings(json, pod), ...podWarnings(pod, spec)]);
+  return spec;
 }
 
 /**
@@ -91,13 +53,9 @@ export function readPod(
  */
 export function readAppOrPod(json: Json, options: ReadAppOptions): AppSpec | SpecErrors {
   const { existing, id = json.id, isPartial } = options;
-  const isPod = existing?.pod !== undefined;
-  if (isPod && isPartial) return changePod(json, existing, options);
-  if (existing !== undefined && isPod !== 'containers' in json) {
-    const why = `${existing.id} is ${isPod ? 'a pod' : 'an app'}: delete it first, or choose another id`;
-    return new SpecErrors('rule', [{ at: ['id'], why }]);
-  }
-  return 'containers' in json ? readPod({ ...json, id }, options) : readApp(json, options);
+  if (existing?.pod !== undefined && isPartial) return changePod(json, existing, options);
+  const isPod = 'containers' in json;
+  return validateSameKind(isPod, existing) ?? (isPod ? readPod({ ...json, id }, options) : readApp(json, options));
 }
 
 function changePod(json: Json, existing: AppSpec, options: ReadAppOptions): AppSpec | SpecErrors {
@@ -118,48 +76,12 @@ function changePod(json: Json, existing: AppSpec, options: ReadAppOptions): AppS
   );
 }
 
-/**
- * Converts pod-level fields to app fields. Omitted dependencies are retained, because Marathon's pod responses do not
- * include them.
- */
-function appKeysOf(pod: PodJson, existing: AppSpec | undefined): AppJson {
-  const { backoff, killSelection, placement, unreachableStrategy, upgrade } = pod.scheduling ?? {};
-  const count = requestedCountOf(pod);
-  const { acceptedResourceRoles = [], constraints = [] } = placement ?? {};
-  const volumes = pod.volumes.flatMap(({ name, persistent }) =>
-    persistent ? { containerPath: name, persistent } : [],
-  );
-  return {
-    container: volumes.length === 0 ? undefined : { type: 'MESOS', volumes },
-    labels: pod.labels,
-    env: pod.environment,
-    secrets: pod.secrets,
-    files: pod.files,
-    networks: pod.networks,
-    role: pod.role,
-    instances: requestsAllAgents(count, existing) ? 'all' : count.instances,
-    dependencies: pod.dependencies ?? [...(existing?.dependencies ?? [])],
-    backoffSeconds: backoff?.backoff,
-    backoffFactor: backoff?.backoffFactor,
-    maxLaunchDelaySeconds: backoff?.maxLaunchDelay,
-    upgradeStrategy: upgrade,
-    constraints: constraints.map(({ fieldName, operator, value }) =>
-      value === undefined ? [fieldName, operator] : [fieldName, operator, value],
-    ),
-    acceptedResourceRoles: acceptedResourceRoles.length === 0 ? undefined : acceptedResourceRoles,
-    killSelection,
-    unreachableStrategy,
-  };
-}
-
-function requestedCountOf({ allAgents, instances, scaling }: PodJson): Pick<AppJson, 'allAgents' | 'instances'> {
-  return { allAgents, instances: scaling?.instances ?? instances };
-}
-
-/** Gives every endpoint a host port, unless the pod is on a named container network. */
-function withHostPorts(container: PodContainer, networks: readonly AppNetwork[]): PodContainer {
-  if (networks.some(({ mode }) => mode === 'container')) return container;
-  const endpoints = container.endpoints.map((one) => ({ ...one, hostPort: one.hostPort ?? 0 }));
-  if (!isOnHostNetwork({ networks })) return { ...container, endpoints };
-  return { ...container, endpoints: endpoints.map(({ containerPort: _, ...endpoint }) => endpoint) };
+function* validateMarathonKeys({ instances, linuxInfo, scaling }: PodJson): Iterable<FieldError> {
+  if (instances !== undefined && scaling?.instances !== undefined)
+    yield { at: ['instances'], why: 'cannot be combined with its long form "scaling"' };
+  if (Object.keys(linuxInfo ?? {}).length > 0)
+    yield {
+      at: ['linuxInfo'],
+      why: 'the containers of a pod cannot share IPC or a seccomp profile: set "linuxInfo" on each container',
+    };
 }

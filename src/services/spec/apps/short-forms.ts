@@ -208,7 +208,7 @@ function portNamesOf({ container, portDefinitions }: Json): readonly (string | u
 const KINDS = { http: 'HTTP', https: 'HTTPS', tcp: 'TCP', cmd: 'COMMAND' } as const;
 
 /** Expands the `health` short form, or returns an error message. */
-export function expandHealth(health: HealthInFile, names: readonly (string | undefined)[]): Json | string {
+export function expandHealth(health: HealthInFile, names: readonly (string | undefined)[]) {
   const { cmd, failures, grace, http, https, interval, port, timeout } = health;
   const kinds = (['http', 'https', 'tcp', 'cmd'] as const).filter((key) => (health[key] ?? false) !== false);
   const [kind] = kinds;
@@ -216,8 +216,7 @@ export function expandHealth(health: HealthInFile, names: readonly (string | und
     return 'a health check needs exactly one of "http", "https" (with a path), "tcp: true" and "cmd"';
   const portIndex = typeof port === 'string' ? names.indexOf(port) : undefined;
   if (portIndex === -1) return `the app has no port named "${port}"`;
-  return withoutUndefined({
-    protocol: KINDS[kind],
+  const settings = withoutUndefined({
     path: http ?? https,
     command: cmd === undefined ? undefined : { value: cmd },
     port: typeof port === 'number' ? port : undefined,
@@ -227,9 +226,10 @@ export function expandHealth(health: HealthInFile, names: readonly (string | und
     gracePeriodSeconds: grace,
     maxConsecutiveFailures: failures,
   });
+  return { protocol: KINDS[kind], ...settings };
 }
 
-export function expandRollout(rollout: RolloutInFile): Json {
+function expandRollout(rollout: RolloutInFile): Json {
   return withoutUndefined({
     canary: rollout.canary,
     autoPromote: rollout.auto_promote ?? rollout.autoPromote,

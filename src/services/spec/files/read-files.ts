@@ -17,7 +17,7 @@ import {
 import { withoutStatusKeys } from '../apps/status-keys.js';
 import { convertChronosJob, isChronosJob } from '../jobs/chronos-job.js';
 import { jobFileSchema } from '../jobs/job-schema.js';
-import { completeJob } from '../jobs/read-job.js';
+import { readParsedJob } from '../jobs/read-job.js';
 import { findBuilds, validateBuild, withBuiltImage } from '../native/builds.js';
 import { isNativeDocument, isProjectDocument, parseDocument } from '../native/parse-document.js';
 import { readNativeDocument, targetOfDocument } from '../native/read-document.js';
@@ -232,7 +232,7 @@ class DocumentReader implements ParsedDefinitionFile {
     if (run.placement === undefined)
       this.#movedFrom.set(JSON.stringify([...at, 'run', 'placement']), this.#writtenPath([...at, 'run', short]));
     const job = { ...written, run: withDeclaredSecrets(named.length === 0 ? run : { ...run, placement }) };
-    const spec = completeJob(job);
+    const spec = readParsedJob(job);
     if (isSpecErrors(spec)) this.#fail(spec.errors, at);
     this.definitions.push({ kind: 'job', id: job.id, json: job, at });
   }

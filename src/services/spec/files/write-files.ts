@@ -5,43 +5,38 @@
 import type { AppSpec } from '../app-spec.js';
 import { serializeApp } from '../apps/write-app.js';
 import { writePod } from '../apps/write-pod.js';
+import { APP_FIELDS, explicitExtensions, RUN_FIELDS } from '../fields.js';
 import { imageOptionsOfParameters } from '../images/image-options.js';
 import type { ImageWorkload } from '../images/image-semantics.js';
 import type { JobSpec } from '../job-spec.js';
 import { writeJob } from '../jobs/write-job.js';
 import { buildInstanceCountRequest, instanceCountOf } from '../rules/instance-count.js';
 
-/**
- * Keys of an app (and, below, of a job's `run`) that keep their stored value if a request omits them. Null resets them.
- */
-const RETAINED_APP_KEYS = ['priority', 'restart', 'rollout', 'routes', 'scope', 'aliases', 'files'] as const;
-const RETAINED_RUN_KEYS = 'files pull_secret resourceLimits scope array max_failures nodes priority preemptible'.split(
-  ' ',
-);
-
 export function toAppRequest(spec: AppSpec, before?: AppSpec): Record<string, unknown> {
   const app =
     spec.pod === undefined
       ? { ...serializeApp(spec), labels: spec.labels, check: spec.check, ...imageSettingsOf(spec) }
       : { ...writePod(spec), containers: spec.pod.containers, dependencies: spec.dependencies, scaling: undefined };
+  // A copy of an app leaves the autoscaling and the backups of its target in place.
+  const { autoscale: _autoscale, backup: _backup, ...extensions } = explicitExtensions(APP_FIELDS, spec);
   return {
     ...app,
     ...buildInstanceCountRequest(instanceCountOf(spec), before ?? spec),
     ...(spec.autoscale && { autoscale: spec.autoscale }),
-    ...Object.fromEntries(RETAINED_APP_KEYS.map((key) => [key, spec[key] ?? null])),
+    ...extensions,
     ...(spec.backup && { backup: spec.backup }),
   };
 }
 
 export function toJobRequest(spec: JobSpec): Record<string, unknown> {
-  const { container, retries, role } = spec.run;
+  const { container, retries, role, workdir } = spec.run;
   const job = writeJob(spec);
   const written = job.run as Readonly<Record<string, unknown>>;
   const image = container?.type === 'MESOS' ? container.docker : undefined;
   const run = {
     ...written,
-    ...Object.fromEntries(RETAINED_RUN_KEYS.map((key) => [key, written[key] ?? null])),
-    ...{ retries, role, ...imageSettingsOf(spec.run), ...jobImageOptionsOf(spec) },
+    ...explicitExtensions(RUN_FIELDS, written),
+    ...{ retries, role, workdir, ...imageSettingsOf(spec.run), ...jobImageOptionsOf(spec) },
     // Send `image` instead of `ucr` unless a pull is forced. With `ucr`, the scheduler would keep stored image options
     // that the request omits.
     ...(image?.forcePullImage === false && { image: image.image, ucr: undefined }),

@@ -9,7 +9,7 @@ import {
   type RunSettings,
   UNLIMITED_WAIT_SECONDS,
 } from '../job-spec.js';
-import { validateBatchSettings } from '../rules/batch-rules.js';
+import { INVALID_WAIT_MESSAGE, validateBatchSettings } from '../rules/batch-rules.js';
 import { appFileSchemas } from '../schemas/app-schema.js';
 import { durationSecondsSchema } from '../schemas/file-schemas.js';
 import { flag, lenientSchemaFactory, nonEmptyText, parseWithSchema } from '../schemas/schema.js';
@@ -25,7 +25,7 @@ export const batchSchemas = {
   preemptible: flag.optional(),
   wait: z
     .preprocess((value) => (value === 'unlimited' ? UNLIMITED_WAIT_SECONDS : value), durationSecondsSchema)
-    .refine((seconds) => seconds > 0, 'must be a positive duration, or "unlimited"')
+    .refine((seconds) => seconds > 0, INVALID_WAIT_MESSAGE)
     .transform((seconds) => Math.min(Math.ceil(seconds), UNLIMITED_WAIT_SECONDS))
     .optional(),
 };
@@ -49,16 +49,15 @@ export function readRunRequest(
 ): { readonly settings?: RunSettings; readonly after?: readonly RequestedRunCondition[] } | SpecErrors {
   const read = parseWithSchema<RunRequestJson>(runRequestSchema, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
-  const { after, wait, ...batch } = read as RunRequestJson;
-  const settings = { ...readBatchSettings(batch), ...(wait !== undefined && { maxLaunchDelaySeconds: wait }) };
+  const { after, max_failures: maxFailures, wait, ...batch } = read as RunRequestJson;
+  const settings = {
+    ...withoutUndefined({ ...batch, maxFailures }),
+    ...(wait !== undefined && { maxLaunchDelaySeconds: wait }),
+  };
   // The job may supply the array. The scheduler validates the combined settings.
   const errors = settings.array === undefined ? [] : [...validateBatchSettings(settings)];
   if (errors.length > 0) return new SpecErrors('rule', errors);
   return { ...(Object.keys(settings).length > 0 && { settings }), ...(after.length > 0 && { after }) };
-}
-
-export function readBatchSettings({ array, max_failures, nodes, preemptible, priority }: BatchJson): BatchSettings {
-  return withoutUndefined({ array, maxFailures: max_failures, nodes, priority, preemptible });
 }
 
 /** Returns only the keys that are set. */

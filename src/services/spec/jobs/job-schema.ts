@@ -1,7 +1,7 @@
 /** Schema of jobs: Metronome's fields and their short forms. Pure. */
 import { z } from 'zod';
-import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, MAX_APP_ID_LENGTH } from '../app-id.js';
 import { MAX_PARENTS } from '../job-spec.js';
+import { jobCpus, jobId } from '../rules/range-rules.js';
 import { appSchemas } from '../schemas/app-schema.js';
 import {
   durationSecondsSchema,
@@ -24,8 +24,6 @@ import {
 } from '../schemas/schema.js';
 import { batchSchemas } from './batch-settings.js';
 
-const jobId = z.string().max(MAX_APP_ID_LENGTH).regex(ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE);
-
 export function jobSchema<RunKeys extends z.ZodRawShape>(factory: SchemaFactory, runKeys: RunKeys) {
   const { fields } = factory;
   const shared = appSchemas(factory);
@@ -46,7 +44,7 @@ export function jobSchema<RunKeys extends z.ZodRawShape>(factory: SchemaFactory,
   const run = fields({
     cmd: nonEmptyText.optional(),
     args: z.array(text).optional(),
-    cpus: z.number().min(0.001).default(1),
+    cpus: jobCpus.default(1),
     mem: megabytesSchema.default(128),
     disk: megabytesSchema.default(0),
     gpus: count.default(0),

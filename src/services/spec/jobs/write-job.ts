@@ -3,6 +3,7 @@
  * omitted; `preserveJobExtensions` preserves them when a client sends the job back. Pure.
  */
 
+import { fieldsWith, RUN_FIELDS } from '../fields.js';
 import { withImageLabels } from '../images/image-labels.js';
 import type { JobSpec, RunSpec } from '../job-spec.js';
 import { writeBatchSettings } from './batch-settings.js';
@@ -27,11 +28,7 @@ export function writeMetronomeJob(spec: JobSpec): Record<string, unknown> {
   const { retryDeadlineSeconds, timeoutSeconds } = spec.run;
   const run = {
     ...spec.run,
-    files: undefined,
-    pullSecret: undefined,
-    scope: undefined,
-    sharedVolumes: undefined,
-    resourceLimits: undefined,
+    ...Object.fromEntries(fieldsWith(RUN_FIELDS, 'hidden').map(({ name }) => [name, undefined])),
     timeoutSeconds: undefined,
     retryDeadlineSeconds: retryDeadlineSeconds ?? timeoutSeconds,
   };

@@ -8,10 +8,11 @@ import { ID_SEGMENT_PATTERN } from '../app-id.js';
 import { MAX_PARENTS } from '../job-spec.js';
 import { batchSchemas } from '../jobs/batch-settings.js';
 import { MAX_PROJECT_VOLUMES, MAX_SERVICES } from '../project-spec.js';
+import { podMemberName } from '../rules/range-rules.js';
 import { backupSchema } from '../schemas/backup-schema.js';
 import { imageRunOptionSchemas, nativeImageOptionSchemas, tmpfsOptionSchemas } from '../schemas/file-schemas.js';
 import { filesSchema } from '../schemas/files-schema.js';
-import { MAX_CONTAINERS, podMemberName } from '../schemas/pod-schema.js';
+import { MAX_CONTAINERS } from '../schemas/pod-schema.js';
 import {
   advisingSchemaFactory,
   count,

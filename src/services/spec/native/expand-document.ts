@@ -1,17 +1,14 @@
-/**
- * Expands a native document to the request that the parsers of apps, pods and jobs accept. The parsers keep some stored
- * settings that a request omits, but a document is the whole definition, so omitted settings are reset with null. Pure.
- */
+/** Expands a native document to the draft of an app, pod or job. Pure. */
 
 import { withoutUndefined } from '../../../base/json-object.js';
 import { defaultTeamNetwork } from '../../../security/rules/team-policy.js';
 import { jobIdOfName } from '../app-id.js';
-import type { AppNetwork, AppSpec } from '../app-spec.js';
+import type { AppSpec } from '../app-spec.js';
 import { isSingleInstance } from '../app-traits.js';
-import { defaultStrategy } from '../apps/complete-app.js';
-import { expandRollout } from '../apps/short-forms.js';
 import type { Constraint } from '../common-spec.js';
+import { defaultStrategy } from '../completion/app-defaults.js';
 import { isDeepEqual } from '../configuration.js';
+import type { AppDraft, JobDraft, PodDraft, RunDraft, ScheduleDraft } from '../drafts.js';
 import {
   IMAGE_OPTION_KEYS,
   type ImageOptions,
@@ -20,6 +17,9 @@ import {
 } from '../images/image-options.js';
 import { UNLIMITED_RETRIES, UNLIMITED_WAIT_SECONDS } from '../job-spec.js';
 import { expandNetwork } from '../network/scope.js';
+import type { PodContainer } from '../pod-spec.js';
+import { INVALID_WAIT_MESSAGE } from '../rules/batch-rules.js';
+import { instanceCountOf } from '../rules/instance-count.js';
 import { withDeclaredSecrets } from '../secrets/declare-secrets.js';
 import type { FieldPath } from '../spec-errors.js';
 import type {
@@ -33,112 +33,110 @@ import type {
 import { expandAppHealth, expandPodHealth, IMAGE_CHECK_SETTINGS } from './health.js';
 import { expandPlacement } from './placement.js';
 import { defaultNetworkOf, expandAppPorts, expandEndpoints, modeOf } from './ports.js';
-import { compact, itemsOf, type Json, type RequestDraft, valueAt } from './request-draft.js';
+import { compact, type DraftBuilder, itemsOf, type Json } from './request-draft.js';
 import { amountOf, DURATION, PERCENTAGE, SIZE, wholeAmountOf } from './units.js';
 import { expandPodVolumes, expandSharedVolumes, expandTmpfs, expandVolumes } from './volumes.js';
 
 export const DEFAULT_RESOURCES = { cpus: 0.1, mem: 128, disk: 0, gpus: 0 };
+export const DEFAULT_DRAIN_SECONDS = 5;
 
-export function expandDocument(document: NativeDocument, draft: RequestDraft): Json {
-  if (document.kind === 'job') return expandJob(document, draft);
-  return withDeclaredSecrets(document.kind === 'app' ? expandApp(document, draft) : expandPod(document, draft));
-}
-
-function expandApp(app: AppDocument, draft: RequestDraft): Json {
-  const { health, marathon = {} } = app;
+export function expandApp(app: AppDocument, existing: AppSpec | undefined, builder: DraftBuilder): AppDraft {
+  const { aliases, backup, health, scope } = app;
+  const marathon: AppDraft = app.marathon ?? {};
+  const foreign = marathon.container;
   const image = imageOf(app);
-  const networks = networksOf(app, [app], marathon, draft);
-  const { portMappings, ...hostPorts } = expandAppPorts(app, modeOf({ networks: networks.all }), draft);
+  const networks = networksOf(app, [app], marathon, builder);
+  const { portMappings, ...hostPorts } = expandAppPorts(app, modeOf({ networks: networks.all }), builder);
   const ports = [
     ...(portMappings ?? hostPorts.portDefinitions ?? []),
-    ...listAt<object>(marathon, portMappings ? ['container', 'portMappings'] : ['portDefinitions']),
+    ...((portMappings ? foreign?.portMappings : marathon.portDefinitions) ?? []),
   ];
   const invalid = [...validateImageOptions(imageOptionsOf(app), image !== undefined)];
   // Drop the options if any is invalid, or that option would get a second error about needing Docker Engine.
   const options = invalid.length > 0 ? {} : imageOptionsOf(app);
-  for (const { at, native, why } of invalid) draft.fail(at[0] === 'tmpfs' ? at.with(0, 'volumes') : at, native ?? why);
-  const volumes = expandVolumes(app.volumes, 'app', draft);
-  const sharedVolumes = expandSharedVolumes(app, draft);
+  for (const { at, native, why } of invalid)
+    builder.fail(at[0] === 'tmpfs' ? at.with(0, 'volumes') : at, native ?? why);
+  const volumes = expandVolumes(app.volumes, 'app', builder);
+  const sharedVolumes = expandSharedVolumes(app, builder);
   const isPinned =
-    sharedVolumes !== null ||
-    [...volumes, ...listAt<Json>(marathon, ['container', 'volumes'])].some(
-      ({ external, persistent }) => external ?? persistent,
-    );
+    sharedVolumes.length > 0 || [...volumes, ...(foreign?.volumes ?? [])].some((one) => one.external ?? one.persistent);
   const ofImage = image && IMAGE_CHECK_SETTINGS.find((setting) => isDeepEqual(setting.health, health));
-  const check = health && !ofImage ? expandAppHealth(health, ports, ['health'], draft) : undefined;
+  const check = health && !ofImage ? expandAppHealth(health, ports, ['health'], builder) : undefined;
   const docker = image && {
     image: image.name,
     forcePullImage: image.pull === 'always',
-    pullConfig: image.pull_secret && { secret: image.pull_secret },
+    privileged: foreign?.docker?.privileged ?? false,
     parameters: withImageOptions(ofImage ? [ofImage.parameter] : [], options),
+    pullConfig: image.pullConfig,
   };
-  const needsContainer = (docker ?? portMappings ?? volumes[0] ?? marathon.container) !== undefined;
-  const type = valueAt(marathon, ['container', 'type']) ?? 'MESOS';
-  const request = {
-    ...expandService(app, isPinned, draft),
-    ...expandProcess(app, [], draft),
+  const needsContainer = (docker ?? portMappings ?? volumes[0] ?? foreign) !== undefined;
+  const own: AppDraft = {
+    ...expandService(app, isPinned, builder),
+    ...expandInstances(app.instances, existing),
+    ...expandProcess(app, [], builder),
     ...expandResources(app),
     ...expandImageSettings(app, marathon),
     ...hostPorts,
-    container: needsContainer ? { type, docker, volumes, portMappings } : undefined,
-    sharedVolumes,
-    networks: networks.own,
-    scope: app.scope ?? null,
-    aliases: app.aliases ?? null,
-    backup: app.backup ?? null,
-    constraints: expandConstraints(app, draft, (constraint) => [...constraint]),
-    fetch: expandFetch(app, [], draft),
+    container: needsContainer ? { type: foreign?.type ?? 'MESOS', docker, volumes, portMappings } : undefined,
+    ...{ sharedVolumes, networks: networks.own, scope, aliases, backup },
+    constraints: expandConstraints(app, builder, (constraint) => constraint.filter((word) => word !== undefined)),
+    fetch: expandFetch(app, [], builder),
     healthChecks: check === undefined ? [] : [check],
     taskKillGracePeriodSeconds: wholeAmountOf(DURATION, app.grace),
     tty: app.tty || undefined,
   };
-  return draft.overlay(request, marathon, ['marathon']) as Json;
+  return withDeclaredSecrets(builder.overlay(own, marathon, ['marathon']));
 }
 
-function expandPod(pod: PodDocument, draft: RequestDraft): Json {
-  const { containers: _, ...marathon } = pod.marathon ?? {};
-  const foreignContainers = new Map<unknown, [Json, FieldPath]>();
-  for (const [own, at] of itemsOf(listAt<Json>(pod.marathon, ['containers']), ['marathon', 'containers'])) {
-    const isKnown = typeof own.name === 'string' && Object.hasOwn(pod.containers, own.name);
+export function expandPod(pod: PodDocument, existing: AppSpec | undefined, builder: DraftBuilder): PodDraft {
+  const { containers: listed, ...marathon }: Partial<PodDraft> = pod.marathon ?? {};
+  const foreignContainers = new Map<unknown, [Partial<PodContainer>, FieldPath]>();
+  for (const [own, at] of itemsOf<Partial<PodContainer>>(listed, ['marathon', 'containers'])) {
+    const isKnown = own.name !== undefined && Object.hasOwn(pod.containers, own.name);
     if (isKnown && !foreignContainers.has(own.name)) foreignContainers.set(own.name, [own, at]);
-    else draft.fail(at, 'each entry needs the "name" of a different container of the pod');
+    else builder.fail(at, 'each entry needs the "name" of a different container of the pod');
   }
-  const networks = networksOf(pod, Object.values(pod.containers), marathon, draft);
-  const { mounts, volumes } = expandPodVolumes(pod.containers, draft);
+  const networks = networksOf(pod, Object.values(pod.containers), marathon, builder);
+  const { mounts, volumes } = expandPodVolumes(pod.containers, builder);
   const containers = Object.entries(pod.containers).map(([name, own], i) => {
     const at = ['containers', name];
     const [foreign, from = []] = foreignContainers.get(name) ?? [];
-    const endpoints = expandEndpoints(own, modeOf({ networks: networks.all }), at, draft);
-    const ports = [...endpoints, ...listAt<object>(foreign, ['endpoints'])];
-    const healthCheck = own.health ? expandPodHealth(own.health, ports, [...at, 'health'], draft) : undefined;
-    const container = { name, ...expandPodContainer(own, at, draft), endpoints, healthCheck, volumeMounts: mounts[i] };
-    return draft.from(at, draft.overlay(container, foreign, from, ['containers', i]) as Json);
+    const endpoints = expandEndpoints(own, modeOf({ networks: networks.all }), at, builder);
+    const ports = [...endpoints, ...(foreign?.endpoints ?? [])];
+    const healthCheck = own.health
+      ? expandPodHealth(own.health, foreign?.healthCheck, ports, [...at, 'health'], builder)
+      : undefined;
+    const volumeMounts = mounts[i] ?? [];
+    const container = { name, ...expandPodContainer(own, at, builder), endpoints, healthCheck, volumeMounts };
+    return builder.from(at, builder.overlay<PodContainer>(container, foreign, from, ['containers', i]));
   });
-  const isPinned = [...volumes, ...listAt<Json>(marathon, ['volumes'])].some(({ persistent }) => persistent);
-  const { upgradeStrategy: upgrade, ...service } = expandService(pod, isPinned, draft);
-  const constraints = expandConstraints(pod, draft, ([fieldName, operator, value]) => ({ fieldName, operator, value }));
-  const request = {
+  const isPinned = [...volumes, ...(marathon.volumes ?? [])].some(({ persistent }) => persistent);
+  const { upgradeStrategy: upgrade, ...service } = expandService(pod, isPinned, builder);
+  const constraints = expandConstraints(pod, builder, ([fieldName, operator, value]) => ({
+    fieldName,
+    operator,
+    value,
+  }));
+  const scheduling = { upgrade, placement: { constraints } };
+  const own: PodDraft = {
     ...service,
-    containers,
-    volumes,
-    networks: networks.own,
-    scheduling: { upgrade, placement: { constraints } },
-    dependencies: [],
+    ...expandInstances(pod.instances, existing),
+    ...{ containers, volumes, networks: networks.own, scheduling, dependencies: [] },
   };
-  return draft.overlay(request, marathon, ['marathon']) as Json;
+  return withDeclaredSecrets(builder.overlay(own, marathon, ['marathon']));
 }
 
-function expandPodContainer(own: ContainerKeys, at: FieldPath, draft: RequestDraft): Json {
-  const { args = [], cmd, env: environment, ...process } = expandProcess(own, at, draft);
+function expandPodContainer(own: ContainerKeys, at: FieldPath, builder: DraftBuilder) {
+  const { args = [], cmd, env: environment = {}, ...process } = expandProcess(own, at, builder);
   const { resourceLimits, ...resources } = expandResources(own);
   const { entrypoint } = own;
   const image = imageOf(own);
   if (entrypoint !== undefined && (image === undefined || cmd !== undefined || entrypoint === ''))
-    draft.fail([...at, 'entrypoint'], 'in a pod, this key needs an image and a program, and excludes "cmd"');
+    builder.fail([...at, 'entrypoint'], 'in a pod, this key needs an image and a program, and excludes "cmd"');
   // With an image, `args` requires `entrypoint`. Pods use Mesos semantics, which would otherwise pass the arguments to
   // the first word of the image's CMD.
   if (entrypoint === undefined && image !== undefined && args.length > 0)
-    draft.fail(
+    builder.fail(
       [...at, 'args'],
       'in a pod, the arguments of an image need a program: name it in "entrypoint", or use "cmd"',
     );
@@ -148,110 +146,93 @@ function expandPodContainer(own: ContainerKeys, at: FieldPath, draft: RequestDra
     ...process,
     exec: command ? { command, overrideEntrypoint: entrypoint ? true : undefined } : undefined,
     image: image && {
+      kind: 'DOCKER' as const,
       id: image.name,
       forcePull: image.pull === 'always' || undefined,
-      pullConfig: image.pull_secret && { secret: image.pull_secret },
+      pullConfig: image.pullConfig,
     },
-    resources,
-    resourceLimits,
-    environment,
-    artifacts: expandFetch(own, at, draft),
-    lifecycle: own.grace && { killGracePeriodSeconds: amountOf(DURATION, own.grace) },
+    ...{ resources, resourceLimits, environment, labels: {} },
+    artifacts: expandFetch(own, at, builder),
+    lifecycle: own.grace ? { killGracePeriodSeconds: amountOf(DURATION, own.grace) } : undefined,
     tty: own.tty || undefined,
   };
 }
 
-function expandJob(job: JobDocument, draft: RequestDraft): Json {
-  const { metronome = {}, retries } = job;
-  const foreignRun = (metronome.run ?? {}) as Json;
-  const { resourceLimits = null, ...resources } = expandResources(job);
-  const wait = job.wait === 'unlimited' ? undefined : amountOf(DURATION, job.wait);
-  const run = {
-    ...expandProcess(job, [], draft),
-    ...resources,
-    ...expandJobImage(job, foreignRun),
-    ...expandImageSettings(job, foreignRun),
-    ...imageOptionsOf(job),
-    resourceLimits,
-    role: job.role,
-    networks: networksOf(job, [], foreignRun, draft).own,
-    placement: {
-      constraints: expandConstraints(job, draft, ([attribute, operator, value]) => ({ attribute, operator, value })),
-    },
-    artifacts: expandFetch(job, [], draft),
-    volumes: expandVolumes(job.volumes, 'job', draft),
-    sharedVolumes: expandSharedVolumes(job, draft),
-    grace: amountOf(DURATION, job.grace),
-    retries: retries === 'unlimited' ? UNLIMITED_RETRIES : (retries ?? 0),
-    timeout: amountOf(DURATION, job.timeout),
-    wait: wait ?? (foreignRun.maxLaunchDelay === undefined ? UNLIMITED_WAIT_SECONDS : undefined),
-    ...Object.fromEntries(
-      (
-        ['scope', 'priority', 'array', 'max_failures', 'nodes', 'preemptible', 'workdir', 'output', 'error'] as const
-      ).map((key) => [key, job[key] ?? null]),
-    ),
-  };
-  const request = {
-    id: jobIdOfName(job.name),
-    labels: job.labels,
-    run,
-    after: itemsOf(job.after, []).map(([name]) => jobIdOfName(name)),
-    schedules: itemsOf(job.schedule, ['schedule']).map(([one, at]) => draft.from(at, expandSchedule(one))),
-  };
-  const whole = draft.overlay(request, metronome, ['metronome']) as Json;
-  return { ...whole, run: withDeclaredSecrets(whole.run as Json) };
-}
-
-/**
- * Returns the image keys of a job request. Only `docker` selects a Docker Engine, and only `docker` and `ucr` can force
- * a pull.
- */
-function expandJobImage(job: JobDocument, foreignRun: Json): Json {
+export function expandJob(job: JobDocument, builder: DraftBuilder): JobDraft {
+  const { array, error, metronome, nodes, output, preemptible, priority, retries = 0, role, scope } = job;
+  const foreign: Partial<RunDraft> & { readonly maxLaunchDelay?: number } = metronome?.run ?? {};
   const image = imageOf(job);
-  if (image === undefined) return {};
-  const { name, pull, pull_secret = null } = image;
-  if (foreignRun.docker !== undefined)
-    return { pull_secret, docker: { image: name, forcePullImage: pull === 'always' } };
-  return { pull_secret, ...(pull === 'always' ? { ucr: { image: { id: name, forcePull: true } } } : { image: name }) };
+  const privileged = foreign.docker?.privileged ?? false;
+  const wait = job.wait === 'unlimited' ? undefined : wholeAmountOf(DURATION, job.wait);
+  if (wait === 0) builder.fail(['wait'], INVALID_WAIT_MESSAGE);
+  const run: RunDraft = {
+    ...expandProcess(job, [], builder),
+    ...expandResources(job),
+    ...expandImageSettings(job, foreign),
+    ...imageOptionsOf(job),
+    ...{ role, scope, priority, array, maxFailures: job.max_failures, nodes, preemptible, output, error },
+    docker: image && { image: image.name, forcePullImage: image.pull === 'always', privileged, parameters: [] },
+    containerType: foreign.docker && 'DOCKER',
+    pullSecret: image?.pull_secret,
+    networks: networksOf(job, [], foreign, builder).own,
+    placement: {
+      constraints: expandConstraints(job, builder, ([attribute, operator, value]) => ({ attribute, operator, value })),
+    },
+    fetch: expandFetch(job, [], builder),
+    volumes: expandVolumes(job.volumes, 'job', builder),
+    sharedVolumes: expandSharedVolumes(job, builder),
+    taskKillGracePeriodSeconds: wholeAmountOf(DURATION, job.grace),
+    retries: retries === 'unlimited' ? UNLIMITED_RETRIES : retries,
+    timeoutSeconds: amountOf(DURATION, job.timeout),
+    maxLaunchDelaySeconds: wait
+      ? Math.min(wait, UNLIMITED_WAIT_SECONDS)
+      : (foreign.maxLaunchDelay ?? UNLIMITED_WAIT_SECONDS),
+  };
+  const after = itemsOf(job.after, []).map(([name]) => jobIdOfName(name));
+  const schedules = itemsOf(job.schedule, ['schedule']).map(([one, at]) => builder.from(at, expandSchedule(one)));
+  const own: JobDraft = { id: jobIdOfName(job.name), labels: job.labels, run, after, schedules };
+  const whole = builder.overlay(own, metronome, ['metronome']);
+  return { ...whole, run: withDeclaredSecrets(whole.run) };
 }
 
-function expandSchedule(written: string | ScheduleKeys): Json {
+function expandSchedule(written: string | ScheduleKeys): ScheduleDraft {
   const { catch_up, name, ...others }: ScheduleKeys = typeof written === 'string' ? { cron: written } : written;
   return { ...others, id: name, dialect: 'vixie', catch_up: amountOf(DURATION, catch_up) };
 }
 
-function expandInstances(instances: AppDocument['instances']) {
-  if (typeof instances === 'object') return { autoscale: { ...instances, cpu: amountOf(PERCENTAGE, instances.cpu) } };
-  return instances === undefined ? {} : { instances, autoscale: null };
+/** A document without `instances` keeps the current scaling. */
+function expandInstances(written: AppDocument['instances'], existing: AppSpec | undefined) {
+  if (written === undefined) return existing && { instances: instanceCountOf(existing), autoscale: existing.autoscale };
+  if (typeof written !== 'object') return { instances: written };
+  // When autoscaling is first enabled, request one instance. That replaces `instances: all`, and starts a stopped app.
+  const instances = existing?.autoscale ? existing.instances : 1;
+  return { instances, autoscale: { ...written, cpu: amountOf(PERCENTAGE, written.cpu) ?? 0 } };
 }
 
 /**
  * Expands the keys that apps and pods share. `isPinned` is true if instances use persistent, external or shared
  * volumes.
  */
-function expandService(service: AppDocument | PodDocument, isPinned: boolean, draft: RequestDraft) {
-  const { instances, labels = {}, marathon, name, priority = null, restart = null, role, routes = [] } = service;
-  const { deadline, drain, max_extra, min_healthy, min_ready, ...others } = service.rollout ?? {};
+function expandService(service: AppDocument | PodDocument, isPinned: boolean, builder: DraftBuilder) {
+  const { labels = {}, priority, restart, role, routes } = service;
+  const { max_extra, min_ready, ...pacing } = service.rollout ?? {};
   const [minReady, maxExtra] = [amountOf(PERCENTAGE, min_ready), amountOf(PERCENTAGE, max_extra)];
   const strategy = defaultStrategy(isPinned, isSingleInstance({ labels }));
-  const rollout = expandRollout({
-    ...others,
-    min_healthy: amountOf(DURATION, min_healthy),
-    deadline: amountOf(DURATION, deadline),
-    drain: amountOf(DURATION, drain),
-  });
+  const rollout: AppDraft['rollout'] = {
+    canary: pacing.canary ?? 0,
+    autoPromote: pacing.auto_promote ?? false,
+    minHealthySeconds: amountOf(DURATION, pacing.min_healthy),
+    deadlineSeconds: amountOf(DURATION, pacing.deadline),
+    onFailure: pacing.on_failure ?? 'none',
+    drainSeconds: amountOf(DURATION, pacing.drain) ?? DEFAULT_DRAIN_SECONDS,
+    onSecretChange: pacing.on_secret_change === 'none' ? 'none' : undefined,
+  };
   return {
-    id: name,
-    role,
-    labels,
-    ...expandInstances(instances),
-    priority,
-    restart,
+    ...{ role, labels, priority, restart },
     routes: itemsOf(routes, ['routes']).map(([one, at]) =>
-      draft.from(at, typeof one === 'string' ? { url: one } : one),
+      builder.from(at, typeof one === 'string' ? { url: one } : one),
     ),
-    files: marathon?.files === undefined ? null : undefined,
-    rollout: Object.keys(rollout).length === 0 ? null : rollout,
+    rollout: Object.values(pacing).some((value) => value !== undefined) ? rollout : undefined,
     upgradeStrategy: {
       minimumHealthCapacity: minReady ?? strategy.minimumHealthCapacity,
       maximumOverCapacity: maxExtra ?? strategy.maximumOverCapacity,
@@ -259,36 +240,46 @@ function expandService(service: AppDocument | PodDocument, isPinned: boolean, dr
   };
 }
 
-function expandProcess({ args = [], cmd, env, files, image, user }: ContainerKeys, at: FieldPath, draft: RequestDraft) {
+function expandProcess(
+  { args = [], cmd, env, files, image, user }: ContainerKeys,
+  at: FieldPath,
+  builder: DraftBuilder,
+) {
   if (cmd === undefined && args.length === 0 && image === undefined)
-    draft.fail(at, 'there is nothing to run: set "image", "cmd" or "args"');
+    builder.fail(at, 'there is nothing to run: set "image", "cmd" or "args"');
   if (cmd !== undefined && args.length > 0)
-    draft.fail(
+    builder.fail(
       [...at, 'args'],
       'cannot be combined with "cmd": add the arguments to "cmd", or put the program first in "args"',
     );
-  return { cmd, args: args.length === 0 ? undefined : args, user, env, files: files ?? null };
+  return { cmd, args: args.length === 0 ? undefined : args, user, env, files };
 }
 
 function expandResources({ cpus, disk, gpus, limits = {}, mem }: ContainerKeys) {
-  const memLimit = limits.mem === 'unlimited' ? limits.mem : amountOf(SIZE, limits.mem);
+  const memLimit = limits.mem === 'unlimited' ? ('unlimited' as const) : amountOf(SIZE, limits.mem);
   return {
-    ...DEFAULT_RESOURCES,
-    ...withoutUndefined({ cpus, mem: amountOf(SIZE, mem), disk: amountOf(SIZE, disk), gpus }),
+    cpus: cpus ?? DEFAULT_RESOURCES.cpus,
+    mem: amountOf(SIZE, mem) ?? DEFAULT_RESOURCES.mem,
+    disk: amountOf(SIZE, disk) ?? DEFAULT_RESOURCES.disk,
+    gpus: gpus ?? DEFAULT_RESOURCES.gpus,
     ...compact({ resourceLimits: compact({ cpus: limits.cpus, mem: memLimit }) }),
   };
 }
 
 /**
- * Returns the request's `hostUser` and `imageSemantics`. The default `auto` keeps an existing workload's semantics,
+ * Returns `hostUser` and `imageSemantics`. The default `auto` keeps an existing workload's semantics,
  * because file ownership in its volumes depends on them.
  */
-function expandImageSettings({ host_user, image }: AppDocument | JobDocument, foreign: Json): Json {
-  return { hostUser: host_user, imageSemantics: foreign.imageSemantics ?? (image && 'auto') };
+function expandImageSettings(
+  { host_user, image }: AppDocument | JobDocument,
+  foreign: Pick<AppDraft, 'imageSemantics'>,
+) {
+  return { hostUser: host_user, imageSemantics: foreign.imageSemantics ?? (image ? 'auto' : undefined) } as const;
 }
 
 function imageOf({ image }: ContainerKeys) {
-  return typeof image === 'string' ? { name: image } : image;
+  const keys = typeof image === 'string' ? { name: image } : image;
+  return keys && { ...keys, pullConfig: keys.pull_secret ? { secret: keys.pull_secret } : undefined };
 }
 
 function imageOptionsOf(container: ContainerKeys): ImageOptions {
@@ -300,15 +291,20 @@ function imageOptionsOf(container: ContainerKeys): ImageOptions {
   });
 }
 
-function expandFetch({ fetch }: ContainerKeys, at: FieldPath, draft: RequestDraft): readonly Json[] {
+function expandFetch({ fetch }: ContainerKeys, at: FieldPath, builder: DraftBuilder) {
   return itemsOf(fetch, [...at, 'fetch']).map(([written, from]) => {
-    const { path, url, ...others } = typeof written === 'string' ? { url: written } : written;
-    return draft.from(from, { ...others, uri: url, destPath: path });
+    const keys = typeof written === 'string' ? { url: written } : written;
+    const { cache = false, executable = false, extract = true, path, url } = keys;
+    return builder.from(from, { uri: url, extract, executable, cache, destPath: path });
   });
 }
 
-function expandConstraints(document: NativeDocument, draft: RequestDraft, write: (constraint: Constraint) => object) {
-  return expandPlacement(document).map(([constraint, at]) => draft.from(at, write(constraint)));
+function expandConstraints<Item extends object>(
+  document: NativeDocument,
+  builder: DraftBuilder,
+  write: (constraint: Constraint) => Item,
+) {
+  return expandPlacement(document).map(([constraint, at]) => builder.from(at, write(constraint)));
 }
 
 /**
@@ -318,18 +314,13 @@ function expandConstraints(document: NativeDocument, draft: RequestDraft, write:
 function networksOf(
   document: NativeDocument,
   containers: readonly ContainerKeys[],
-  foreign: Json,
-  { team }: RequestDraft,
+  { networks: others = [] }: Pick<AppDraft, 'networks'>,
+  { team }: DraftBuilder,
 ) {
-  const others = listAt<AppNetwork>(foreign, ['networks']);
   const scope = document.kind === 'pod' ? undefined : document.scope;
   const name =
     document.network ??
     (others.length === 0 ? defaultTeamNetwork(team, defaultNetworkOf(containers, scope)) : undefined);
   const own: AppSpec['networks'] = name === undefined ? [] : [expandNetwork(name)];
   return { own, all: [...own, ...others] };
-}
-
-function listAt<Item>(section: Json | undefined, at: FieldPath): readonly Item[] {
-  return (valueAt(section, at) ?? []) as readonly Item[];
 }

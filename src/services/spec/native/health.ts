@@ -7,7 +7,7 @@ import { expandHealth } from '../apps/short-forms.js';
 import type { PodEndpoint, PodHealthCheck } from '../pod-spec.js';
 import type { FieldPath } from '../spec-errors.js';
 import type { HealthKeys } from './document-schema.js';
-import { compact, type Json, type RequestDraft } from './request-draft.js';
+import { compact, type DraftBuilder } from './request-draft.js';
 import { DURATION, formatUnlessDefault, wholeAmountOf } from './units.js';
 
 /** Health check defaults, the same as for the `--health-*` flags. Durations are in seconds. */
@@ -21,50 +21,57 @@ export const IMAGE_CHECK_SETTINGS = [
   { health: { grace: 'unlimited' }, parameter: UNLIMITED_START_PERIOD },
 ] as const;
 
-/** Converts `health` to an app's health check. If it is invalid, records an error in `draft` and returns undefined. */
-export function expandAppHealth(health: HealthKeys, ports: readonly NamedPort[], at: FieldPath, draft: RequestDraft) {
-  const check = expandHealth(
-    {
-      ...health,
-      interval: wholeAmountOf(DURATION, health.interval) ?? DEFAULTS.interval,
-      timeout: wholeAmountOf(DURATION, health.timeout),
-      grace: health.grace === 'unlimited' ? UNLIMITED_GRACE_SECONDS : wholeAmountOf(DURATION, health.grace),
-    },
-    ports.map(({ name }) => name),
-  );
-  if (typeof check === 'string') return draft.fail(at, check);
+/** Converts `health` to an app's health check. If it is invalid, records an error in `builder` and returns undefined. */
+export function expandAppHealth(health: HealthKeys, ports: readonly NamedPort[], at: FieldPath, builder: DraftBuilder) {
+  const { failures = DEFAULTS.failures, grace, interval, timeout, ...probe } = health;
+  const names = ports.map(({ name }) => name);
+  const check = expandHealth(probe, names);
+  if (typeof check === 'string') return builder.fail(at, check);
   if (health.cmd !== undefined && health.port !== undefined)
-    return draft.fail([...at, 'port'], 'a check with "cmd" has no port: remove this key');
+    return builder.fail([...at, 'port'], 'a check with "cmd" has no port: remove this key');
   if (health.cmd === undefined && health.port === undefined && ports.length === 0)
-    return draft.fail(at, 'the check needs a port: add "ports", as in {http: 8000}');
-  return draft.from<Partial<HealthCheck>>(at, check);
+    return builder.fail(at, 'the check needs a port: add "ports", as in {http: 8000}');
+  return builder.from<HealthCheck>(at, {
+    ...check,
+    gracePeriodSeconds:
+      grace === 'unlimited' ? UNLIMITED_GRACE_SECONDS : (wholeAmountOf(DURATION, grace) ?? DEFAULTS.grace),
+    intervalSeconds: wholeAmountOf(DURATION, interval) ?? DEFAULTS.interval,
+    timeoutSeconds: wholeAmountOf(DURATION, timeout) ?? DEFAULTS.timeout,
+    maxConsecutiveFailures: failures,
+    ...{ delaySeconds: DEFAULT_CHECK_DELAY_SECONDS, ipProtocol: 'IPv4', ignoreHttp1xx: false },
+  });
 }
 
+/** `foreign` is the container's check in the `marathon` section, whose settings replace the defaults. */
 export function expandPodHealth(
   health: HealthKeys,
+  foreign: PodHealthCheck | undefined,
   ports: readonly NamedPort[],
   at: FieldPath,
-  draft: RequestDraft,
-): Json | undefined {
+  builder: DraftBuilder,
+): PodHealthCheck | undefined {
   const { port: wanted } = health;
   const port = ports.find((one) => [undefined, one.name, one.containerPort ?? one.hostPort].includes(wanted));
   if (wanted !== undefined && port === undefined)
-    return draft.fail([...at, 'port'], `the container has no port ${wanted}: add it to its "ports"`);
-  const check = expandAppHealth({ ...health, port: wanted && port?.name }, ports, at, draft);
+    return builder.fail([...at, 'port'], `the container has no port ${wanted}: add it to its "ports"`);
+  const check = expandAppHealth({ ...health, port: wanted && port?.name }, ports, at, builder);
   if (check === undefined) return undefined;
-  const { command, path, portIndex: _, protocol, ...times } = check;
-  const endpoint = port?.name;
-  return draft.from(at, {
-    timeoutSeconds: defaultPodTimeout(times.intervalSeconds),
-    ...times,
+  const { command, intervalSeconds, path, protocol } = check;
+  const [endpoint, fallback] = [port?.name ?? '', foreign ?? check];
+  return builder.from<PodHealthCheck>(at, {
     ...(command && { exec: { command: { shell: command.value } } }),
     ...(protocol === 'TCP' && { tcp: { endpoint } }),
-    ...(path !== undefined && { http: { endpoint, path: path || '/', scheme: protocol } }),
+    ...((protocol === 'HTTP' || protocol === 'HTTPS') && { http: { endpoint, path: path || '/', scheme: protocol } }),
+    intervalSeconds,
+    timeoutSeconds: health.timeout === undefined ? defaultPodTimeout(intervalSeconds) : check.timeoutSeconds,
+    delaySeconds: fallback.delaySeconds,
+    gracePeriodSeconds: (health.grace === undefined ? fallback : check).gracePeriodSeconds,
+    maxConsecutiveFailures: health.failures ?? fallback.maxConsecutiveFailures,
   });
 }
 
 /** Returns the default timeout of a pod's check in seconds. It must be less than the interval, unless both are 1 s. */
-function defaultPodTimeout(interval = DEFAULTS.interval): number {
+function defaultPodTimeout(interval: number): number {
   return Math.max(1, Math.min(DEFAULTS.timeout, interval - 1));
 }
 

@@ -1,4 +1,4 @@
-/** Converts `network`, `ports` and `routes` to the fields of a request, and back. Pure. */
+/** Converts `network`, `ports` and `routes` to the fields of a draft, and back. Pure. */
 
 import { mapValues } from '../../../base/map-values.js';
 import type { AppNetwork, AppSpec, PortDefinition, PortMapping, RouteSpec } from '../app-spec.js';
@@ -17,7 +17,7 @@ import type { PodEndpoint } from '../pod-spec.js';
 import type { FieldPath } from '../spec-errors.js';
 import { isEmpty } from '../warnings.js';
 import type { AppDocument, ContainerKeys, NativeDocument, PortKeys } from './document-schema.js';
-import { compact, type RequestDraft, shorten } from './request-draft.js';
+import { compact, type DraftBuilder, shorten } from './request-draft.js';
 
 type Mode = AppNetwork['mode'];
 type Labels = Readonly<Record<string, string>> | undefined;
@@ -47,7 +47,7 @@ export function printNetwork([first, second]: readonly AppNetwork[]): string | u
   return expandNetwork(name).mode === first.mode ? name : undefined;
 }
 
-function readPorts(ports: ContainerKeys['ports'], mode: Mode, at: FieldPath, draft: RequestDraft) {
+function readPorts(ports: ContainerKeys['ports'], mode: Mode, at: FieldPath, builder: DraftBuilder) {
   const entries = Array.isArray(ports) ? [...ports.entries()] : Object.entries(ports ?? {});
   return entries.map(([key, written]): [Port, FieldPath] => {
     const {
@@ -58,10 +58,10 @@ function readPorts(ports: ContainerKeys['ports'], mode: Mode, at: FieldPath, dra
     } = typeof written === 'number' ? { container: written } : written;
     const common = { name: typeof key === 'string' ? key : undefined, protocol, isPrivate };
     // Reject private ports on the host network and in pods. In a pod, `at` starts with `containers` instead of `ports`.
-    if (isPrivate && (mode === 'host' || at[0] !== 'ports')) draft.fail([...at, key], PRIVATE_NEEDS_SCOPE);
+    if (isPrivate && (mode === 'host' || at[0] !== 'ports')) builder.fail([...at, key], PRIVATE_NEEDS_SCOPE);
     if (mode !== 'host') return [{ ...common, container, host }, [...at, key]];
     if (container > 0 && host !== undefined && host !== container)
-      draft.fail([...at, key], 'the host network cannot map one port to another: set "network: bridge"');
+      builder.fail([...at, key], 'the host network cannot map one port to another: set "network: bridge"');
     return [{ ...common, container: host || container, host: host || container }, [...at, key]];
   });
 }
@@ -119,17 +119,24 @@ function portLabelsOf(name: string | undefined, appLabels: Labels, isPrivate = f
   return isPrivate ? { ...labels, [PRIVATE_PORT_LABEL]: 'true' } : labels;
 }
 
-export function expandAppPorts({ labels, ports }: AppDocument, mode: Mode, draft: RequestDraft) {
-  const read = readPorts(ports, mode, ['ports'], draft);
+export function expandAppPorts({ labels, ports }: AppDocument, mode: Mode, builder: DraftBuilder) {
+  const read = readPorts(ports, mode, ['ports'], builder);
   if (mode === 'host')
     return {
       portDefinitions: read.map(([{ container: port, name, protocol }, at]) =>
-        draft.from(at, { name, port, protocol }),
+        builder.from(at, { port, protocol, name }),
       ),
       requirePorts: read.some(([{ container }]) => container > 0) || undefined,
     };
   const portMappings = read.map(([{ container: containerPort, host: hostPort, isPrivate, name, protocol }, at]) =>
-    draft.from(at, { name, containerPort, hostPort, protocol, labels: portLabelsOf(name, labels, isPrivate) }),
+    builder.from(at, {
+      containerPort,
+      hostPort,
+      servicePort: 0,
+      protocol,
+      name,
+      labels: portLabelsOf(name, labels, isPrivate),
+    }),
   );
   return { portMappings };
 }
@@ -162,11 +169,11 @@ function hasOnlyNativeKeys(port: PortDefinition | PortMapping, appLabels: Labels
   return isEmpty(port.networkNames) && isDeepEqual({ ...port.labels }, { ...implied });
 }
 
-export function expandEndpoints({ ports }: ContainerKeys, mode: Mode, at: FieldPath, draft: RequestDraft) {
+export function expandEndpoints({ ports }: ContainerKeys, mode: Mode, at: FieldPath, builder: DraftBuilder) {
   if (Array.isArray(ports) && ports.length > 0)
-    draft.fail([...at, 'ports'], 'the ports of a pod need names: write a map such as {http: 8000}');
-  return readPorts(ports, mode, [...at, 'ports'], draft).map(([{ container, host, name, protocol }, from], i) =>
-    draft.from(from, {
+    builder.fail([...at, 'ports'], 'the ports of a pod need names: write a map such as {http: 8000}');
+  return readPorts(ports, mode, [...at, 'ports'], builder).map(([{ container, host, name, protocol }, from], i) =>
+    builder.from(from, {
       name: name ?? `port-${i}`,
       containerPort: (mode !== 'host' && container) || undefined,
       hostPort: host,

@@ -10,8 +10,8 @@ import {
   isOnHostNetwork,
   UNCHECKED_SECONDS,
 } from '../app-traits.js';
-import { completeApp } from '../apps/complete-app.js';
 import type { Constraint } from '../common-spec.js';
+import { withAppDefaults } from '../completion/app-defaults.js';
 import { isDeepEqual } from '../configuration.js';
 import {
   IMAGE_OPTION_KEYS,
@@ -29,7 +29,7 @@ import { instanceCountOf } from '../rules/instance-count.js';
 import { dialectToStore } from '../schedule/cron-dialect.js';
 import { secretReferencesOf, secretSourceOf } from '../secrets/secret-references.js';
 import type { AppDocument, ContainerKeys, JobDocument, NativeDocument, PodDocument } from './document-schema.js';
-import { DEFAULT_RESOURCES } from './expand-document.js';
+import { DEFAULT_DRAIN_SECONDS, DEFAULT_RESOURCES } from './expand-document.js';
 import { IMAGE_CHECK_SETTINGS, printAppHealth, printPodHealth } from './health.js';
 import { printPlacement } from './placement.js';
 import { defaultNetworkOf, printAppPorts, printEndpoints, printNetwork, printRoutes } from './ports.js';
@@ -273,8 +273,8 @@ function printSchedule(schedule: Schedule, index: number) {
 /** Returns the native keys that apps and pods share. Settings without a native key are returned in `foreign`. */
 function printServiceKeys(spec: AppSpec) {
   const { rollout, upgradeStrategy } = spec;
-  const defaults = completeApp(
-    { container: spec.container as never, sharedVolumes: spec.sharedVolumes as never, labels: spec.labels },
+  const defaults = withAppDefaults(
+    { container: spec.container as never, sharedVolumes: spec.sharedVolumes, labels: spec.labels },
     { id: '', base: '', role: '', isPod: spec.pod !== undefined },
   );
   const routes = printRoutes(spec.routes);
@@ -293,7 +293,12 @@ function printServiceKeys(spec: AppSpec) {
   // Print even the default `drain` if no other pacing key is printed: the pacing defaults apply only if at least one
   // key is set.
   const drain =
-    pacing && formatUnlessDefault(DURATION, rollout.drainSeconds, Object.values(pacing).some(Boolean) ? 5 : undefined);
+    pacing &&
+    formatUnlessDefault(
+      DURATION,
+      rollout.drainSeconds,
+      Object.values(pacing).some(Boolean) ? DEFAULT_DRAIN_SECONDS : undefined,
+    );
   return {
     instances: spec.autoscale
       ? { ...spec.autoscale, cpu: PERCENTAGE.format(spec.autoscale.cpu) }

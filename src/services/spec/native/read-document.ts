@@ -1,28 +1,26 @@
-/** Reads a native document into the definition to store. The readers of apps, pods and jobs supply the defaults and rules. Pure. */
+/** Reads a native document into the definition to store. `completion/` supplies the defaults and rules. Pure. */
 
 import { isJsonObject } from '../../../base/json-object.js';
 import { DEFAULT_ROLE, validateRole } from '../../../wire/validation/roles.js';
 import type { CallerDefaults } from '../account-defaults.js';
 import { absoluteId, jobIdOfName, segmentsOf } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
-import { readAppOrPod } from '../apps/read-pod.js';
+import { completeApp, completePod, validateSameKind } from '../completion/complete-app.js';
+import { completeJob, scheduleOf } from '../completion/complete-job.js';
 import { isDeepEqual } from '../configuration.js';
 import type { JobSpec } from '../job-spec.js';
-import { jobRequestSchema } from '../jobs/job-schema.js';
-import { jobWarnings } from '../jobs/job-warnings.js';
-import { readJob, scheduleOf } from '../jobs/read-job.js';
 import { keepServicePorts } from '../network/service-ports.js';
 import { validateEnvironment, validateFetch } from '../rules/app-rules.js';
-import { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../rules/instance-count.js';
+import { appWarnings, podWarnings, runWarnings, scheduleWarnings } from '../rules/definition-warnings.js';
 import { readSchedules } from '../schedule/read-schedules.js';
 import { type FieldError, isSpecErrors, SpecErrors } from '../spec-errors.js';
 import type { OnWarnings } from '../warnings.js';
 import { findBuilds } from './builds.js';
-import type { NativeDocument } from './document-schema.js';
-import { expandDocument } from './expand-document.js';
+import type { AppDocument, JobDocument, NativeDocument, PodDocument } from './document-schema.js';
+import { expandApp, expandJob, expandPod } from './expand-document.js';
 import { parseDocument, type TextAt } from './parse-document.js';
 import { toNativeDocument } from './print-document.js';
-import { type Json, RequestDraft } from './request-draft.js';
+import { DraftBuilder, type Json } from './request-draft.js';
 
 type Spec = AppSpec | JobSpec;
 
@@ -73,20 +71,16 @@ export function readNativeDocument(value: unknown, options: ReadDocumentOptions 
 }
 
 function readParsed(document: NativeDocument, options: ReadDocumentOptions): Spec | SpecErrors {
-  const draft = new RequestDraft(document, options.defaults?.ofTeam?.(expectedRoleOf(document, options)));
-  const request = expandDocument(document, draft);
-  const toNative = (errors: readonly FieldError[]) => errors.map((error) => draft.toNative(error, request));
-  const { onWarnings } = options;
-  const own = {
-    ...options,
-    onWarnings: onWarnings && ((warnings) => onWarnings(toNative(warnings))),
-  } satisfies ReadDocumentOptions;
-  const spec = document.kind === 'job' ? readJobRequest(request, own) : readAppRequest(request, own);
-  if (!isSpecErrors(spec) && draft.errors.length === 0) return spec;
+  const builder = new DraftBuilder(document, options.defaults?.ofTeam?.(expectedRoleOf(document, options)));
+  const { draft, spec, warnings } =
+    document.kind === 'job' ? readJob(document, builder, options) : readService(document, builder, options);
+  const toNative = (errors: Iterable<FieldError>) => Array.from(errors, (error) => builder.toNative(error, draft));
+  if (warnings) options.onWarnings?.(toNative(warnings));
+  if (!isSpecErrors(spec) && builder.errors.length === 0) return spec;
   // Drop validation errors at paths where the expansion already failed: they repeat the error in Marathon's terms.
-  const failed = new Set(draft.errors.map(({ at }) => JSON.stringify(at)));
+  const failed = new Set(builder.errors.map(({ at }) => JSON.stringify(at)));
   const others = toNative(isSpecErrors(spec) ? spec.errors : []).filter(({ at }) => !failed.has(JSON.stringify(at)));
-  return new SpecErrors('rule', [...draft.errors, ...others]);
+  return new SpecErrors('rule', [...builder.errors, ...others]);
 }
 
 /**
@@ -102,31 +96,34 @@ function expectedRoleOf(
   return role ?? enforced ?? defaults?.role ?? stored?.role ?? DEFAULT_ROLE;
 }
 
-function readAppRequest(request: Json, { defaults, enforceRole, onWarnings, ...options }: ReadDocumentOptions) {
-  const existing = options.existing as AppSpec | undefined;
-  // When autoscaling is first enabled, request one instance. That replaces `instances: all`, and starts a stopped app.
-  const instances = request.autoscale && !existing?.autoscale ? 1 : (request.instances as InstanceCount | undefined);
-  const count = existing && buildInstanceCountRequest(instances ?? instanceCountOf(existing), existing);
-  const spec = readAppOrPod(
-    { ...request, ...count },
-    { existing, isPartial: false, isService: options.isService, defaults, enforceRole, onWarnings },
-  );
-  return isSpecErrors(spec) ? spec : keepServicePorts(spec, existing);
+function readService(document: AppDocument | PodDocument, builder: DraftBuilder, given: ReadDocumentOptions) {
+  const existing = given.existing as AppSpec | undefined;
+  const options = { ...given, existing };
+  const draft =
+    document.kind === 'pod' ? expandPod(document, existing, builder) : expandApp(document, existing, builder);
+  const isPod = 'containers' in draft;
+  const spec =
+    validateSameKind(isPod, existing) ??
+    (isPod ? completePod(document.name, draft, options) : completeApp(document.name, draft, options));
+  if (isSpecErrors(spec)) return { draft, spec };
+  const warnings = isPod ? podWarnings(draft, spec) : appWarnings(draft, spec);
+  return { draft, spec: keepServicePorts(spec, existing), warnings };
 }
 
-function readJobRequest(request: Json, { defaults, nowMs = 0, onWarnings, ...options }: ReadDocumentOptions) {
+function readJob(document: JobDocument, builder: DraftBuilder, options: ReadDocumentOptions) {
+  const { defaults, nowMs = 0 } = options;
   const existing = options.existing as JobSpec | undefined;
-  const spec = readJob(request, defaults, existing && withoutParameters(existing.run));
-  const written = jobRequestSchema.out.shape.schedules.safeParse(request.schedules).data ?? [];
+  const draft = expandJob(document, builder);
+  const spec = completeJob(draft, { defaults, existing: existing?.run, parentsKey: 'after' });
+  const written = draft.schedules ?? [];
   const results = written.map((one, i) => readSchedules([scheduleOf(one, i)], nowMs, existing?.schedules));
   const errors: FieldError[] = results.flatMap((result, i) =>
     isSpecErrors(result) ? result.errors.map((error) => ({ ...error, at: error.at.with(1, i) })) : [],
   );
   errors.push(...(isSpecErrors(spec) ? spec.errors : validateLikeApp(spec.run)));
-  if (isSpecErrors(spec) || errors.length > 0) return new SpecErrors('rule', errors);
+  if (isSpecErrors(spec) || errors.length > 0) return { draft, spec: new SpecErrors('rule', errors) };
   const job = { ...spec, schedules: results.flatMap((result) => (isSpecErrors(result) ? [] : result)) };
-  onWarnings?.(jobWarnings(request, job));
-  return job;
+  return { draft, spec: job, warnings: [...runWarnings(draft.run, job), ...scheduleWarnings(written, job)] };
 }
 
 /**
@@ -136,14 +133,6 @@ function readJobRequest(request: Json, { defaults, nowMs = 0, onWarnings, ...opt
 function validateLikeApp(run: JobSpec['run']): readonly FieldError[] {
   const why = validateRole(run.role)?.message;
   return [...(why === undefined ? [] : [{ at: ['role'], why }]), ...validateEnvironment(run), ...validateFetch(run)];
-}
-
-/** Removes the Docker parameters, which a request with `ucr` would otherwise inherit from the stored job. */
-function withoutParameters(run: JobSpec['run']): JobSpec['run'] {
-  const { container } = run;
-  return container?.docker
-    ? { ...run, container: { ...container, docker: { ...container.docker, parameters: [] } } }
-    : run;
 }
 
 /** Applies the differences between `base` and `next` to `stored`. The containers of a pod and the schedules of a job are matched by name. */

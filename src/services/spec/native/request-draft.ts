@@ -1,11 +1,11 @@
-/** Collects the errors of a native document while it is expanded to a request, and maps the request's paths back to the document. Pure. */
+/** Collects the errors of a native document while it is expanded to a draft, and maps the draft's paths back to the document. Pure. */
 import { isJsonObject } from '../../../base/json-object.js';
 import type { TeamDefaults } from '../account-defaults.js';
 import type { FieldError, FieldPath } from '../spec-errors.js';
 
 export type Json = Readonly<Record<string, unknown>>;
 
-/** Maps request keys to the native document keys that they come from, where the names differ. */
+/** Maps draft keys to the native document keys that they come from, where the names differ. */
 const NATIVE_KEYS: ReadonlyMap<string | number, string> = new Map(
   Object.entries({
     id: 'name',
@@ -30,11 +30,11 @@ const NATIVE_KEYS: ReadonlyMap<string | number, string> = new Map(
   }),
 );
 
-export class RequestDraft {
+export class DraftBuilder {
   readonly errors: FieldError[] = [];
   readonly #document: Json;
   readonly #origins = new WeakMap<object, FieldPath>();
-  /** Maps the JSON-encoded request path of each `marathon` or `metronome` setting to its path in the document. */
+  /** Maps the JSON-encoded draft path of each `marathon` or `metronome` setting to its path in the document. */
   readonly #foreignPaths = new Map<string, FieldPath>();
 
   constructor(
@@ -48,16 +48,17 @@ export class RequestDraft {
     this.errors.push({ at, why });
   }
 
-  /** Records that a part of the request was made from the value at `at` in the document. */
+  /** Records that a part of the draft was made from the value at `at` in the document. */
   from<Part extends object>(at: FieldPath, part: Part): Part {
     this.#origins.set(part, at);
     return part;
   }
 
   /**
-   * Merges `foreign`, the `marathon` or `metronome` settings at document path `from`, into the request value `own`.
+   * Merges `foreign`, the `marathon` or `metronome` settings at document path `from`, into the draft value `own`.
    * Objects are merged, and lists are appended.
    */
+  overlay<Own>(own: Own, foreign: unknown, from: FieldPath, at?: FieldPath): Own;
   overlay(own: unknown, foreign: unknown, from: FieldPath, at: FieldPath = []): unknown {
     if (foreign === undefined) return own;
     if (Array.isArray(own) && Array.isArray(foreign))
@@ -77,9 +78,9 @@ export class RequestDraft {
     return foreign;
   }
 
-  /** Translates the path and message of an error or warning from `request` to the native document. */
-  toNative({ at, native, why }: FieldError, request: Json): FieldError {
-    let [part, base, rest]: [unknown, FieldPath, FieldPath] = [request, [], at];
+  /** Translates the path and message of an error or warning from `draft` to the native document. */
+  toNative({ at, native, why }: FieldError, draft: object): FieldError {
+    let [part, base, rest]: [unknown, FieldPath, FieldPath] = [draft, [], at];
     for (const [i, step] of at.entries()) {
       const foreign = this.#foreignPaths.get(JSON.stringify(at.slice(0, i + 1)));
       if (foreign !== undefined) return { at: [...foreign, ...at.slice(i + 1)], why };
@@ -87,7 +88,7 @@ export class RequestDraft {
       const origin = typeof part === 'object' && part !== null ? this.#origins.get(part) : undefined;
       if (origin !== undefined) [base, rest] = [origin, at.slice(i + 1)];
     }
-    // The document is flatter than the request, so skip path segments that do not exist in the document.
+    // The document is flatter than the draft, so skip path segments that do not exist in the document.
     const path = [...base];
     for (const step of rest) {
       const own = [step, NATIVE_KEYS.get(step) ?? step].find(

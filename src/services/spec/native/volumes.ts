@@ -8,12 +8,13 @@ import type { AppVolume, ExternalVolume } from '../app-spec.js';
 import { volumeNameOfPath } from '../apps/short-forms.js';
 import type { PersistentVolume, SharedVolumeMount } from '../common-spec.js';
 import { isDeepEqual } from '../configuration.js';
+import type { PodDraft, VolumeDraft } from '../drafts.js';
 import type { ImageOptions } from '../images/image-options.js';
 import type { PodContainer, PodSpec, PodVolume, VolumeMount } from '../pod-spec.js';
 import { splitSharedVolume } from '../shared-volumes.js';
 import type { FieldPath } from '../spec-errors.js';
 import type { AppDocument, ContainerKeys, JobDocument, NativeDocument, VolumeKeys } from './document-schema.js';
-import { compact, type Json, type RequestDraft, shorten } from './request-draft.js';
+import { compact, type DraftBuilder, shorten } from './request-draft.js';
 import { amountOf, formatUnlessDefault, SIZE, wholeAmountOf } from './units.js';
 
 type Kind = NativeDocument['kind'];
@@ -42,41 +43,41 @@ interface Mount extends VolumeKeys {
   readonly at: FieldPath;
 }
 
-function readMounts(volumes: Volumes, kind: Kind, parent: FieldPath, draft: RequestDraft): Mount[] {
+function readMounts(volumes: Volumes, kind: Kind, parent: FieldPath, builder: DraftBuilder): Mount[] {
   return Object.entries(volumes ?? {}).flatMap(([path, written]) => {
     const volume = compact<VolumeKeys>(typeof written === 'string' ? { size: written } : written);
     const at = [...parent, 'volumes', path];
     const [type, keys = []] = Object.entries(KEYS_OF_TYPE[kind]).find(([key]) => key in volume) ?? [];
     const others = Object.keys(volume).filter((key) => ![type, 'read_only', ...keys].includes(key));
     if (type === undefined || (kind === 'pod' && 'driver' in volume))
-      return draft.fail(at, SUPPORTED_TYPES[kind]) ?? [];
-    for (const key of others) draft.fail([...at, key], `cannot be combined with "${type}": remove one of them`);
-    if (type === 'driver' && volume.name === undefined) draft.fail(at, 'the volume of a driver needs "name"');
+      return builder.fail(at, SUPPORTED_TYPES[kind]) ?? [];
+    for (const key of others) builder.fail([...at, key], `cannot be combined with "${type}": remove one of them`);
+    if (type === 'driver' && volume.name === undefined) builder.fail(at, 'the volume of a driver needs "name"');
     return { ...volume, path, at };
   });
 }
 
 /**
- * Converts the `volumes` of an app or job to request entries, omitting tmpfs and shared volumes. A persistent volume
+ * Converts the `volumes` of an app or job to those of a draft, omitting tmpfs and shared volumes. A persistent volume
  * lives in the sandbox, so mounting it elsewhere takes a second entry.
  */
-export function expandVolumes(volumes: Volumes, kind: Kind, draft: RequestDraft): readonly Json[] {
-  const declared = new Declarations(draft);
-  return readMounts(volumes, kind, [], draft).flatMap<Json>((mount) => {
+export function expandVolumes(volumes: Volumes, kind: Kind, builder: DraftBuilder): readonly VolumeDraft[] {
+  const declared = new Declarations(builder);
+  return readMounts(volumes, kind, [], builder).flatMap<VolumeDraft>((mount) => {
     const { at, driver, host, name = volumeNameOfPath(mount.path), options = {}, path, read_only } = mount;
-    const place = { containerPath: path, mode: read_only === true ? 'RO' : 'RW' };
+    const place = { containerPath: path, mode: read_only === true ? 'RO' : 'RW' } as const;
     if (mount.tmpfs !== undefined || isShared(mount)) return [];
-    if (host !== undefined) return draft.from(at, { ...place, hostPath: host });
+    if (host !== undefined) return builder.from(at, { ...place, hostPath: host });
     if (driver !== undefined) {
       const all = Object.entries({ ...options, driver }).map(([key, value]) => [DRIVER_PREFIX + key, value]);
-      return draft.from(at, { ...place, external: { name, provider: 'dvdi', options: Object.fromEntries(all) } });
+      return builder.from(at, { ...place, external: { name, provider: 'dvdi', options: Object.fromEntries(all) } });
     }
     if (name === path && read_only === true)
-      draft.fail([...at, 'read_only'], 'a volume in the sandbox is always writable: mount it at an absolute path');
+      builder.fail([...at, 'read_only'], 'a volume in the sandbox is always writable: mount it at an absolute path');
     return [
-      ...(declared.add(name, mount) ? [{ containerPath: name, mode: 'RW', persistent: persistentOf(mount) }] : []),
+      ...(declared.add(name, mount) ? [{ containerPath: name, persistent: persistentOf(mount) }] : []),
       ...(name === path ? [] : [{ ...place, hostPath: name }]),
-    ].map((volume) => draft.from(at, volume));
+    ].map((volume) => builder.from(at, volume));
   });
 }
 
@@ -84,18 +85,18 @@ function isShared({ name, read_only: _, ...others }: VolumeKeys): boolean {
   return name !== undefined && (others.size ?? others.host ?? others.driver ?? others.tmpfs) === undefined;
 }
 
-/**
- * Returns an app's or job's mounts of shared project volumes. Returns null if there are none, which clears the stored
- * mounts.
- */
-export function expandSharedVolumes({ name, volumes = {} }: AppDocument | JobDocument, draft: RequestDraft) {
+/** Returns an app's or job's mounts of shared project volumes. */
+export function expandSharedVolumes({ name, volumes = {} }: AppDocument | JobDocument, builder: DraftBuilder) {
   const [project] = name.replace(/^\//, '').split(/[/.]/);
-  const mounts = Object.entries(volumes).flatMap(([containerPath, keys]) => {
+  return Object.entries(volumes).flatMap<SharedVolumeMount>(([containerPath, keys]) => {
     if (typeof keys === 'string' || !isShared(keys)) return [];
     const mode = keys.read_only === true ? 'RO' : 'RW';
-    return draft.from(['volumes', containerPath], { volume: `${project}:${keys.name}`, containerPath, mode });
+    return builder.from(['volumes', containerPath], {
+      volume: `${project}:${keys.name}`,
+      containerPath,
+      mode,
+    } as const);
   });
-  return mounts.length === 0 ? null : mounts;
 }
 
 export function printSharedVolumes(mounts: readonly SharedVolumeMount[] = []): Volumes {
@@ -140,16 +141,16 @@ export function printTmpfs(mounts: ImageOptions['tmpfs'] = {}): Volumes {
 }
 
 /** Returns the volumes of a pod, and the mounts of each of its containers. */
-export function expandPodVolumes(containers: Readonly<Record<string, ContainerKeys>>, draft: RequestDraft) {
-  const declared = new Declarations(draft);
-  const volumes: Json[] = [];
+export function expandPodVolumes(containers: Readonly<Record<string, ContainerKeys>>, builder: DraftBuilder) {
+  const declared = new Declarations(builder);
+  const volumes: PodDraft['volumes'][number][] = [];
   const mounts = Object.entries(containers).map(([container, own]) =>
-    readMounts(own.volumes, 'pod', ['containers', container], draft).map((mount) => {
+    readMounts(own.volumes, 'pod', ['containers', container], builder).map((mount) => {
       const { at, host, path, read_only, size } = mount;
       const name = mount.name ?? defaultPodVolumeName(path, host);
       if (declared.add(name, mount))
-        volumes.push(draft.from(at, { name, host, persistent: size && persistentOf(mount) }));
-      return draft.from(at, { name, mountPath: path, readOnly: read_only });
+        volumes.push(builder.from(at, { name, host, persistent: size ? persistentOf(mount) : undefined }));
+      return builder.from(at, { name, mountPath: path, readOnly: read_only });
     }),
   );
   return { volumes, mounts };
@@ -158,10 +159,10 @@ export function expandPodVolumes(containers: Readonly<Record<string, ContainerKe
 /** Checks that all mounts with the same volume name define the volume consistently. */
 class Declarations {
   readonly #first = new Map<string, Mount>();
-  readonly #draft: RequestDraft;
+  readonly #builder: DraftBuilder;
 
-  constructor(draft: RequestDraft) {
-    this.#draft = draft;
+  constructor(builder: DraftBuilder) {
+    this.#builder = builder;
   }
 
   /**
@@ -173,15 +174,15 @@ class Declarations {
       this.#first.set(name, mount);
       return true;
     }
-    const sourceOf = (one: Mount) => JSON.stringify([one.host, persistentOf(one)]);
+    const sourceOf = (one: Mount) => JSON.stringify([one.host, one.size && persistentOf(one)]);
     const other = `the volume at "${first.path}"`;
     if (sourceOf(first) !== sourceOf(mount))
-      this.#draft.fail(
+      this.#builder.fail(
         mount.at,
         `${other} is also named "${name}", but differs: repeat its keys, or set another "name"`,
       );
     else if (mount.host === undefined && mount.name === undefined)
-      this.#draft.fail(
+      this.#builder.fail(
         mount.at,
         `${other} is also named "${name}": set "name" to that to share it, or to another name`,
       );
@@ -190,7 +191,7 @@ class Declarations {
 }
 
 function persistentOf({ disk = 'root', size }: VolumeKeys) {
-  return { size: wholeAmountOf(SIZE, size), type: disk };
+  return { size: wholeAmountOf(SIZE, size) ?? 0, type: disk };
 }
 
 /** Derives the name of a pod's volume from its host path or mount path. The name must be a DNS label. */

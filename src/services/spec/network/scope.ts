@@ -4,7 +4,7 @@ import { defaultTeamNetwork } from '../../../security/rules/team-policy.js';
 import type { TeamDefaults } from '../account-defaults.js';
 import type { AppNetwork, AppSpec } from '../app-spec.js';
 import { PORT_VARIABLES_LABEL } from '../app-traits.js';
-import type { AppJson } from '../schemas/app-schema.js';
+import type { AppDraft } from '../drafts.js';
 import type { FieldError } from '../spec-errors.js';
 
 const BRIDGE_NETWORK = { mode: 'container/bridge' } as const;
@@ -20,21 +20,19 @@ export function expandNetwork(name: string): AppNetwork {
 }
 
 /** Puts an app that names no network on the default network of its team, like `withScopeNetwork`. */
-export function withTeamNetwork(app: AppJson, team: Partial<TeamDefaults>): AppJson {
+export function withTeamNetwork(app: AppDraft, team: Partial<TeamDefaults>): AppDraft {
   const name = defaultTeamNetwork(team, 'host');
   if (name === 'host' || (app.networks ?? []).length > 0) return app;
   const networks = [expandNetwork(name)];
-  return app.portDefinitions === undefined ? { ...app, networks } : withScopeNetwork(app, networks);
+  return app.portDefinitions === undefined ? { ...app, networks } : withScopeNetwork({ ...app, networks });
 }
 
 /**
- * Puts an app of a scope on the bridge, unless the request names its networks. Without port mappings, its host ports become container ports,
+ * Puts an app of a scope on the bridge, unless it names its networks. Without port mappings, its host ports become container ports,
  * and `$PORT` remains the port to listen on.
  */
-export function withScopeNetwork(app: AppJson, requested: AppJson['networks'] = []): AppJson {
-  const { container, portDefinitions = [], requirePorts } = app;
-  const inherited = (app.networks ?? []).filter(({ mode }) => mode !== 'host');
-  const networks = requested.length > 0 ? requested : inherited;
+export function withScopeNetwork(app: AppDraft): AppDraft {
+  const { container, networks = [], portDefinitions = [], requirePorts } = app;
   const converted = portDefinitions.map(({ labels, port, ...others }) => ({
     ...others,
     containerPort: requirePorts === true ? port : 0,

@@ -2,7 +2,6 @@
 import { VIP_DOMAIN } from '../../../wire/scopes.js';
 import type { AppSpec, PortDefinition, PortMapping } from '../app-spec.js';
 import { declaredPortsOf, isBridge } from '../app-traits.js';
-import type { AppJson } from '../schemas/app-schema.js';
 import type { FieldPath } from '../spec-errors.js';
 import type { SpecWarning } from '../warnings.js';
 import { parseVip, VIP_LABEL } from './vips.js';
@@ -14,7 +13,7 @@ const USE_DNS = 'use the DNS name of the app (docs/discovery.md#dns)';
 
 export function* vipWarnings(
   spec: AppSpec,
-  ports: readonly Pick<AppJson, 'labels'>[] | undefined,
+  ports: readonly Pick<PortDefinition, 'labels'>[] | undefined,
   at: FieldPath,
 ): Iterable<SpecWarning> {
   if (ports === undefined) return;

@@ -3,6 +3,8 @@ import { parseArrayIndexes } from '../array-indexes.js';
 import type { BatchSettings, JobSpec } from '../job-spec.js';
 import type { FieldError } from '../spec-errors.js';
 
+export const INVALID_WAIT_MESSAGE = 'must be a positive duration, or "unlimited"';
+
 export function* validateBatchSettings({ array, maxFailures, nodes }: BatchSettings): Iterable<FieldError> {
   if (array === undefined) {
     if (maxFailures !== undefined)

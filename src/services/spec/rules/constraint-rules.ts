@@ -1,6 +1,7 @@
 /** Validates placement constraints. Pure. */
 
 import type { Constraint } from '../common-spec.js';
+import type { JobConstraint } from '../drafts.js';
 import { compilePattern } from './constraint-pattern.js';
 
 const WHOLE_NUMBER = /^\d{1,9}$/;
@@ -35,4 +36,9 @@ export function validateConstraint([field, operator, value]: Constraint): string
     default:
       return `unknown operator "${String(operator)}": use UNIQUE, CLUSTER, GROUP_BY, MAX_PER, LIKE, UNLIKE or IS`;
   }
+}
+
+/** Whether a constraint lacks the value that its operator requires. Metronome accepts and ignores such constraints. */
+export function isConstraintValueMissing({ operator, value }: JobConstraint): boolean {
+  return value === undefined && ['EQ', 'IS', 'LIKE', 'UNLIKE'].includes(operator.toUpperCase());
 }

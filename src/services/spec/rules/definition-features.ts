@@ -5,9 +5,10 @@
 
 import type { AppSpec } from '../app-spec.js';
 import { hasPrivatePorts } from '../app-traits.js';
+import { APP_FIELDS, type Field, fieldsWith, JOB_FIELDS, RUN_FIELDS } from '../fields.js';
 import { hasBuiltInSettings } from '../images/docker-requirements.js';
 import { INSTANCE_PLACEHOLDER, imageOptionsOfParameters } from '../images/image-options.js';
-import { type BatchSettings, type JobSpec, type RunSpec, SUBMIT_DIR_VARIABLE } from '../job-spec.js';
+import { type JobSpec, type RunSpec, SUBMIT_DIR_VARIABLE } from '../job-spec.js';
 import { hasFiles, hidesDirectory } from '../secrets/file-map.js';
 import { secretReferencesOf } from '../secrets/secret-references.js';
 import { changesReservation } from './resident-rules.js';
@@ -16,9 +17,9 @@ interface DefinitionFeature {
   /** The feature's name in messages, which completes "/shop/web uses ...". */
   readonly name: string;
   /** The feature level (`Member.features`) from which a master's scheduler supports the feature. The default is 5. */
-  readonly level?: 6;
+  readonly level?: number | undefined;
   /** Whether an app or pod uses the feature. `before` is the definition that a change replaces. */
-  isUsedBy(spec: AppSpec, before: AppSpec | undefined): boolean;
+  isUsedBy?(spec: AppSpec, before: AppSpec | undefined): boolean;
   isUsedByJob?(run: RunSpec, job: JobSpec): boolean;
 }
 
@@ -27,21 +28,14 @@ export const DEFINITION_FEATURE_LEVEL = 5;
 /** The feature level from which a scheduler reads the journal of instance changes. */
 export const JOURNAL_FEATURE_LEVEL = 6;
 
-const BATCH_FEATURES = ['array', 'nodes', 'priority', 'preemptible'] as const;
 export const PROJECTS_FEATURE = 'project releases';
 export const STOPPED_INDEXES_FEATURE = 'stopping single indexes';
 const RUN_CONDITIONS_FEATURE = 'dependencies between runs';
 
 const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
-  { name: 'instances: all', isUsedBy: ({ allAgents }) => allAgents === true },
-  { name: 'autoscaling', level: 6, isUsedBy: ({ autoscale }) => autoscale !== undefined },
   { name: 'secrets', isUsedBy: hasSecrets, isUsedByJob: hasSecrets },
   { name: 'files', isUsedBy: hasFiles, isUsedByJob: hasFiles },
-  { name: 'shared volumes', level: 6, isUsedBy: hasSharedVolumes, isUsedByJob: hasSharedVolumes },
-  { name: 'routes', isUsedBy: ({ routes }) => routes !== undefined },
-  { name: 'restart', level: 6, isUsedBy: ({ restart }) => restart !== undefined },
-  { name: 'backup', level: 6, isUsedBy: ({ backup }) => backup !== undefined },
-  { name: 'scope', isUsedBy: hasScope, isUsedByJob: hasScope },
+  ...fieldFeatures(APP_FIELDS, (name) => ({ isUsedBy: (spec) => isSet(spec[name]) })),
   { name: 'private ports', level: 6, isUsedBy: hasPrivatePorts },
   { name: 'cap_add or cap_drop', isUsedBy: changesCapabilities, isUsedByJob: changesCapabilities },
   {
@@ -52,35 +46,14 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
   },
   { name: 'directories in files', level: 6, isUsedBy: hidesDirectory, isUsedByJob: hidesDirectory },
   { name: '{instance} in hostname', level: 6, isUsedBy: hasInstanceHostname, isUsedByJob: hasInstanceHostname },
-  { name: 'run.resourceLimits', isUsedBy: () => false, isUsedByJob: (run) => run.resourceLimits !== undefined },
   { name: 'rollout.on_secret_change', isUsedBy: ({ rollout }) => rollout?.onSecretChange !== undefined },
-  ...BATCH_FEATURES.map((name) => {
-    const isUsedBy = (spec: BatchSettings) => Boolean(spec[name]);
-    return { name, isUsedBy, isUsedByJob: isUsedBy };
-  }),
-  { name: 'dependencies between jobs', isUsedBy: () => false, isUsedByJob: (_, job) => job.dependencies !== undefined },
-  {
-    name: 'schedule.start',
-    isUsedBy: () => false,
-    isUsedByJob: (_, job) => job.schedules.some(({ start }) => start !== undefined),
-  },
-  ...(['workdir', 'output', 'error', 'interactive'] as const).map(
-    (name): DefinitionFeature => ({
-      name,
-      level: 6,
-      isUsedBy: () => false,
-      isUsedByJob: (run) => run[name] !== undefined,
-    }),
-  ),
-  {
-    name: 'the current directory',
-    level: 6,
-    isUsedBy: () => false,
-    isUsedByJob: ({ env }) => SUBMIT_DIR_VARIABLE in env,
-  },
-  { name: STOPPED_INDEXES_FEATURE, level: 6, isUsedBy: () => false },
-  { name: RUN_CONDITIONS_FEATURE, isUsedBy: () => false },
-  { name: PROJECTS_FEATURE, level: 6, isUsedBy: () => false },
+  ...fieldFeatures(RUN_FIELDS, (name) => ({ isUsedByJob: (run) => isSet(run[name]) })),
+  ...fieldFeatures(JOB_FIELDS, (name) => ({ isUsedByJob: (_, job) => isSet(job[name]) })),
+  { name: 'schedule.start', isUsedByJob: (_, job) => job.schedules.some(({ start }) => start !== undefined) },
+  { name: 'the current directory', level: 6, isUsedByJob: ({ env }) => SUBMIT_DIR_VARIABLE in env },
+  { name: STOPPED_INDEXES_FEATURE, level: 6 },
+  { name: RUN_CONDITIONS_FEATURE },
+  { name: PROJECTS_FEATURE, level: 6 },
   {
     name: 'resizing with persistent volumes',
     isUsedBy: (spec, before) => before !== undefined && changesReservation(spec, before),
@@ -88,7 +61,7 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
 ];
 
 export function supportedDefinitionFeatures(): readonly string[] {
-  return DEFINITION_FEATURES.map(({ name }) => name);
+  return [...new Set(DEFINITION_FEATURES.map(({ name }) => name))];
 }
 
 /** Returns the feature level that masters need for all of these features. */
@@ -98,7 +71,7 @@ export function featureLevelOf(names: readonly string[]): number {
 }
 
 export function newFeaturesOfApp(spec: AppSpec, before?: AppSpec): readonly string[] {
-  return DEFINITION_FEATURES.filter((feature) => feature.isUsedBy(spec, before)).map(({ name }) => name);
+  return DEFINITION_FEATURES.filter((feature) => feature.isUsedBy?.(spec, before)).map(({ name }) => name);
 }
 
 export function newFeaturesOfJob(job: JobSpec): readonly string[] {
@@ -121,12 +94,15 @@ function hasInstanceHostname({ container }: AppSpec | RunSpec): boolean {
   );
 }
 
-function hasSharedVolumes({ sharedVolumes }: AppSpec | RunSpec): boolean {
-  return sharedVolumes !== undefined;
+function fieldFeatures<Name extends string>(
+  table: Record<Name, Field>,
+  testOf: (name: Name) => Omit<DefinitionFeature, 'name'>,
+) {
+  return fieldsWith(table, 'level').map(({ feature, level, name }) => ({ name: feature, level, ...testOf(name) }));
 }
 
-function hasScope({ scope }: AppSpec | RunSpec): boolean {
-  return scope !== undefined;
+function isSet(value: unknown): boolean {
+  return value !== undefined && value !== false;
 }
 
 /** Includes unused declarations, because an earlier release would refuse every later update of the definition. */

@@ -1,27 +1,39 @@
 /**
- * Finds the known keys of apps, pods and groups that do not have the effect that their author expects. Default values are not reported, because
+ * Finds the known keys of apps, pods, jobs and groups that do not have the effect that their author expects. Default values are not reported, because
  * Marathon's responses and clients contain them although no user asked for them. Pure.
  */
 
 import { absoluteId, isWithinGroup } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { DEFAULT_CHECK_DELAY_SECONDS, isAgentCheck, isOnHostNetwork } from '../app-traits.js';
+import type { AppDraft, Optional, PodDraft, RunDraft, ScheduleDraft } from '../drafts.js';
 import { gainsCapabilities } from '../images/image-semantics.js';
+import type { JobSpec } from '../job-spec.js';
 import { accessLabelWarnings } from '../network/marathon-lb-access.js';
 import { dcosNameWarnings, vipWarnings } from '../network/vip-warnings.js';
-import type { AppJson } from '../schemas/app-schema.js';
-import type { PodJson } from '../schemas/pod-schema.js';
+import { differsBetweenDialects } from '../schedule/cron-dialect.js';
 import type { FieldPath } from '../spec-errors.js';
 import { isEmpty, type SpecWarning } from '../warnings.js';
 import { maxInstancesOf } from './autoscale-rules.js';
 import { hasCharClassSetOperators } from './constraint-pattern.js';
+import { isConstraintValueMissing } from './constraint-rules.js';
 
 type Warnings = Iterable<SpecWarning>;
+type Ports = readonly Pick<AppDraft, 'labels'>[];
+
+/** A draft that may still have Marathon's deprecated and ineffective keys, so that a warning names the written key. */
+type WrittenApp = AppDraft &
+  Optional<Record<'executorResources' | 'ports' | 'residency', unknown>> &
+  Optional<{
+    uris: readonly string[];
+    ipAddress: Optional<{ groups: unknown; discovery: { ports: Ports } }>;
+    container: Optional<{ docker: Optional<{ image: string; portMappings: Ports }> }>;
+  }>;
 
 const PLAIN_HTTP = 'HTTPS is ignored: a check that is not a health check always uses HTTP';
 
-/** Yields the warnings for an app. `app` is the request body, and `spec` is the complete resulting definition. */
-export function* appWarnings(app: AppJson, spec: AppSpec): Warnings {
+/** Yields the warnings for an app. `app` has only the keys that were written, and `spec` is the complete resulting definition. */
+export function* appWarnings(app: WrittenApp, spec: AppSpec): Warnings {
   const { args = [], check, cmd, constraints, env, executorResources, residency, uris = [] } = app;
   yield* networkWarnings(app, spec);
   yield* accessLabelWarnings(spec);
@@ -43,12 +55,12 @@ export function* appWarnings(app: AppJson, spec: AppSpec): Warnings {
     yield { at: ['residency'], why: 'ignored: an instance with persistent volumes always waits for its agent' };
 }
 
-export function* capabilityWarnings(spec: Pick<AppSpec, 'container'>): Warnings {
+function* capabilityWarnings(spec: Pick<AppSpec, 'container'>): Warnings {
   if (gainsCapabilities(spec))
     yield { at: [], why: 'cap_add takes effect only on agents that have linux/capabilities in --isolation' };
 }
 
-export function* podWarnings(pod: PodJson, spec: AppSpec): Warnings {
+export function* podWarnings(pod: PodDraft, spec: AppSpec): Warnings {
   yield* accessLabelWarnings(spec);
   yield* environmentWarnings(spec, pod.environment, ['environment']);
   yield* constraintWarnings(spec, ['scheduling', 'placement', 'constraints']);
@@ -65,6 +77,38 @@ export function* podWarnings(pod: PodJson, spec: AppSpec): Warnings {
   }
 }
 
+export function* runWarnings(run: Pick<RunDraft, 'placement' | 'restart'>, spec: JobSpec): Warnings {
+  yield* capabilityWarnings(spec.run);
+  for (const [i, constraint] of (run.placement?.constraints ?? []).entries())
+    if (isConstraintValueMissing(constraint))
+      yield {
+        at: ['run', 'placement', 'constraints', i],
+        why: 'a constraint without "value" is ignored, as in Metronome',
+      };
+  if (run.restart?.activeDeadlineSeconds === undefined) return;
+  const at = ['run', 'restart', 'activeDeadlineSeconds'];
+  if (spec.run.retryDeadlineSeconds === undefined)
+    yield {
+      at,
+      why: "this value equals the job's stored timeout, which still kills runs. To limit only retries, change the value",
+    };
+  else if (spec.run.retries === 0)
+    yield { at, why: 'this key only limits retries, and the job has none. Use "timeout" to kill a long run' };
+}
+
+/**
+ * Warns about cron patterns that Metronome interprets differently. `schedules` is Metronome's key, so they may have
+ * been written for it.
+ */
+export function* scheduleWarnings(schedules: readonly ScheduleDraft[], spec: JobSpec): Warnings {
+  for (const [i, { cron, dialect }] of schedules.entries())
+    if (dialect === undefined && spec.schedules[i]?.dialect !== 'metronome' && differsBetweenDialects(cron))
+      yield {
+        at: ['schedules', i, 'cron'],
+        why: 'the job runs when either day field matches, while Metronome requires both. Set "dialect" to "metronome" or "vixie"',
+      };
+}
+
 export function* groupDependencyWarnings(groupId: string, dependencies: readonly string[] = []): Warnings {
   for (const [i, written] of dependencies.entries()) {
     const id = absoluteId(written, groupId);
@@ -73,7 +117,7 @@ export function* groupDependencyWarnings(groupId: string, dependencies: readonly
   }
 }
 
-function* networkWarnings(app: AppJson, spec: AppSpec): Warnings {
+function* networkWarnings(app: WrittenApp, spec: AppSpec): Warnings {
   const { container, ipAddress, labels = {}, portDefinitions, ports, requirePorts } = app;
   const isHost = isOnHostNetwork(spec);
   for (const [mappings, ...at] of [
@@ -101,7 +145,7 @@ function* networkWarnings(app: AppJson, spec: AppSpec): Warnings {
     };
 }
 
-function* environmentWarnings(spec: AppSpec, env: AppJson['env'], at: FieldPath): Warnings {
+function* environmentWarnings(spec: AppSpec, env: AppDraft['env'], at: FieldPath): Warnings {
   for (const [name, value] of Object.entries(env ?? {})) {
     if (name.includes('='))
       yield { at: [...at, name], why: 'the name ends at the first "="; the rest joins the value' };
@@ -115,7 +159,7 @@ function* constraintWarnings({ constraints }: AppSpec, at: FieldPath): Warnings 
       yield { at: [...at, i], why: 'unlike in Java, "&&" and "[" inside a character class are plain characters' };
 }
 
-function* healthCheckWarnings({ healthChecks = [] }: AppJson): Warnings {
+function* healthCheckWarnings({ healthChecks = [] }: AppDraft): Warnings {
   const agentCheck = healthChecks.find(isAgentCheck);
   for (const [i, check] of healthChecks.entries()) {
     const { delaySeconds, ignoreHttp1xx, path, port, protocol } = check;
@@ -131,7 +175,7 @@ function* healthCheckWarnings({ healthChecks = [] }: AppJson): Warnings {
   }
 }
 
-function* volumeWarnings({ container }: AppJson, { allAgents, instances }: AppSpec): Warnings {
+function* volumeWarnings({ container }: AppDraft, { allAgents, instances }: AppSpec): Warnings {
   for (const [i, { containerPath, external, hostPath, persistent, secret }] of (container?.volumes ?? []).entries()) {
     const at = ['container', 'volumes', i];
     const [used, ...unused] = Object.entries({ persistent, external, secret, hostPath }).filter(([, value]) => value);

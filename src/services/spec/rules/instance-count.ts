@@ -3,13 +3,13 @@
 import type { AppSpec } from '../app-spec.js';
 import { hasPersistentVolumes, isSingleInstance, SINGLE_INSTANCE_LABEL } from '../app-traits.js';
 import type { Constraint } from '../common-spec.js';
-import type { AppJson } from '../schemas/app-schema.js';
+import type { Optional } from '../drafts.js';
 import type { FieldError } from '../spec-errors.js';
 
 export type InstanceCount = number | 'all';
 
 type CountFields = Pick<AppSpec, 'instances' | 'allAgents'>;
-type RequestedCount = Pick<AppJson, 'instances' | 'allAgents'>;
+type RequestedCount = Optional<{ instances: InstanceCount; allAgents: boolean }>;
 
 export interface InstanceCountOptions {
   /** The current definition, if the app exists. */

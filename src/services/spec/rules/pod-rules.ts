@@ -1,13 +1,14 @@
 /** Validates pods with the app rules, mapped to pod field paths, and with pod-specific rules. Pure. */
 
+import { fieldsOf } from '../../../base/json-object.js';
 import { MAX_APP_ID_LENGTH } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { isPrivatePort } from '../app-traits.js';
+import type { PodDraft } from '../drafts.js';
 import { PRIVATE_NEEDS_SCOPE } from '../network/private-ports.js';
 import { validateRoutes } from '../network/routes.js';
 import { containerAsApp } from '../pod-as-app.js';
 import type { PodCheck, PodCommand, PodContainer, PodEndpoint } from '../pod-spec.js';
-import type { PodJson } from '../schemas/pod-schema.js';
 import type { FieldError, FieldPath } from '../spec-errors.js';
 import { validateApp } from './app-rules.js';
 import { validateResidentChange } from './resident-rules.js';
@@ -38,7 +39,7 @@ const IN_CONTAINER: Readonly<Record<string, FieldPath>> = {
 const IN_SANDBOX: ReadonlySet<string> = new Set(['containers', 'tasks', 'volumes']);
 
 /** Returns all validation errors. `app` is the converted `pod`, and `roles` are the roles that it may use. */
-export function validatePod(pod: PodJson, app: AppSpec, roles: readonly string[]): readonly FieldError[] {
+export function validatePod(pod: PodDraft, app: AppSpec, roles: readonly string[]): readonly FieldError[] {
   const ofContainers = pod.containers.flatMap((container, i) =>
     [
       ...withPodPaths(
@@ -72,7 +73,7 @@ export function validateResidentPodChange(app: AppSpec, before: AppSpec, isServi
 }
 
 /** Maps errors in the app's `container.volumes`, which has only persistent volumes, to the pod's `volumes`. */
-function ofPersistent(errors: readonly FieldError[], { volumes }: PodJson): FieldError[] {
+function ofPersistent(errors: readonly FieldError[], { volumes }: PodDraft): FieldError[] {
   const targets = volumes.flatMap(({ persistent }, i) => (persistent === undefined ? [] : [i]));
   return errors.flatMap(({ at: [key, list, i, part = '', ...below], why }) => {
     const target = key === 'container' && list === 'volumes' ? targets[Number(i)] : undefined;
@@ -93,7 +94,7 @@ function withPodPaths(errors: readonly FieldError[], targets: Readonly<Record<st
   });
 }
 
-function* validatePodFields({ containers, instances, linuxInfo, scaling }: PodJson): Iterable<FieldError> {
+function* validatePodFields({ containers }: PodDraft): Iterable<FieldError> {
   const endpoints = containers.flatMap((container) => container.endpoints);
   if (hasDuplicates(containers.map(({ name }) => name)))
     yield { at: ['containers'], why: 'container names must be unique' };
@@ -107,16 +108,9 @@ function* validatePodFields({ containers, instances, linuxInfo, scaling }: PodJs
     yield { at: [], why: 'container ports must be unique across all containers' };
   if (hasDuplicates(endpoints.flatMap(({ hostPort }) => hostPort || [])))
     yield { at: [], why: 'host ports must be unique across all containers' };
-  if (instances !== undefined && scaling?.instances !== undefined)
-    yield { at: ['instances'], why: 'cannot be combined with its long form "scaling"' };
-  if (Object.keys(linuxInfo ?? {}).length > 0)
-    yield {
-      at: ['linuxInfo'],
-      why: 'the containers of a pod cannot share IPC or a seccomp profile: set "linuxInfo" on each container',
-    };
 }
 
-function* validateVolumes({ containers, volumes }: PodJson): Iterable<FieldError> {
+function* validateVolumes({ containers, volumes }: PodDraft): Iterable<FieldError> {
   if (hasDuplicates(volumes.map(({ name }) => name))) yield { at: ['volumes'], why: 'volume names must be unique' };
   const mounted = new Set(containers.flatMap(({ volumeMounts }) => volumeMounts.map(({ name }) => name)));
   for (const [i, { host, name, persistent, secret }] of volumes.entries()) {
@@ -134,11 +128,7 @@ function* validateVolumes({ containers, volumes }: PodJson): Iterable<FieldError
   }
 }
 
-function* validatePodContainer(
-  container: PodJson['containers'][number],
-  pod: PodJson,
-  app: AppSpec,
-): Iterable<FieldError> {
+function* validatePodContainer(container: PodContainer, pod: PodDraft, app: AppSpec): Iterable<FieldError> {
   const { endpoints, exec, image, linuxInfo, name, resourceLimits, volumeMounts } = container;
   // The pod id and container name are both part of the task id, which is used as a directory name.
   if (app.id.length + name.length > MAX_APP_ID_LENGTH)
@@ -151,7 +141,7 @@ function* validatePodContainer(
   yield* validateCommand(exec?.command, ['exec', 'command']);
   if (resourceLimits !== undefined && pod.legacySharedCgroups === true)
     yield { at: ['resourceLimits'], why: 'resourceLimits cannot be defined if legacySharedCgroups is enabled' };
-  if (linuxInfo?.ipcInfo?.mode === 'SHARE_PARENT')
+  if (fieldsOf(linuxInfo?.ipcInfo).mode === 'SHARE_PARENT')
     yield { at: ['linuxInfo', 'ipcInfo', 'mode'], why: 'must be PRIVATE: the containers of a pod cannot share IPC' };
   const { networks = [] } = pod;
   const joined = {

@@ -1,11 +1,13 @@
 /**
  * Schema of Marathon's app JSON, including deprecated fields. Top-level fields get no defaults here, because a partial
- * update must show which are absent. Nested objects do, because they are replaced as a whole. Pure.
+ * update must show which are absent. Nested objects do, because they are replaced as a whole.
+ * It gets no further extensions: a new key belongs to the native format. Pure.
  */
 
 import { z } from 'zod';
 import { DEFAULT_CHECK_DELAY_SECONDS } from '../app-traits.js';
 import { MAX_PRIORITY, MIN_PRIORITY } from '../priority.js';
+import { MAX_SHARED_MOUNTS } from '../rules/range-rules.js';
 import { backupSchema } from './backup-schema.js';
 import { filesSchema } from './files-schema.js';
 import {
@@ -27,8 +29,6 @@ import {
   text,
   typoCheckingSchemaFactory,
 } from './schema.js';
-
-const MAX_SHARED_MOUNTS = 500;
 
 const CONSTRAINT_FIELDS = { min: 2, max: 3 };
 

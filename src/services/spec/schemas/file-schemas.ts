@@ -68,10 +68,7 @@ export const tmpfsOptionSchemas = {
   exec: flag.optional(),
 };
 
-/**
- * Schemas of the `ImageOptions` keys that users set only in native documents. They also appear in the request to which
- * a native job document is expanded.
- */
+/** Schemas of the `ImageOptions` keys that native documents and job requests have, but files without `kind` lack. */
 export const nativeImageOptionSchemas = {
   hosts: mapSchema(z.union([text, z.array(text).min(1)])).optional(),
   dns: strictSchemaFactory

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { DEFAULT_CHECK_DELAY_SECONDS } from '../app-traits.js';
 import { DEFAULT_EXECUTOR_RESOURCES } from '../pod-spec.js';
+import { podMemberName as name, podPath as path } from '../rules/range-rules.js';
 import { appSchemas } from './app-schema.js';
 import {
   caseInsensitiveEnum,
@@ -20,14 +21,7 @@ import {
 
 export const MAX_CONTAINERS = 100;
 
-/** The name of a container, an endpoint or a volume. */
-export const podMemberName = z
-  .string()
-  .max(63)
-  .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/, 'a name must consist of a-z and 0-9, separated by "-"');
-const name = podMemberName;
 const user = text.transform((given) => given || undefined).optional();
-const path = nonEmptyText.max(1024);
 
 export function podContainerList<Container extends z.ZodType>(container: Container) {
   return z.array(container).min(1).max(MAX_CONTAINERS);

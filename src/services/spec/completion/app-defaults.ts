@@ -1,4 +1,4 @@
-/** Turns parsed app JSON into a complete definition by filling in all defaults. Pure. */
+/** Fills in the defaults of an app that depend only on its draft. It loads no schemas. Pure. */
 import { absoluteId } from '../app-id.js';
 import type {
   AppContainer,
@@ -12,17 +12,14 @@ import type {
 } from '../app-spec.js';
 import { isOnHostNetwork, isResidentApp, isSingleInstance } from '../app-traits.js';
 import type { Constraint, ConstraintOperator, PersistentVolume } from '../common-spec.js';
-import type { AppJson } from '../schemas/app-schema.js';
+import type { AppDraft, PersistentDraft, VolumeDraft } from '../drafts.js';
 import { nonEmptyFiles } from '../secrets/file-map.js';
-
-type ContainerJson = NonNullable<AppJson['container']>;
-type VolumeJson = ContainerJson['volumes'][number];
 
 const HOST: readonly AppNetwork[] = [{ mode: 'host' }];
 const ONE_PORT: readonly PortDefinition[] = [{ port: 0, protocol: 'tcp', name: 'default' }];
 const ONE_MAPPING: PortMapping = { containerPort: 0, servicePort: 0, protocol: 'tcp', name: 'default' };
 
-export interface CompleteAppOptions {
+interface AppIdentity {
   /** Absolute app id. */
   readonly id: string;
   /** The group against which relative dependency ids are resolved. */
@@ -32,7 +29,7 @@ export interface CompleteAppOptions {
   readonly isPod?: boolean | undefined;
 }
 
-export function completeApp(app: AppJson, { id, base, role, isPod = false }: CompleteAppOptions): AppSpec {
+export function withAppDefaults(app: AppDraft, { id, base, role, isPod = false }: AppIdentity): AppSpec {
   const { networks: given = [] } = app;
   const networks: readonly AppNetwork[] = given.length > 0 ? given : HOST;
   const isHost = isOnHostNetwork({ networks });
@@ -106,7 +103,7 @@ function withPort({ port, portIndex, ...check }: HealthCheck, hasPorts: boolean)
 
 /** Completes the container. An app that is not on the host network always gets one. */
 function completeContainer(
-  { container, portDefinitions }: AppJson,
+  { container, portDefinitions }: AppDraft,
   networks: readonly AppNetwork[],
   isHost: boolean,
 ): AppContainer | undefined {
@@ -136,9 +133,9 @@ function mappingsOf(
   return mappings.map((mapping) => (isBridge ? { ...mapping, hostPort: mapping.hostPort ?? 0 } : mapping));
 }
 
-export function completePersistentVolume(given: NonNullable<VolumeJson['persistent']>): PersistentVolume {
+export function completePersistentVolume(given: PersistentDraft): PersistentVolume {
   const type = given.type ?? (given.profileName === undefined ? 'root' : 'mount');
-  return { ...given, type, constraints: given.constraints.map(normalizeConstraint) };
+  return { ...given, type, constraints: (given.constraints ?? []).map(normalizeConstraint) };
 }
 
 export function completeAppVolume({
@@ -148,7 +145,7 @@ export function completeAppVolume({
   persistent,
   external,
   secret,
-}: VolumeJson): AppVolume {
+}: VolumeDraft): AppVolume {
   if (persistent !== undefined) return { containerPath, mode, persistent: completePersistentVolume(persistent) };
   if (external !== undefined)
     return {
