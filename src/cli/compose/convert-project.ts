@@ -238,12 +238,13 @@ function appKeys(context: ServiceContext, hasVolume: boolean): Json {
 
 /**
  * Converts `healthcheck` to options of `docker run`, so that omitted settings come from the image's HEALTHCHECK, as in
- * Compose.
+ * Compose. `project convert` prints them as `image_check`.
  */
 function convertHealth({ project, report, service: { keys } }: ServiceContext): Json {
   const { disable, retries, test = [], ...durations } = keys.healthcheck ?? {};
   const [form, ...words] = test;
-  const { container, health, healthChecks } = keys[EXTENSION_KEY] ?? {};
+  const { container, health, healthChecks, image_check } = keys[EXTENSION_KEY] ?? {};
+  if (image_check !== undefined) return {};
   const isOwn = (health ?? healthChecks ?? valueAt(container, ['docker', 'parameters'])) !== undefined;
   const isDisabled = disable === true || form === 'NONE';
   if (isDisabled && !isOwn) return { health: false };

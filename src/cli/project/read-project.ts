@@ -6,6 +6,7 @@ import { MesoError } from '../../base/error.js';
 import { isRejection, reject } from '../../base/rejection.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ProjectChangeResponse } from '../../services/api/changes.js';
+import { withImageCheckKey } from '../../services/api/definition-rules.js';
 import { COMPOSE_PROJECT_LABEL } from '../../services/api/definitions.js';
 import type { ProjectDocument } from '../../services/api/documents.js';
 import { type DefinitionSource, parseDefinitionFile } from '../../views/operations/parse-definitions.js';
@@ -166,5 +167,5 @@ export async function printProjectDocument(
   printNotes(project, undefined, console);
   for (const key of 'secrets' in source.value ? [] : secrets.keys())
     console.printMessage(`The project needs a secret: ${sh`mesoctl secret set ${`${name}/${key}`} --file FILE`}`);
-  await console.print(await formatJsonOrYaml(flags.json ? 'json' : 'yaml', source.value));
+  await console.print(await formatJsonOrYaml(flags.json ? 'json' : 'yaml', withImageCheckKey(source.value)));
 }

@@ -67,7 +67,10 @@ export function showProject(name: string, flags: AppShowFlags & { readonly defin
   return withServicesSession(flags, async (session) => {
     const { console, nowMs } = session;
     const project = await fetchProject(name, session);
-    if (flags.definition) return console.print(await formatJsonOrYaml('yaml', project.definition));
+    if (flags.definition) {
+      const { withImageCheckKey } = await import('../../services/api/definition-rules.js');
+      return console.print(await formatJsonOrYaml('yaml', withImageCheckKey(project.definition)));
+    }
     if (format === 'name') return console.print(`${project.name}\n`);
     if (format === 'json' || format === 'yaml') return console.print(await formatJsonOrYaml(format, project));
     await console.print(formatDetails(projectDetails(project), nowMs() / 1000));

@@ -13,6 +13,7 @@ export {
   withImageOptions,
 } from '../spec/images/image-options.js';
 export { changeDirectoryLine, withShellPrelude } from '../spec/jobs/run-command.js';
+export { withImageCheckKey, withoutImageCheckKey } from '../spec/native/image-check.js';
 export { toNativeDocument } from '../spec/native/print-document.js';
 export { restrictsAccess } from '../spec/network/marathon-lb-access.js';
 export { hostPatternsOf, matchRequest, wildcardOf } from '../spec/network/match-request.js';

@@ -4,6 +4,7 @@
  */
 
 import { stringify } from '../../base/text/yaml.js';
+import { withImageCheckKey } from '../../services/api/definition-rules.js';
 import type { ProjectResource } from '../../services/api/projects.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
 import { historySection, projectDetails, projectVolumeSection } from '../fields/details/project.js';
@@ -60,7 +61,7 @@ async function fetchDetail(
       severity: row.severity,
       sections: [...details.sections, projectVolumeSection(project, volumes)],
     },
-    definition: stringify(project.definition, { lineWidth: 0 }).split('\n').slice(0, -1),
+    definition: stringify(withImageCheckKey(project.definition), { lineWidth: 0 }).split('\n').slice(0, -1),
     history: historySection(releases),
     restorable: releases.flatMap(({ number, state }) =>
       state === 'succeeded' && number < project.release.number ? number : [],

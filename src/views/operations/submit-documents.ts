@@ -4,6 +4,7 @@
  */
 import { MesoError } from '../../base/error.js';
 import type { ChangeResponse, ErrorResponse } from '../../services/api/changes.js';
+import { withoutImageCheckKey } from '../../services/api/definition-rules.js';
 import type { FieldPath } from '../../services/api/definitions.js';
 import { MAX_REPORTED_ERRORS, type SourceDocument } from './parse-definitions.js';
 
@@ -12,7 +13,7 @@ export async function submitDocuments<Response extends Pick<ChangeResponse, 'war
   sources: readonly SourceDocument[],
   send: (documents: SourceDocument['value'][]) => Promise<Response>,
 ): Promise<Response> {
-  const response = await send(sources.map(({ value }) => value)).catch((error) => {
+  const response = await send(sources.map(({ value }) => withoutImageCheckKey(value))).catch((error) => {
     throw locateError(error, sources);
   });
   const warnings = response.warnings?.map(({ message, path }) => ({ path, message: locate(sources, path, message) }));

@@ -170,6 +170,12 @@ const health = fields({
   ),
 });
 
+const imageCheck = fields({
+  ...{ cmd: nonEmptyText.optional(), args: z.array(text).min(1).optional(), failures: count.min(1).optional() },
+  ...{ interval: duration.optional(), timeout: duration.optional() },
+  ...{ grace: duration.optional(), start_interval: duration.optional() },
+}).refine(({ args, cmd }) => !(args && cmd), '"cmd" cannot be combined with "args": remove one of them');
+
 const download = fields({
   url: nonEmptyText.describe('A URL, or a path on the agent.'),
   path: key(nonEmptyText.max(1024), "The file's path in the sandbox. The default is the last part of the URL."),
@@ -409,6 +415,10 @@ const appShape = {
   aliases: key(z.array(text), 'Further names of the app in its scope.'),
   ...containerKeys,
   ...serverKeys,
+  image_check: key(
+    z.union([imageCheck, z.literal(false)], { error: 'must be an object such as {cmd: pg_isready}, or false' }),
+    "`{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the [image's check](docs/apps.md#health-checks). `false` removes that check.",
+  ),
   ...imageKeys,
   ...serviceKeys,
   marathon: foreign('app', 'Marathon'),

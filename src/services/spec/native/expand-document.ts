@@ -12,6 +12,7 @@ import type { AppDraft, JobDraft, PodDraft, RunDraft, ScheduleDraft } from '../d
 import {
   IMAGE_OPTION_KEYS,
   type ImageOptions,
+  NO_IMAGE_MESSAGE,
   validateImageOptions,
   withImageOptions,
 } from '../images/image-options.js';
@@ -31,6 +32,7 @@ import type {
   ScheduleKeys,
 } from './document-schema.js';
 import { expandAppHealth, expandPodHealth, IMAGE_CHECK_SETTINGS } from './health.js';
+import { expandImageCheck } from './image-check.js';
 import { expandPlacement } from './placement.js';
 import { defaultNetworkOf, expandAppPorts, expandEndpoints, modeOf } from './ports.js';
 import { compact, type DraftBuilder, itemsOf, type Json } from './request-draft.js';
@@ -41,7 +43,7 @@ export const DEFAULT_RESOURCES = { cpus: 0.1, mem: 128, disk: 0, gpus: 0 };
 export const DEFAULT_DRAIN_SECONDS = 5;
 
 export function expandApp(app: AppDocument, existing: AppSpec | undefined, builder: DraftBuilder): AppDraft {
-  const { aliases, backup, health, scope } = app;
+  const { aliases, backup, health, image_check, scope } = app;
   const marathon: AppDraft = app.marathon ?? {};
   const foreign = marathon.container;
   const image = imageOf(app);
@@ -62,11 +64,17 @@ export function expandApp(app: AppDocument, existing: AppSpec | undefined, build
     sharedVolumes.length > 0 || [...volumes, ...(foreign?.volumes ?? [])].some((one) => one.external ?? one.persistent);
   const ofImage = image && IMAGE_CHECK_SETTINGS.find((setting) => isDeepEqual(setting.health, health));
   const check = health && !ofImage ? expandAppHealth(health, ports, ['health'], builder) : undefined;
+  if (image_check !== undefined && image === undefined) builder.fail(['image_check'], NO_IMAGE_MESSAGE);
+  if (image_check && ofImage && (health === false || image_check.grace))
+    builder.fail(
+      ['image_check'],
+      `"health" ${health ? 'also sets the grace period of' : 'disables'} this check: remove one of the two`,
+    );
   const docker = image && {
     image: image.name,
     forcePullImage: image.pull === 'always',
     privileged: foreign?.docker?.privileged ?? false,
-    parameters: withImageOptions(ofImage ? [ofImage.parameter] : [], options),
+    parameters: [...withImageOptions(ofImage ? [ofImage.parameter] : [], options), ...expandImageCheck(image_check)],
     pullConfig: image.pullConfig,
   };
   const needsContainer = (docker ?? portMappings ?? volumes[0] ?? foreign) !== undefined;

@@ -7,6 +7,7 @@ import { expandHealth } from '../apps/short-forms.js';
 import type { PodEndpoint, PodHealthCheck } from '../pod-spec.js';
 import type { FieldPath } from '../spec-errors.js';
 import type { HealthKeys } from './document-schema.js';
+import { NO_CHECK_PARAMETER } from './image-check.js';
 import { compact, type DraftBuilder } from './request-draft.js';
 import { DURATION, formatUnlessDefault, wholeAmountOf } from './units.js';
 
@@ -17,7 +18,7 @@ type NamedPort = Partial<Pick<PodEndpoint, 'containerPort' | 'hostPort'>> & { re
 
 /** The values of `health` that concern the image's HEALTHCHECK, with their Docker parameters. */
 export const IMAGE_CHECK_SETTINGS = [
-  { health: false, parameter: { key: 'no-healthcheck', value: 'true' } },
+  { health: false, parameter: NO_CHECK_PARAMETER },
   { health: { grace: 'unlimited' }, parameter: UNLIMITED_START_PERIOD },
 ] as const;
 

@@ -95,7 +95,8 @@ export const POD_REFUSALS: Refusals = {
     'this setting has no native key: move it below "marathon"',
   backup: 'only apps and projects have this key: make the pod a service of a project',
   'scope aliases': 'a pod cannot join a scope: deploy its containers as apps',
-  'hosts dns sysctls': 'a pod does not support the options of "docker run": remove this key, or use "kind: app"',
+  'hosts dns sysctls image_check':
+    'a pod does not support the options of "docker run": remove this key, or use "kind: app"',
   hostname: 'the host name of a pod cannot be set: remove this key, or use "kind: app"',
   host_user: 'the containers of a pod run as users of the host: set "user" in each container',
 };
@@ -103,7 +104,7 @@ export const POD_REFUSALS: Refusals = {
 export const POD_CONTAINER_REFUSALS: Refusals = {
   ...OF_ALL_KINDS,
   name: 'a container takes its name from its key in "containers": remove this key',
-  'workdir groups init stop_signal shm_size ulimits cap_add cap_drop read_only hosts dns sysctls':
+  'workdir groups init stop_signal shm_size ulimits cap_add cap_drop read_only hosts dns sysctls image_check':
     'the containers of a pod do not support the options of "docker run": remove this key, or use "kind: app"',
 };
 
@@ -111,7 +112,7 @@ export const JOB_REFUSALS: Refusals = {
   ...OF_ALL_KINDS,
   'description suspended': 'this setting has no native key: move it below "metronome"',
   'ports routes aliases': 'a job has no ports, so it cannot be reached: remove this key, or use "kind: app"',
-  health: 'a job has no health check: limit its duration with "timeout"',
+  'health image_check': 'a job has no health check: limit its duration with "timeout"',
   backup: 'a job has no volumes of its own: set this key in the project whose volumes it mounts',
   tty: 'a job has no terminal: remove this key',
   instances: 'a job has no instances: use "array" or "nodes" for several tasks',

@@ -8,6 +8,7 @@ import { diffLines } from '../../../base/text/line-diff.js';
 import { stringify } from '../../../base/text/yaml.js';
 import { exceedsYamlTokens, type ParsedYamlDocument, parseYamlDocuments } from '../../../base/text/yaml-text.js';
 import { withinTimeout } from '../../../client/within-timeout.js';
+import { withImageCheckKey } from '../../../services/api/definition-rules.js';
 import type { NativeClient } from '../../../services/api/native-client.js';
 import { withConflictAdvice } from '../../../services/api/services-error.js';
 import { requireServices } from '../../control/change-services.js';
@@ -72,7 +73,7 @@ export async function deployDefinition(context: BrowserClientContext, request: D
     ).catch((error: unknown) => {
       throw withConflictAdvice(error, 'locked', ['review the changes again']);
     });
-  const diff = diffLines(current?.text ?? '', toYaml(planned.definition));
+  const diff = diffLines(current?.text ?? '', toYaml(withImageCheckKey(planned.definition)));
   return { ...preview, outcome: isDryRun ? 'planned' : 'applied', diff };
 }
 
@@ -95,7 +96,7 @@ async function readStored(native: NativeClient, kind: DefinitionKind, id: string
   const found = await withDeadline(async (signal) => native[kind]({ name }, signal));
   // Treat an app that is being deleted as absent, so that a new app can take its name.
   if (found === undefined || (kind === 'app' && found.verdict.code === 'stopping')) return undefined;
-  const text = toYaml(found.definition);
+  const text = toYaml(withImageCheckKey(found.definition));
   return {
     version: found.version,
     stored: { id, text, revision: createHash('sha256').update(text).digest('base64url') },
