@@ -19,17 +19,19 @@ export const podMemberName = text
 const part = (shape: z.ZodRawShape) => z.object(shape).optional();
 const list = (shape: z.ZodRawShape) => z.array(z.object(shape)).optional();
 const docker = part({ image: text });
+const volumes = list({ containerPath: nonEmptyText, external: part({ name: nonEmptyText }) });
+const probe = part({ endpoint: podMemberName, path: podPath.optional() });
 const tmpfs = z.record(text, part({ sizeBytes: count.optional() })).optional();
 const sharedVolumes = z.array(z.unknown()).max(MAX_SHARED_MOUNTS).optional();
 
 const RANGES = {
-  app: part({ container: part({ docker, volumes: list({ containerPath: nonEmptyText }) }), sharedVolumes }),
+  app: part({ container: part({ docker, volumes }), sharedVolumes }),
   pod: part({
     containers: list({
       exec: part({ command: z.object({}) }),
       endpoints: list({ name: podMemberName }),
       image: part({ id: podPath }),
-      healthCheck: part({ http: part({ path: podPath.optional() }) }),
+      healthCheck: part({ http: probe, tcp: probe }),
       volumeMounts: list({ name: podMemberName, mountPath: podPath }),
     }),
   }),
