@@ -180,6 +180,20 @@ struct HealthSpec {
   static HealthSpec from_json(const Json& json);
 };
 
+/// `{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check.
+struct ImageCheckSpec {
+  std::optional<std::string> cmd{};
+  Box<std::vector<std::string>> args{};
+  std::optional<std::int64_t> failures{};
+  std::optional<std::string> interval{};
+  std::optional<std::string> timeout{};
+  std::optional<std::string> grace{};
+  std::optional<std::string> start_interval{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static ImageCheckSpec from_json(const Json& json);
+};
+
 /// Limits such as `nofile`. A value is a number or `{soft, hard}`.
 struct UlimitSpec {
   std::int64_t soft{};
@@ -317,6 +331,8 @@ struct AppDocument {
   Box<std::variant<HealthSpec, bool>> health{};
   /// Gives the program a terminal. The default is `false`.
   std::optional<bool> tty{};
+  /// `{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check.
+  Box<std::variant<ImageCheckSpec, bool>> image_check{};
   /// Replaces the image's working directory. In a job without an image, it is a directory of the agent.
   std::optional<std::string> workdir{};
   /// Additional groups of the image's user.
@@ -622,6 +638,8 @@ struct ProjectServiceSpec {
   Box<std::variant<HealthSpec, bool>> health{};
   /// Gives the program a terminal. The default is `false`.
   std::optional<bool> tty{};
+  /// `{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check.
+  Box<std::variant<ImageCheckSpec, bool>> image_check{};
   /// Replaces the image's working directory. In a job without an image, it is a directory of the agent.
   std::optional<std::string> workdir{};
   /// Additional groups of the image's user.

@@ -126,6 +126,16 @@ class HealthSpec(TypedDict):
     grace: NotRequired[str]
     """The time after the start in which failures before the first success do not count. With `unlimited`, they never replace the instance. The default is `5m`."""
 
+class ImageCheckSpec(TypedDict):
+    """`{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check."""
+    cmd: NotRequired[str]
+    args: NotRequired[list[str]]
+    failures: NotRequired[int]
+    interval: NotRequired[str]
+    timeout: NotRequired[str]
+    grace: NotRequired[str]
+    start_interval: NotRequired[str]
+
 class UlimitSpec(TypedDict):
     """Limits such as `nofile`. A value is a number or `{soft, hard}`."""
     soft: int
@@ -243,6 +253,8 @@ class AppDocument(TypedDict):
     """A check with one of `http`, `https`, `tcp` and `cmd`. Without it, an app uses its image's check, which `false` disables. `{grace: unlimited}` alone applies to that check."""
     tty: NotRequired[bool]
     """Gives the program a terminal. The default is `false`."""
+    image_check: NotRequired[ImageCheckSpec | bool]
+    """`{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check."""
     workdir: NotRequired[str]
     """Replaces the image's working directory. In a job without an image, it is a directory of the agent."""
     groups: NotRequired[list[str]]
@@ -528,6 +540,8 @@ class ProjectServiceSpec(TypedDict):
     """A check with one of `http`, `https`, `tcp` and `cmd`. Without it, an app uses its image's check, which `false` disables. `{grace: unlimited}` alone applies to that check."""
     tty: NotRequired[bool]
     """Gives the program a terminal. The default is `false`."""
+    image_check: NotRequired[ImageCheckSpec | bool]
+    """`{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check."""
     workdir: NotRequired[str]
     """Replaces the image's working directory. In a job without an image, it is a directory of the agent."""
     groups: NotRequired[list[str]]

@@ -272,6 +272,27 @@ public final class Types {
     public HealthSpec grace(String value) { set("grace", value); return this; }
   }
 
+  /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+  public static final class ImageCheckSpec extends JsonObject {
+    public ImageCheckSpec() { }
+    public ImageCheckSpec(ObjectNode json) { super(json); }
+    public String cmd() { return readField("cmd", STRING); }
+    public ImageCheckSpec cmd(String value) { set("cmd", value); return this; }
+    public List<String> args() { return readField("args", listOf(STRING)); }
+    public ImageCheckSpec args(List<String> value) { set("args", value); return this; }
+    public ImageCheckSpec addArgs(String value) { appendItem("args", value); return this; }
+    public Long failures() { return readField("failures", LONG); }
+    public ImageCheckSpec failures(long value) { set("failures", value); return this; }
+    public String interval() { return readField("interval", STRING); }
+    public ImageCheckSpec interval(String value) { set("interval", value); return this; }
+    public String timeout() { return readField("timeout", STRING); }
+    public ImageCheckSpec timeout(String value) { set("timeout", value); return this; }
+    public String grace() { return readField("grace", STRING); }
+    public ImageCheckSpec grace(String value) { set("grace", value); return this; }
+    public String startInterval() { return readField("start_interval", STRING); }
+    public ImageCheckSpec startInterval(String value) { set("start_interval", value); return this; }
+  }
+
   /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
   public static final class UlimitSpec extends JsonObject {
     public UlimitSpec() { }
@@ -563,6 +584,12 @@ public final class Types {
     public Boolean tty() { return readField("tty", BOOLEAN); }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public AppDocument tty(boolean value) { set("tty", value); return this; }
+    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    public JsonNode imageCheck() { return readField("image_check", NODE); }
+    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    public AppDocument imageCheck(ImageCheckSpec value) { set("image_check", value); return this; }
+    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    public AppDocument imageCheck(boolean value) { set("image_check", value); return this; }
     /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
     public String workdir() { return readField("workdir", STRING); }
     /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
@@ -1332,6 +1359,12 @@ public final class Types {
     public Boolean tty() { return readField("tty", BOOLEAN); }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public ProjectServiceSpec tty(boolean value) { set("tty", value); return this; }
+    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    public JsonNode imageCheck() { return readField("image_check", NODE); }
+    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    public ProjectServiceSpec imageCheck(ImageCheckSpec value) { set("image_check", value); return this; }
+    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    public ProjectServiceSpec imageCheck(boolean value) { set("image_check", value); return this; }
     /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
     public String workdir() { return readField("workdir", STRING); }
     /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
