@@ -51,7 +51,7 @@ const folderLayers = {
   ].join(' '),
   daemon: 'config metrics lifecycle libprocess link http auth master agent emulator dev',
   services: 'spec api placement diagnosis plan compat core jobs store auth shell dns http .',
-  'services/spec': '. schedule secrets images schemas network rules apps jobs native files',
+  'services/spec': '. schedule secrets images schemas network rules completion apps jobs native files',
   'services/placement': '. backfill task matching',
   'services/core':
     'model protocol state step decisions validation events instances volumes apps rollouts agents status changes reconcile offers takeover read projects .',

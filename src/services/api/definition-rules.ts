@@ -12,7 +12,6 @@ export {
   validateImageOptions,
   withImageOptions,
 } from '../spec/images/image-options.js';
-export { changeDirectoryLine, withShellPrelude } from '../spec/jobs/run-command.js';
 export { withImageCheckKey, withoutImageCheckKey } from '../spec/native/image-check.js';
 export { toNativeDocument } from '../spec/native/print-document.js';
 export { restrictsAccess } from '../spec/network/marathon-lb-access.js';
@@ -25,4 +24,5 @@ export { DEFINITION_FEATURE_LEVEL, featureLevelOf, JOURNAL_FEATURE_LEVEL } from 
 export { validateFileMap } from '../spec/rules/file-rules.js';
 export type { InstanceCount } from '../spec/rules/instance-count.js';
 export { DEFAULT_RESIDENT_ROLE } from '../spec/rules/resident-rules.js';
+export { changeDirectoryLine, withShellPrelude } from '../spec/run-command.js';
 export { buildFileModeLabels, buildFileVolumes, buildSecretReference } from '../spec/secrets/secret-volumes.js';

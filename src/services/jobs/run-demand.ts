@@ -7,7 +7,7 @@ import { scheduledRunId } from '../api/records/run-id.js';
 import type { PlacementDemand, WaitingTask } from '../placement/placement.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
 import type { JobSpec } from '../spec/job-spec.js';
-import { commandOfRun } from '../spec/jobs/run-command.js';
+import { commandOfRun } from '../spec/run-command.js';
 
 /** Templates are reused, because placement caches its results by their identity. */
 const templates = new WeakMap<JobSpec, TaskTemplate>();

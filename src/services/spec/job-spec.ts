@@ -49,7 +49,7 @@ export interface RunSpec extends ImageSettings, BatchSettings {
   readonly args?: readonly string[] | undefined;
   /** The working directory of a job without an image. Metronome's responses omit this key and the next two. */
   readonly workdir?: string | undefined;
-  /** File name pattern for stdout (jobs/run-command.ts). Stderr goes to the same file unless `error` is set. */
+  /** File name pattern for stdout (run-command.ts). Stderr goes to the same file unless `error` is set. */
   readonly output?: string | undefined;
   readonly error?: string | undefined;
   /**

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { RunSpec } from '../../../src/services/spec/job-spec.js';
-import { commandOfRun } from '../../../src/services/spec/jobs/run-command.js';
+import { commandOfRun } from '../../../src/services/spec/run-command.js';
 
 it.each([
   ['empties the file after a failed launch', '1', '0', 'new\n'],

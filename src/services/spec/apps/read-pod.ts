@@ -3,11 +3,11 @@
 import type { AppSpec } from '../app-spec.js';
 import { completePod, validateSameKind } from '../completion/complete-app.js';
 import { withInheritedFields } from '../completion/inherit-fields.js';
-import type { PodDraft } from '../drafts.js';
 import { APP_FIELDS } from '../fields.js';
 import { validateScaleRequest } from '../rules/autoscale-rules.js';
 import { podWarnings } from '../rules/definition-warnings.js';
 import { instanceCountOf, requestsAllAgents, validateRequestedCount } from '../rules/instance-count.js';
+import type { PodDraft } from '../schemas/drafts.js';
 import { type PodJson, podRequestSchema } from '../schemas/pod-schema.js';
 import { parseWithSchema } from '../schemas/schema.js';
 import { type FieldError, isSpecErrors, SpecErrors } from '../spec-errors.js';

@@ -12,7 +12,7 @@ import type {
 } from '../app-spec.js';
 import { isOnHostNetwork, isResidentApp, isSingleInstance } from '../app-traits.js';
 import type { Constraint, ConstraintOperator, PersistentVolume } from '../common-spec.js';
-import type { AppDraft, PersistentDraft, VolumeDraft } from '../drafts.js';
+import type { AppDraft, PersistentDraft, VolumeDraft } from '../schemas/drafts.js';
 import { nonEmptyFiles } from '../secrets/file-map.js';
 
 const HOST: readonly AppNetwork[] = [{ mode: 'host' }];

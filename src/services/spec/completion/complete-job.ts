@@ -9,22 +9,22 @@ import {
   effectiveDefaults,
 } from '../account-defaults.js';
 import type { Constraint } from '../common-spec.js';
-import type { JobConstraint, JobDraft, RunDraft, ScheduleDraft } from '../drafts.js';
 import { hiddenFieldsOf, RUN_FIELDS } from '../fields.js';
 import { requestedImageSettings, validateImageLabels, withoutImageLabels } from '../images/image-labels.js';
 import { validateImageOptions, withImageOptions } from '../images/image-options.js';
 import { defaultUserFor, resolveImageSettings, validateImageSettings } from '../images/image-semantics.js';
 import type { JobSpec, RunSpec, Schedule } from '../job-spec.js';
-import { validateRunPaths } from '../jobs/run-command.js';
 import { expandNetwork, validateScope } from '../network/scope.js';
 import { validateResourceLimits } from '../rules/app-rules.js';
 import { validateBatchSettings, validateJobDependencies } from '../rules/batch-rules.js';
 import { isConstraintValueMissing, validateConstraint } from '../rules/constraint-rules.js';
 import { validateNetworks } from '../rules/network-rules.js';
-import { validateRanges } from '../rules/range-rules.js';
 import { validateJobSecretsAndFiles } from '../rules/secret-rules.js';
 import { validateJobSharedVolumes } from '../rules/shared-volume-rules.js';
+import { validateRunPaths } from '../run-command.js';
 import { dialectToStore } from '../schedule/cron-dialect.js';
+import { validateRanges } from '../schemas/draft-ranges.js';
+import type { JobConstraint, JobDraft, RunDraft, ScheduleDraft } from '../schemas/drafts.js';
 import { nonEmptyFiles } from '../secrets/file-map.js';
 import { type FieldError, SpecErrors } from '../spec-errors.js';
 import { completeAppVolume, normalizeConstraint } from './app-defaults.js';

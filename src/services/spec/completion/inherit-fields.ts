@@ -1,9 +1,9 @@
 /** Preserves the fields that Marathon's and Metronome's clients never see, which a read-modify-write would otherwise remove. Pure. */
 import type { AppSpec } from '../app-spec.js';
-import type { Optional } from '../drafts.js';
 import { type Field, fieldsWith } from '../fields.js';
 import type { RunSpec } from '../job-spec.js';
 import type { PodSpec } from '../pod-spec.js';
+import type { Optional } from '../schemas/drafts.js';
 
 type Request = Optional<Pick<RunSpec, 'files' | 'pullSecret' | 'secrets'> & Pick<PodSpec, 'containers'>>;
 

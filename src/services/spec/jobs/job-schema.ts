@@ -1,8 +1,8 @@
 /** Schema of jobs: Metronome's fields and their short forms. Pure. */
 import { z } from 'zod';
 import { MAX_PARENTS } from '../job-spec.js';
-import { jobCpus, jobId } from '../rules/range-rules.js';
 import { appSchemas } from '../schemas/app-schema.js';
+import { jobCpus, jobId } from '../schemas/draft-ranges.js';
 import {
   durationSecondsSchema,
   imageRunOptionSchemas,

@@ -3,7 +3,6 @@
 import type { CallerDefaults } from '../account-defaults.js';
 import { completeJob } from '../completion/complete-job.js';
 import { withInheritedFields } from '../completion/inherit-fields.js';
-import type { RunDraft } from '../drafts.js';
 import { RUN_FIELDS } from '../fields.js';
 import { requestedImageSettings } from '../images/image-labels.js';
 import {
@@ -13,6 +12,7 @@ import {
   UNLIMITED_RETRIES,
   UNLIMITED_WAIT_SECONDS,
 } from '../job-spec.js';
+import type { RunDraft } from '../schemas/drafts.js';
 import { parseWithSchema } from '../schemas/schema.js';
 import { type FieldError, type FieldPath, SpecErrors } from '../spec-errors.js';
 import { type JobJson, jobRequestSchema } from './job-schema.js';

@@ -8,7 +8,6 @@ import { isSingleInstance } from '../app-traits.js';
 import type { Constraint } from '../common-spec.js';
 import { defaultStrategy } from '../completion/app-defaults.js';
 import { isDeepEqual } from '../configuration.js';
-import type { AppDraft, JobDraft, PodDraft, RunDraft, ScheduleDraft } from '../drafts.js';
 import {
   IMAGE_OPTION_KEYS,
   type ImageOptions,
@@ -21,6 +20,7 @@ import { expandNetwork } from '../network/scope.js';
 import type { PodContainer } from '../pod-spec.js';
 import { INVALID_WAIT_MESSAGE } from '../rules/batch-rules.js';
 import { instanceCountOf } from '../rules/instance-count.js';
+import type { AppDraft, JobDraft, PodDraft, RunDraft, ScheduleDraft } from '../schemas/drafts.js';
 import { withDeclaredSecrets } from '../secrets/declare-secrets.js';
 import type { FieldPath } from '../spec-errors.js';
 import type {

@@ -4,7 +4,7 @@ import { defaultTeamNetwork } from '../../../security/rules/team-policy.js';
 import type { TeamDefaults } from '../account-defaults.js';
 import type { AppNetwork, AppSpec } from '../app-spec.js';
 import { PORT_VARIABLES_LABEL } from '../app-traits.js';
-import type { AppDraft } from '../drafts.js';
+import type { AppDraft } from '../schemas/drafts.js';
 import type { FieldError } from '../spec-errors.js';
 
 const BRIDGE_NETWORK = { mode: 'container/bridge' } as const;

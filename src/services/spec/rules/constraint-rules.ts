@@ -1,7 +1,7 @@
 /** Validates placement constraints. Pure. */
 
 import type { Constraint } from '../common-spec.js';
-import type { JobConstraint } from '../drafts.js';
+import type { JobConstraint } from '../schemas/drafts.js';
 import { compilePattern } from './constraint-pattern.js';
 
 const WHOLE_NUMBER = /^\d{1,9}$/;

@@ -6,12 +6,12 @@
 import { absoluteId, isWithinGroup } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { DEFAULT_CHECK_DELAY_SECONDS, isAgentCheck, isOnHostNetwork } from '../app-traits.js';
-import type { AppDraft, Optional, PodDraft, RunDraft, ScheduleDraft } from '../drafts.js';
 import { gainsCapabilities } from '../images/image-semantics.js';
 import type { JobSpec } from '../job-spec.js';
 import { accessLabelWarnings } from '../network/marathon-lb-access.js';
 import { dcosNameWarnings, vipWarnings } from '../network/vip-warnings.js';
 import { differsBetweenDialects } from '../schedule/cron-dialect.js';
+import type { AppDraft, Optional, PodDraft, RunDraft, ScheduleDraft } from '../schemas/drafts.js';
 import type { FieldPath } from '../spec-errors.js';
 import { isEmpty, type SpecWarning } from '../warnings.js';
 import { maxInstancesOf } from './autoscale-rules.js';

@@ -3,7 +3,7 @@
 import type { AppSpec } from '../app-spec.js';
 import { hasPersistentVolumes, isSingleInstance, SINGLE_INSTANCE_LABEL } from '../app-traits.js';
 import type { Constraint } from '../common-spec.js';
-import type { Optional } from '../drafts.js';
+import type { Optional } from '../schemas/drafts.js';
 import type { FieldError } from '../spec-errors.js';
 
 export type InstanceCount = number | 'all';

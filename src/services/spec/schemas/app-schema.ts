@@ -7,8 +7,8 @@
 import { z } from 'zod';
 import { DEFAULT_CHECK_DELAY_SECONDS } from '../app-traits.js';
 import { MAX_PRIORITY, MIN_PRIORITY } from '../priority.js';
-import { MAX_SHARED_MOUNTS } from '../rules/range-rules.js';
 import { backupSchema } from './backup-schema.js';
+import { MAX_SHARED_MOUNTS } from './draft-ranges.js';
 import { filesSchema } from './files-schema.js';
 import {
   caseInsensitiveEnum,

@@ -3,8 +3,8 @@
 import { z } from 'zod';
 import { DEFAULT_CHECK_DELAY_SECONDS } from '../app-traits.js';
 import { DEFAULT_EXECUTOR_RESOURCES } from '../pod-spec.js';
-import { podMemberName as name, podPath as path } from '../rules/range-rules.js';
 import { appSchemas } from './app-schema.js';
+import { podMemberName as name, podPath as path } from './draft-ranges.js';
 import {
   caseInsensitiveEnum,
   count,

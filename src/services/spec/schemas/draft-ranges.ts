@@ -4,8 +4,8 @@
  */
 import { z } from 'zod';
 import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, MAX_APP_ID_LENGTH } from '../app-id.js';
-import { count, nonEmptyText, parseWithSchema, text } from '../schemas/schema.js';
 import { SpecErrors } from '../spec-errors.js';
+import { count, nonEmptyText, parseWithSchema, text } from './schema.js';
 
 export const MAX_SHARED_MOUNTS = 500;
 export const jobId = text.max(MAX_APP_ID_LENGTH).regex(ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE);

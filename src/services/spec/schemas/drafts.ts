@@ -10,13 +10,13 @@ import type {
   ExternalVolume,
   RolloutSpec,
   RouteSpec,
-} from './app-spec.js';
-import type { PersistentVolume } from './common-spec.js';
-import type { APP_FIELDS, HiddenName } from './fields.js';
-import type { ImageOptions } from './images/image-options.js';
-import type { RequestedImageSettings } from './images/image-semantics.js';
-import type { JobSpec, RunSpec, Schedule } from './job-spec.js';
-import type { PodSpec, PodVolume } from './pod-spec.js';
+} from '../app-spec.js';
+import type { PersistentVolume } from '../common-spec.js';
+import type { APP_FIELDS, HiddenName } from '../fields.js';
+import type { ImageOptions } from '../images/image-options.js';
+import type { RequestedImageSettings } from '../images/image-semantics.js';
+import type { JobSpec, RunSpec, Schedule } from '../job-spec.js';
+import type { PodSpec, PodVolume } from '../pod-spec.js';
 
 export type Optional<Fields> = { readonly [Name in keyof Fields]?: Fields[Name] | undefined };
 

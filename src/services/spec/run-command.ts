@@ -2,8 +2,8 @@
  * Prepends shell lines to a job's command that set its working directory and redirect its output. The task thus opens
  * every path with its own user's permissions, and agents of any release can run it. Pure.
  */
-import { type RunSpec, SUBMIT_DIR_VARIABLE } from '../job-spec.js';
-import type { FieldError } from '../spec-errors.js';
+import { type RunSpec, SUBMIT_DIR_VARIABLE } from './job-spec.js';
+import type { FieldError } from './spec-errors.js';
 
 type Command = Pick<RunSpec, 'args' | 'cmd'>;
 
