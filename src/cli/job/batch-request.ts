@@ -2,6 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { withoutUndefined } from '../../base/json-object.js';
+import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { RunRequest } from '../../services/api/changes.js';
 import { readRunRequest } from '../../services/api/definition-formats.js';
@@ -63,10 +64,9 @@ export async function resolveRunConditions(
       rejectJobList(flag, target);
       const { report, run } = await fetchJobOf(target, session);
       const job = report.spec.id;
+      const suggestions = [sh`mesoctl job run ${workloadName(job)} --detach`];
       if (report.runs.length === 0)
-        throw new MesoError('NOT_FOUND', `--${flag}: ${target} has no run to wait for`, {
-          suggestions: [sh`mesoctl job run ${target} --detach`],
-        });
+        throw new MesoError('NOT_FOUND', `--${flag}: ${workloadName(job)} has no run to wait for`, { suggestions });
       conditions.push({ job, run: run && findRun(report, run).id, on });
     }
   return conditions.length === 0 ? undefined : conditions;

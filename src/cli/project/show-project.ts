@@ -54,7 +54,7 @@ export function listProjects(flags: ServicesListFlags): Promise<void> {
 export function listReleases(name: string, flags: ServicesListFlags): Promise<void> {
   const fetchRows = async (session: ServicesSession) =>
     ((await send(session, (signal) => session.services.native.releases(name, signal))) ?? notFound(name)).map(
-      (record) => ({ ...releaseRow(record), record }),
+      (record) => ({ ...releaseRow(record, !session.console.isTerminal), record }),
     );
   return printList<Awaited<ReturnType<typeof fetchRows>>[number]>(
     { columns: RELEASE_COLUMNS, fetchRows, ...ROW_PARTS },

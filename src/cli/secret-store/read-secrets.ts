@@ -38,13 +38,13 @@ export function listSecrets(prefix: string | undefined, flags: ReadSecretFlags):
       return console.print(await formatJsonOrYaml(format, records));
     }
     if (secrets.length === 0) return console.hint('Create one: mesoctl secret set NAME');
-    const rows = secrets.map((secret) => listRow(secret, usesByName?.get(secret.name), nowMs() / 1000));
+    const rows = secrets.map((one) => listRow(one, usesByName?.get(one.name), nowMs() / 1000, console.isTerminal));
     const heads = ['NAME', 'VERSION', 'ROLES', { head: 'CHANGED', align: 'right' }, 'BY', 'USED BY'] as const;
     return console.print(`${formatTable(heads, rows).join('\n')}\n`);
   });
 }
 
-function listRow(secret: SecretInfo, uses: readonly SecretUse[] | undefined, now: number): readonly string[] {
+function listRow(secret: SecretInfo, uses: readonly SecretUse[] | undefined, now: number, isTerminal = false) {
   const { name, roles = [], version, versions: [newest] = [] } = secret;
   return [
     name,
@@ -52,7 +52,7 @@ function listRow(secret: SecretInfo, uses: readonly SecretUse[] | undefined, now
     roles.join(','),
     formatAgeSince(newest?.created_at, now),
     newest?.created_by ?? '',
-    uses === undefined ? 'unknown' : formatSecretUsers(uses, USERS_IN_LIST),
+    uses === undefined ? 'unknown' : formatSecretUsers(uses, USERS_IN_LIST, isTerminal ? undefined : String),
   ];
 }
 

@@ -18,17 +18,17 @@ test('job show names the job and its parents', () => {
 });
 
 test.each([
-  [true, 'shop/migrate\n'],
-  [false, 'shop.migrate\n'],
-])('job list with isTerminal %s prints %j', async (isTerminal, expected) => {
+  [true, /^shop\/migrate\s+after shop\/dump\n$/],
+  [false, /^shop\.migrate\s+after shop\.dump\n$/],
+])('job list with isTerminal %s prints %s', async (isTerminal, expected) => {
   const printed: string[] = [];
   const console = { isTerminal, print: (text: string) => printed.push(text) };
   const print = createListPrinter(
     { columns: JOB_COLUMNS, nameOf: () => JOB.spec.id } as never,
-    { columns: 'job', 'no-header': true } as never,
+    { columns: 'job,schedule', 'no-header': true } as never,
   );
-  await print([toListedJob(JOB, undefined)], { console, nowMs: () => 0 } as never);
-  expect(printed).toEqual([expected]);
+  await print([{ ...toListedJob(JOB, undefined), report: JOB }], { console, nowMs: () => 0 } as never);
+  expect(printed).toEqual([expect.stringMatching(expected)]);
 });
 
 test('app show has a short digest, native keys, and the parameters that have no key', () => {

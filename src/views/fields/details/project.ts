@@ -78,7 +78,7 @@ export function projectVolumeSection({ name, services }: ProjectSummary, all: re
 
 export function historySection(releases: readonly ReleaseResource[]): DetailSection {
   const rows = releases
-    .map(releaseRow)
+    .map((one) => releaseRow(one))
     .map((row) => [
       `${row.key}: ${describeReleaseAction(row)}`,
       { text: row.state, severity: row.severity },

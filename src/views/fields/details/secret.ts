@@ -8,8 +8,8 @@ import type { SecretInfo, SetSecret, SetSecretResult } from '../../../wire/gen/m
 import { type Details, detailFields, linkSpan, tableSection, timeSpan } from './details.js';
 
 /** Lists each app and job once, such as `web, job report and 2 more`. */
-export function formatSecretUsers(uses: readonly SecretUse[], limit = 10): string {
-  const names = [...new Set(uses.map(({ id, kind }) => (kind === 'app' ? workloadName(id) : `job ${id}`)))];
+export function formatSecretUsers(uses: readonly SecretUse[], limit = 10, jobName = workloadName): string {
+  const names = [...new Set(uses.map(({ id, kind }) => (kind === 'app' ? workloadName(id) : `job ${jobName(id)}`)))];
   return `${names.slice(0, limit).join(', ')}${names.length > limit ? ` and ${names.length - limit} more` : ''}`;
 }
 

@@ -1,6 +1,6 @@
 /** Severity, sort order and schedule text of jobs and runs, shared by lists and detail pages. Pure. */
 
-import { formatCount } from '../../../base/text/format.js';
+import { formatCount, workloadName } from '../../../base/text/format.js';
 import { canNeverStart, describeWaitReason } from '../../../services/api/messages/queue-messages.js';
 import type { JobReport } from '../../../services/api/reports.js';
 import type { Severity } from '../rows.js';
@@ -96,8 +96,8 @@ export function compareJobs(a: JobReport, b: JobReport): number {
 }
 
 /** Formats what starts a job, such as `0 3 * * * Europe/Berlin` or `after extract`. Empty if it runs only on demand. */
-export function scheduleText({ dependencies, schedules, suspended }: JobReport['spec']): string {
-  if (dependencies !== undefined) return `after ${dependencies.join(', ')}${suspended ? ' (off)' : ''}`;
+export function scheduleText({ dependencies, schedules, suspended }: JobReport['spec'], nameOf = workloadName): string {
+  if (dependencies !== undefined) return `after ${dependencies.map(nameOf).join(', ')}${suspended ? ' (off)' : ''}`;
   return schedules
     .map(
       ({ cron, dialect, enabled, timezone }) =>

@@ -85,10 +85,11 @@ function changesOf({ release, rollback_to, services, stopped }: ProjectSummary):
   return [...changes, { action: stopped ? 'start' : 'stop', from, force: isActive }];
 }
 
-export function releaseRow(release: ReleaseResource) {
+export function releaseRow(release: ReleaseResource, keepsIds = false) {
   const { number, secrets = [], services, verdict } = release;
   const changed = services.filter(({ change }) => change !== 'none').map(({ change, name }) => `${change} ${name}`);
-  const note = verdict.state === 'ok' ? [...changed, ...secrets.map(describeSecretChange)].join(', ') : verdict.message;
+  const message = keepsIds ? verdict.message : withJobName(verdict.message, verdict.subject);
+  const note = verdict.state === 'ok' ? [...changed, ...secrets.map(describeSecretChange)].join(', ') : message;
   return { ...release, key: String(number), severity: severityOfVerdict(verdict), note };
 }
 

@@ -23,7 +23,7 @@ import type { Severity } from '../rows.js';
 import { oldestVersionUnixSeconds } from './app.js';
 import { appRollout, appRow, jobRow } from './app-rows.js';
 import { shortInstanceId } from './headlines.js';
-import { earlierSuccessCount } from './job.js';
+import { earlierSuccessCount, scheduleText } from './job.js';
 import { describeReleaseAction, type ProjectRow, type ReleaseRow } from './project-rows.js';
 import type {
   AppRow,
@@ -259,12 +259,12 @@ export const RELEASE_COLUMNS: readonly Column<ReleaseRow>[] = [
   listColumn('note', 'text', 1, ({ note }) => note, { isFlexible: true, isProse: true, maxWidth: 200 }),
 ];
 
-export const JOB_COLUMNS: readonly Column<ListedJob>[] = [
+export const JOB_COLUMNS: readonly Column<ListedJob & { readonly report: JobReport }>[] = [
   textColumn('job', 1, ({ key }, { isTerminal }) => (isTerminal ? workloadName(key) : key), NAME),
   listColumn('last', 'text', 1, ({ last }) => last?.state, { heading: 'LAST RUN', isState: true }),
   listColumn('ended', 'age', 3, ({ last }) => last?.at, { heading: 'AGE' }),
   listColumn('next', 'left', 2, ({ nextAt }) => nextAt ?? undefined, { heading: 'NEXT IN', text: nextRunText }),
-  listColumn('schedule', 'text', 4, ({ schedule }) => schedule),
+  textColumn('schedule', 4, (job, { isTerminal }) => scheduleText(job.report.spec, isTerminal ? workloadName : String)),
   listColumn('succeeded', 'text', 5, ({ succeeded }) => succeeded),
   listColumn('verdict', 'text', 3, ({ verdict }) => verdict),
   listColumn('owner', 'text', 2, ({ owner }) => owner),
