@@ -1,4 +1,5 @@
 /** Connects to a cluster as the command line does, and offers its native API, operator API and scheduler API. */
+
 import { userInfo } from 'node:os';
 import { MesoError, type MesoErrorCode } from '../base/error.js';
 import { chooseCluster, type ResolvedCluster } from '../cli/context/choose-cluster.js';
@@ -15,6 +16,12 @@ import { SchedulerConnection, type SchedulerRequest } from '../services/api/conn
 import type { Operation } from '../services/api/operations.js';
 import type { ProjectSummary } from '../services/api/projects.js';
 import type * as native from '../services/api/resources.js';
+import type {
+  AppDocument,
+  JobDocument,
+  PodDocument,
+  ProjectDocument,
+} from '../services/spec/native/document-schema.js';
 import type * as master from '../wire/gen/master.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import { type Api, createApi, type RequestOf, unsupportedError } from './api.js';
@@ -37,7 +44,7 @@ export interface ConnectOptions {
 /** The connect timeout for each master. It exceeds that of the CLI, which is too short for a busy machine. */
 const CONNECT_MS = 4_000;
 
-type Document = native.AppDocument | native.PodDocument | native.JobDocument | native.ProjectDocument;
+type Document = AppDocument | PodDocument | JobDocument | ProjectDocument;
 
 /** Creates a client for the cluster and login that `mesoctl` would use. It connects on the first request. */
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
@@ -113,7 +120,7 @@ export class Client {
   }
 
   /** Starts a job run. `job` is either a job document or the name of a stored job. */
-  async run(job: string | Partial<native.JobDocument>, overrides?: Omit<RunRequest, 'document' | 'job'>): Promise<Run> {
+  async run(job: string | Partial<JobDocument>, overrides?: Omit<RunRequest, 'document' | 'job'>): Promise<Run> {
     const subject = typeof job === 'string' ? { job } : { document: { kind: 'job', ...job } };
     return this.getRun((await this.api.submitRun({ ...overrides, ...subject })).name);
   }

@@ -1,8 +1,8 @@
 /** Applies the flags of `app set` to an app's definition document. */
 
 import { MesoError } from '../../base/error.js';
-import { definedImageOptionKeys } from '../../services/api/definition-rules.js';
-import type { AppDocument, PodDocument } from '../../services/api/documents.js';
+import { definedImageOptionKeys } from '../../services/spec/images/image-options.js';
+import type { AppDocument, PodDocument } from '../../services/spec/native/document-schema.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { parseImageOptions } from '../launch/request/image-request.js';
 import { parseEnvironment } from '../launch/request/task-request.js';

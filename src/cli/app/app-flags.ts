@@ -1,5 +1,5 @@
 /** The flags of `app run` that describe the app. */
-import { MAX_PRIORITY, MIN_PRIORITY } from '../../services/api/definitions.js';
+import { MAX_PRIORITY, MIN_PRIORITY } from '../../services/spec/priority.js';
 import { taskFlags, whereFlag } from '../launch/request/task-flags.js';
 import { Flags } from '../oclif.js';
 import { taskSecretFlags } from '../secret/secret-flags.js';

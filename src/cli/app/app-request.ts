@@ -1,7 +1,8 @@
 /** Converts the flags of `app run`, most of which it shares with `task launch`, into a document. */
 
-import type { InstanceCount } from '../../services/api/definition-rules.js';
-import { type AppDocument, SIZE } from '../../services/api/documents.js';
+import type { AppDocument } from '../../services/spec/native/document-schema.js';
+import { SIZE } from '../../services/spec/native/units.js';
+import type { InstanceCount } from '../../services/spec/rules/instance-count.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import type { HealthInput } from '../launch/request/health-request.js';
 import { parseTaskRequest, type TaskRequestInput } from '../launch/request/task-request.js';

@@ -9,8 +9,9 @@ import type {
   PlanRequest,
   PlanResponse,
 } from '../../services/api/changes.js';
-import { absoluteId, formatWarning } from '../../services/api/definitions.js';
 import type { AppReport } from '../../services/api/reports.js';
+import { absoluteId } from '../../services/spec/app-id.js';
+import { formatWarning } from '../../services/spec/warnings.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { submitDocuments } from '../../views/operations/submit-documents.js';
 import { replaceControlChars } from '../../views/text/width.js';

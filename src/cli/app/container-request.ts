@@ -3,8 +3,8 @@
 import { withoutUndefined } from '../../base/json-object.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { parseMegabytes } from '../../base/text/size.js';
-import { definedImageOptionKeys, toDockerParameterName } from '../../services/api/definition-rules.js';
-import { DURATION, SIZE } from '../../services/api/documents.js';
+import { definedImageOptionKeys, toDockerParameterName } from '../../services/spec/images/image-options.js';
+import { DURATION, SIZE } from '../../services/spec/native/units.js';
 import { unwrapParsedFlag } from '../args/bad-flag.js';
 import { type ImageInput, parseImageOptions } from '../launch/request/image-request.js';
 import { parseDockerParamFlag } from '../launch/request/runtime-request.js';

@@ -2,8 +2,9 @@
  * Reads and writes "foreign" settings: those without a native key, which a document stores under `marathon` or
  * `metronome`. Pure.
  */
-import type { AppVolume, RouteSpec, SecretDeclarations } from '../../services/api/definitions.js';
-import type { AppDocument, JobDocument } from '../../services/api/documents.js';
+import type { AppVolume, RouteSpec } from '../../services/spec/app-spec.js';
+import type { SecretDeclarations } from '../../services/spec/common-spec.js';
+import type { AppDocument, JobDocument } from '../../services/spec/native/document-schema.js';
 import type { Parameter } from '../../wire/gen/mesos.js';
 
 /** An app or job document with one container. The functions that apply flags modify it in place. */

@@ -1,5 +1,5 @@
 /** Parses the instance count of `app run --instances` and `app scale`. */
-import type { InstanceCount } from '../../services/api/definition-rules.js';
+import type { InstanceCount } from '../../services/spec/rules/instance-count.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 
 const MAX_INSTANCES = 100_000;

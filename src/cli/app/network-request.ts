@@ -1,6 +1,9 @@
 /** Applies `--route`, `--scope` and `--alias` to a document. Pure. */
-import { parseRouteUrl, type RouteSpec, routeKey } from '../../services/api/definitions.js';
-import { type AppDocument, defaultNetworkOf } from '../../services/api/documents.js';
+
+import type { RouteSpec } from '../../services/spec/app-spec.js';
+import type { AppDocument } from '../../services/spec/native/document-schema.js';
+import { defaultNetworkOf } from '../../services/spec/native/ports.js';
+import { parseRouteUrl, routeKey } from '../../services/spec/network/routes.js';
 import { unwrapParsedFlag } from '../args/bad-flag.js';
 import { foreignSetting, setForeignSetting, type Workload } from './foreign-settings.js';
 

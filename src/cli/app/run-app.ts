@@ -3,10 +3,11 @@
 import { MesoError } from '../../base/error.js';
 import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { absoluteId, declaredPortsOf, validateAppId } from '../../services/api/definitions.js';
 import { checkDocuments } from '../../services/api/documents.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
+import { absoluteId, validateAppId } from '../../services/spec/app-id.js';
+import { declaredPortsOf } from '../../services/spec/app-traits.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { formatRouteWarnings } from '../route/route-messages.js';
 import type { ServicesSession, ServicesSessionFlags } from '../services/services-session.js';

@@ -1,5 +1,7 @@
 /** Applies the secret and file flags to the document of an app or job. Pure. */
-import { directoryPrefix, type FileMap, type FileSpec } from '../../services/api/definitions.js';
+
+import type { FileMap, FileSpec } from '../../services/spec/common-spec.js';
+import { directoryPrefix } from '../../services/spec/secrets/file-map.js';
 import { requireImageForPullSecret, type SecretInput } from '../secret/secret-input.js';
 import { foreignSetting, setForeignSetting, type Workload } from './foreign-settings.js';
 

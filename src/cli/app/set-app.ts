@@ -1,8 +1,8 @@
 /** Implements `app set`: updates fields of an app from flags, reports what restarts, and waits for the deployment. */
 import { MesoError } from '../../base/error.js';
 import { workloadName } from '../../base/text/format.js';
-import type { AppDocument, PodDocument } from '../../services/api/documents.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
+import type { AppDocument, PodDocument } from '../../services/spec/native/document-schema.js';
 import { readDeployRules } from '../args/deploy-rules.js';
 import { type AppEditInput, parseAppEdit } from './app-edit.js';
 import { applyDocuments, applyOptionsOf, documentOfFlags, planDocuments, printChanges } from './apply-documents.js';

@@ -1,7 +1,9 @@
 /** Applies `--volume` to a document. A source that is a name, as in `pgdata:/var/lib/postgresql`, is a persistent volume. Pure. */
 import { parseMegabytes } from '../../base/text/size.js';
-import { isImpliedVolume } from '../../services/api/definitions.js';
-import { SIZE, type VolumeKeys, volumeNameOfPath } from '../../services/api/documents.js';
+import { volumeNameOfPath } from '../../services/spec/apps/short-forms.js';
+import type { VolumeKeys } from '../../services/spec/native/document-schema.js';
+import { SIZE } from '../../services/spec/native/units.js';
+import { isImpliedVolume } from '../../services/spec/project-spec.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { parseTaskVolume } from '../launch/request/task-volume.js';
 import { foreignSetting, setForeignSetting, type Workload } from './foreign-settings.js';

@@ -1,6 +1,6 @@
 /** Finds the services whose file had another meaning in 0.2.0, in ways that no error reveals. Pure. */
 import { groupBy } from '../../base/group-by.js';
-import { valueAt } from '../../services/api/documents.js';
+import { valueAt } from '../../services/spec/native/request-draft.js';
 import { EARLIER_RULES_SETTING } from '../args/deploy-rules.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
 import type { Project } from './project.js';

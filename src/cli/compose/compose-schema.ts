@@ -4,7 +4,7 @@ import { isJsonObject } from '../../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { parseSize } from '../../base/text/size.js';
-import { mapSchema, strictSchemaFactory } from '../../services/api/definition-formats.js';
+import { mapSchema, strictSchemaFactory } from '../../services/spec/schemas/schema.js';
 import { parseTmpfs } from '../../wire/container-settings.js';
 import { type CommandWords, splitCommand } from './variables.js';
 

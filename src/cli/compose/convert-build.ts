@@ -1,8 +1,11 @@
 /** Converts a service's `build` to the native format, with paths relative to the first Compose file's directory. */
 import { relative, resolve } from 'node:path';
 import { mapValues } from '../../base/map-values.js';
-import { type FieldPath, withoutEmpty } from '../../services/api/definitions.js';
-import { isRemoteContext, SIZE, valueAt } from '../../services/api/documents.js';
+import { isRemoteContext } from '../../services/spec/native/builds.js';
+import { valueAt } from '../../services/spec/native/request-draft.js';
+import { SIZE } from '../../services/spec/native/units.js';
+import type { FieldPath } from '../../services/spec/spec-errors.js';
+import { withoutEmpty } from '../../services/spec/warnings.js';
 import { BUILD, EXTENSION_KEY, type Json } from './compose-schema.js';
 import { type Diagnostics, readValue } from './diagnostics.js';
 import type { Project, Service, ServiceContext } from './project.js';

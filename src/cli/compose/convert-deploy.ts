@@ -1,8 +1,10 @@
 /** Converts a service's resources, placement and update settings. Pure. */
 
 import { isJsonObject } from '../../base/json-object.js';
-import { type AppSpec, printPlacement, withoutEmpty } from '../../services/api/definitions.js';
-import { DURATION, SIZE } from '../../services/api/documents.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { printPlacement } from '../../services/spec/native/placement.js';
+import { DURATION, SIZE } from '../../services/spec/native/units.js';
+import { withoutEmpty } from '../../services/spec/warnings.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
 import type { Service, ServiceContext } from './project.js';
 

@@ -2,15 +2,13 @@
 import { createHash } from 'node:crypto';
 import { isAbsolute, join, posix, relative, resolve } from 'node:path';
 import { isRejection } from '../../base/rejection.js';
-import {
-  ANONYMOUS_VOLUME_PREFIX,
-  directoryPrefix,
-  type FileEntry,
-  isGitPlaceholder,
-  LOCAL_VOLUME_PREFIX,
-  withoutEmpty,
-} from '../../services/api/definitions.js';
-import { printTmpfs, SIZE, valueAt } from '../../services/api/documents.js';
+import type { FileEntry } from '../../services/spec/common-spec.js';
+import { valueAt } from '../../services/spec/native/request-draft.js';
+import { SIZE } from '../../services/spec/native/units.js';
+import { printTmpfs } from '../../services/spec/native/volumes.js';
+import { ANONYMOUS_VOLUME_PREFIX, isGitPlaceholder, LOCAL_VOLUME_PREFIX } from '../../services/spec/project-spec.js';
+import { directoryPrefix } from '../../services/spec/secrets/file-map.js';
+import { withoutEmpty } from '../../services/spec/warnings.js';
 import { type ComposeService, EXTENSION_KEY, type Json } from './compose-schema.js';
 import { instancesOf, isSpread } from './convert-deploy.js';
 import type { Diagnostics } from './diagnostics.js';

@@ -1,9 +1,11 @@
 /** Converts a service's ports, names and Traefik labels to ports, aliases and routes. Pure. */
 
 import { isLoopback } from '../../net/ip.js';
-import { isServiceName } from '../../services/api/definition-rules.js';
-import { type RouteSpec, withoutEmpty } from '../../services/api/definitions.js';
-import { type AppDocument, mapPortPrivacy } from '../../services/api/documents.js';
+import type { RouteSpec } from '../../services/spec/app-spec.js';
+import type { AppDocument } from '../../services/spec/native/document-schema.js';
+import { mapPortPrivacy } from '../../services/spec/native/ports.js';
+import { isServiceName } from '../../services/spec/network/scope.js';
+import { withoutEmpty } from '../../services/spec/warnings.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
 import type { Diagnostics } from './diagnostics.js';
 import type { Service, ServiceContext } from './project.js';

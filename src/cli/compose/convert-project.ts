@@ -5,14 +5,13 @@ import { groupBy } from '../../base/group-by.js';
 import { isJsonObject } from '../../base/json-object.js';
 import { mapValues } from '../../base/map-values.js';
 import { parseImageReference } from '../../runtime/provision/reference.js';
-import { INSTANCE_PLACEHOLDER } from '../../services/api/definition-rules.js';
-import {
-  COMPOSE_PROJECT_LABEL,
-  type FieldPath,
-  PORT_VARIABLES_LABEL,
-  withoutEmpty,
-} from '../../services/api/definitions.js';
-import { DURATION, SIZE, valueAt } from '../../services/api/documents.js';
+import { PORT_VARIABLES_LABEL } from '../../services/spec/app-traits.js';
+import { INSTANCE_PLACEHOLDER } from '../../services/spec/images/image-options.js';
+import { valueAt } from '../../services/spec/native/request-draft.js';
+import { DURATION, SIZE } from '../../services/spec/native/units.js';
+import { COMPOSE_PROJECT_LABEL } from '../../services/spec/project-spec.js';
+import type { FieldPath } from '../../services/spec/spec-errors.js';
+import { withoutEmpty } from '../../services/spec/warnings.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
 import { convertBuild } from './convert-build.js';
 import { convertPlacement, convertResources, convertUpdates, instancesOf } from './convert-deploy.js';

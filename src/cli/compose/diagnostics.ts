@@ -1,7 +1,7 @@
 /** Collects errors, warnings and notes by their path in the merged Compose file, so that one run reports all of them. Pure. */
 import type { z } from 'zod';
-import { parseWithSchema } from '../../services/api/definition-formats.js';
-import type { FieldError, FieldPath } from '../../services/api/definitions.js';
+import { parseWithSchema } from '../../services/spec/schemas/schema.js';
+import type { FieldError, FieldPath } from '../../services/spec/spec-errors.js';
 import type { Origin } from './yaml-values.js';
 
 /** Limit on the total size of a project's interpolated values: twice the maximum size of a scheduler request. */

@@ -3,7 +3,7 @@ import { dirname, relative, resolve } from 'node:path';
 import { isRejection } from '../../base/rejection.js';
 import { isMap } from '../../base/text/yaml.js';
 import { parseYamlDocuments } from '../../base/text/yaml-text.js';
-import type { FieldPath } from '../../services/api/definitions.js';
+import type { FieldPath } from '../../services/spec/spec-errors.js';
 import type { DefinitionSource } from '../../views/operations/parse-definitions.js';
 import { EXTENDS, INCLUDE } from './compose-schema.js';
 import { type Diagnostics, readValue } from './diagnostics.js';

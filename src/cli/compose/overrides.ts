@@ -2,19 +2,19 @@
 import type { z } from 'zod';
 import { isJsonObject } from '../../base/json-object.js';
 import { mapValues } from '../../base/map-values.js';
-import {
-  olderKeySchemas,
-  parseDefinitionDocument,
-  parseWithCoercion,
-  readAppOrPod,
-  readJob,
-  scalarTextOf,
-  serviceSchemas,
-  toAppRequest,
-  toJobRequest,
-} from '../../services/api/definition-formats.js';
-import { type FieldPath, isDeepEqual, isSpecErrors, withoutEmpty } from '../../services/api/definitions.js';
-import { readNativeDocument, toNativeDocument, valueAt } from '../../services/api/documents.js';
+import { readAppOrPod } from '../../services/spec/apps/read-pod.js';
+import { isDeepEqual } from '../../services/spec/configuration.js';
+import { olderKeySchemas, parseDefinitionDocument } from '../../services/spec/files/read-files.js';
+import { toAppRequest, toJobRequest } from '../../services/spec/files/write-files.js';
+import { readJob } from '../../services/spec/jobs/read-job.js';
+import { serviceSchemas } from '../../services/spec/native/document-schema.js';
+import { scalarTextOf } from '../../services/spec/native/parse-document.js';
+import { toNativeDocument } from '../../services/spec/native/print-document.js';
+import { readNativeDocument } from '../../services/spec/native/read-document.js';
+import { valueAt } from '../../services/spec/native/request-draft.js';
+import { parseWithCoercion } from '../../services/spec/schemas/schema.js';
+import { type FieldPath, isSpecErrors } from '../../services/spec/spec-errors.js';
+import { withoutEmpty } from '../../services/spec/warnings.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
 import type { ServiceContext } from './project.js';
 

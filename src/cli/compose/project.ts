@@ -6,7 +6,9 @@ import { MesoError } from '../../base/error.js';
 import { isJsonObject } from '../../base/json-object.js';
 import { findNearest } from '../../base/text/nearest.js';
 import type { Node } from '../../base/text/yaml.js';
-import { type FieldPath, isEmpty, toIdSegment, validateAppId } from '../../services/api/definitions.js';
+import { toIdSegment, validateAppId } from '../../services/spec/app-id.js';
+import type { FieldPath } from '../../services/spec/spec-errors.js';
+import { isEmpty } from '../../services/spec/warnings.js';
 import type { DefinitionSource } from '../../views/operations/parse-definitions.js';
 import type { DeployRules } from '../args/deploy-rules.js';
 import {

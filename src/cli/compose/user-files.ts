@@ -1,7 +1,7 @@
 /** The converter's access to the user's files, and the reading of env files through it. */
 import { join, resolve } from 'node:path';
 import { isRejection, type Rejection } from '../../base/rejection.js';
-import type { FileEntry } from '../../services/api/definitions.js';
+import type { FileEntry } from '../../services/spec/common-spec.js';
 import type { Inliner } from '../../views/operations/parse-definitions.js';
 import type { Diagnostics } from './diagnostics.js';
 import { type DotenvContext, type Interpolation, parseDotenv } from './variables.js';

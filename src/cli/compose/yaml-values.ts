@@ -1,7 +1,7 @@
 /** Reads YAML nodes into the values that Compose sees. Its Go parser takes `010` for 8 and `1.10` for 1.1, but `no` and `22:22` for text. Pure. */
 
 import { isMap, isScalar, isSeq, type LineCounter, type Node } from '../../base/text/yaml.js';
-import type { FieldPath } from '../../services/api/definitions.js';
+import type { FieldPath } from '../../services/spec/spec-errors.js';
 import { pairsOf } from '../../views/operations/parse-definitions.js';
 import { EXTENSION_KEY } from './compose-schema.js';
 

@@ -3,7 +3,9 @@
 import { isAbsolute } from 'node:path';
 import { isJsonObject } from '../../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
-import { directoryPrefix, type FieldError, type FieldPath, type FileEntry } from '../../services/api/definitions.js';
+import type { FileEntry } from '../../services/spec/common-spec.js';
+import { directoryPrefix } from '../../services/spec/secrets/file-map.js';
+import type { FieldError, FieldPath } from '../../services/spec/spec-errors.js';
 import { readLocalFiles } from './local-files.js';
 
 type Json = Readonly<Record<string, unknown>>;

@@ -3,18 +3,18 @@ import { assert } from '../../base/assert.js';
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { stringify } from '../../base/text/yaml.js';
-import {
-  type AppOrJobDefinition,
-  convertChronosJob,
-  isChronosJob,
-  readAppOrPod,
-  readJob,
-  toAppRequest,
-  toJobRequest,
-} from '../../services/api/definition-formats.js';
-import { DEFAULT_RESIDENT_ROLE, servicePortsOf } from '../../services/api/definition-rules.js';
-import { type AppSpec, isDeepEqual, isSpecErrors } from '../../services/api/definitions.js';
-import { readNativeDocument, toNativeDocument } from '../../services/api/documents.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { readAppOrPod } from '../../services/spec/apps/read-pod.js';
+import { isDeepEqual } from '../../services/spec/configuration.js';
+import type { AppOrJobDefinition } from '../../services/spec/files/read-files.js';
+import { toAppRequest, toJobRequest } from '../../services/spec/files/write-files.js';
+import { convertChronosJob, isChronosJob } from '../../services/spec/jobs/chronos-job.js';
+import { readJob } from '../../services/spec/jobs/read-job.js';
+import { toNativeDocument } from '../../services/spec/native/print-document.js';
+import { readNativeDocument } from '../../services/spec/native/read-document.js';
+import { servicePortsOf } from '../../services/spec/network/service-ports.js';
+import { DEFAULT_RESIDENT_ROLE } from '../../services/spec/rules/resident-rules.js';
+import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { type DefinitionSource, plainValue } from '../../views/operations/parse-definitions.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { definitionsOf, isComposeSource, readDefinitionSources } from '../app/definition-files.js';

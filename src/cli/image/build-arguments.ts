@@ -3,7 +3,8 @@
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { mapValues } from '../../base/map-values.js';
-import { type BuildKeys, isRemoteContext } from '../../services/api/documents.js';
+import { isRemoteContext } from '../../services/spec/native/builds.js';
+import type { BuildKeys } from '../../services/spec/native/document-schema.js';
 
 /** A builder's command-line dialect. Any program other than podman and buildah is treated as `docker`. */
 export type BuilderKind = 'docker' | 'podman' | 'buildah';

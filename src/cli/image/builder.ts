@@ -7,7 +7,7 @@ import { basename, delimiter, join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { startProcess } from '../../runtime/process/start-process.js';
-import type { BuildKeys } from '../../services/api/documents.js';
+import type { BuildKeys } from '../../services/spec/native/document-schema.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { type BuilderKind, toBuilderOptions } from './build-arguments.js';
 import { inspectDockerfile } from './dockerfile.js';

@@ -2,7 +2,8 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { ownPlatform } from '../../runtime/provision/platform.js';
-import { type BuildKeys, isRemoteContext } from '../../services/api/documents.js';
+import { isRemoteContext } from '../../services/spec/native/builds.js';
+import type { BuildKeys } from '../../services/spec/native/document-schema.js';
 
 interface DockerfileInfo {
   /** The path of a local Dockerfile. As in Compose, `Dockerfile` is preferred, unlike in podman and buildah. */

@@ -3,7 +3,7 @@
 import { MesoError } from '../../base/error.js';
 import { fieldsOf } from '../../base/json-object.js';
 import { parseDiffIds } from '../../runtime/provision/manifest.js';
-import { withoutEmpty } from '../../services/api/definitions.js';
+import { withoutEmpty } from '../../services/spec/warnings.js';
 import { formatClusterImageName } from '../../wire/cluster-images.js';
 import type { ClusterSession } from '../cluster/session.js';
 import type { Builder } from './builder.js';

@@ -2,13 +2,10 @@
 
 import { formatCountWithNoun, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import {
-  type AppSpec,
-  fixedHostPortsOf,
-  instanceIdPrefix,
-  persistentVolumesOf,
-} from '../../services/api/definitions.js';
 import { labelOf } from '../../services/api/records/reservations.js';
+import { instanceIdPrefix } from '../../services/spec/app-id.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { fixedHostPortsOf, persistentVolumesOf } from '../../services/spec/app-traits.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { INSTANCE_LABEL } from '../../wire/app-reservations.js';
 

@@ -5,16 +5,14 @@
 
 import { MesoError } from '../../base/error.js';
 import { isJsonObject } from '../../base/json-object.js';
-import {
-  appSchemas,
-  chronosNameToJobId,
-  isChronosJob,
-  lenientSchemaFactory,
-  podSchemas,
-  withMetronomeDefaults,
-  withoutStatusKeys,
-} from '../../services/api/definition-formats.js';
-import { absoluteId, isEmpty } from '../../services/api/definitions.js';
+import { absoluteId } from '../../services/spec/app-id.js';
+import { withoutStatusKeys } from '../../services/spec/apps/status-keys.js';
+import { chronosNameToJobId, isChronosJob } from '../../services/spec/jobs/chronos-job.js';
+import { withMetronomeDefaults } from '../../services/spec/jobs/metronome-job.js';
+import { appSchemas } from '../../services/spec/schemas/app-schema.js';
+import { podSchemas } from '../../services/spec/schemas/pod-schema.js';
+import { lenientSchemaFactory } from '../../services/spec/schemas/schema.js';
+import { isEmpty } from '../../services/spec/warnings.js';
 
 export type Json = Readonly<Record<string, unknown>>;
 

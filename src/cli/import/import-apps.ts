@@ -5,7 +5,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun, workloadName } from '../../base/text/format.js';
-import { hasFiles } from '../../services/api/definitions.js';
+import { hasFiles } from '../../services/spec/secrets/file-map.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { submitDocuments } from '../../views/operations/submit-documents.js';
 import { VolumeInventory } from '../../views/operations/volumes.js';

@@ -5,38 +5,26 @@
 
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
-import {
-  convertChronosJob,
-  type GroupSettings,
-  jobWarnings,
-  normalizeJobDefinition,
-  readAppOrPod,
-  toAppRequest,
-  toJobRequest,
-} from '../../services/api/definition-formats.js';
-import {
-  type AccountDefaults,
-  type AppSpec,
-  absoluteId,
-  cycleMessage,
-  describeDockerEngineRequirement,
-  formatWarning,
-  hasDockerSemantics,
-  hasPersistentVolumes,
-  type ImageWorkload,
-  isDeepEqual,
-  isSpecErrors,
-  isWithinGroup,
-  type JobSpec,
-  jobIdOfName,
-  type OnWarnings,
-  parentsFirst,
-  type SpecErrors,
-  type SpecWithSecrets,
-  secretReferencesOf,
-} from '../../services/api/definitions.js';
 import { describeChange } from '../../services/api/messages/describe-change.js';
 import type { AppReport, JobReport } from '../../services/api/reports.js';
+import type { AccountDefaults } from '../../services/spec/account-defaults.js';
+import { absoluteId, isWithinGroup, jobIdOfName } from '../../services/spec/app-id.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { hasDockerSemantics, hasPersistentVolumes } from '../../services/spec/app-traits.js';
+import type { GroupSettings } from '../../services/spec/apps/read-group.js';
+import { readAppOrPod } from '../../services/spec/apps/read-pod.js';
+import { isDeepEqual } from '../../services/spec/configuration.js';
+import { toAppRequest, toJobRequest } from '../../services/spec/files/write-files.js';
+import { describeDockerEngineRequirement } from '../../services/spec/images/docker-requirements.js';
+import type { ImageWorkload } from '../../services/spec/images/image-semantics.js';
+import type { JobSpec } from '../../services/spec/job-spec.js';
+import { convertChronosJob } from '../../services/spec/jobs/chronos-job.js';
+import { cycleMessage, parentsFirst } from '../../services/spec/jobs/dependency-graph.js';
+import { jobWarnings } from '../../services/spec/jobs/job-warnings.js';
+import { normalizeJobDefinition } from '../../services/spec/jobs/normalize-job.js';
+import { type SpecWithSecrets, secretReferencesOf } from '../../services/spec/secrets/secret-references.js';
+import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
+import { formatWarning, type OnWarnings } from '../../services/spec/warnings.js';
 import type { ImportedDefinition, Json } from './extract-definitions.js';
 
 export interface ExistingDefinitions {

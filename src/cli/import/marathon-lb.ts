@@ -3,16 +3,12 @@
  * warning, and never an error. Pure.
  */
 
-import { RouteOwners, restrictsAccess } from '../../services/api/definition-rules.js';
-import {
-  type AppSpec,
-  formatRoute,
-  normalizeRoute,
-  type RouteSpec,
-  validateRoutes,
-} from '../../services/api/definitions.js';
 import { describeChange } from '../../services/api/messages/describe-change.js';
 import type { AppReport } from '../../services/api/reports.js';
+import type { AppSpec, RouteSpec } from '../../services/spec/app-spec.js';
+import { restrictsAccess } from '../../services/spec/network/marathon-lb-access.js';
+import { RouteOwners } from '../../services/spec/network/route-owners.js';
+import { formatRoute, normalizeRoute, validateRoutes } from '../../services/spec/network/routes.js';
 import type { ImportItem } from './import-plan.js';
 
 /** The labels of one port, without their prefix `HAPROXY_n_`. */

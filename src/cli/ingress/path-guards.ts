@@ -3,8 +3,8 @@
  * serve it without that route's middlewares. The patterns are valid in Go and JavaScript, and ignore case. Pure.
  */
 import { groupBy } from '../../base/group-by.js';
-import { hostPatternsOf } from '../../services/api/definition-rules.js';
-import type { HttpAddress, RouteAddress } from '../../services/api/definitions.js';
+import { hostPatternsOf } from '../../services/spec/network/match-request.js';
+import type { HttpAddress, RouteAddress } from '../../services/spec/network/routes.js';
 
 interface Protection {
   readonly role: string;

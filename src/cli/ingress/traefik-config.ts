@@ -2,8 +2,8 @@
 import { z } from 'zod';
 import { type Group, groupBy } from '../../base/group-by.js';
 import { formatAddress } from '../../net/address.js';
-import { wildcardOf } from '../../services/api/definition-rules.js';
 import { isAcmeHost } from '../../services/api/records/routes.js';
+import { wildcardOf } from '../../services/spec/network/match-request.js';
 import type { IngressOptions } from './ingress-options.js';
 import { AMBIGUOUS_PATH, findPathGuards, type PathGuard, spellingsOf } from './path-guards.js';
 

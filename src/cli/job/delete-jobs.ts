@@ -2,8 +2,8 @@
 
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun, workloadName } from '../../base/text/format.js';
-import { hasChildrenMessage, parentsFirst } from '../../services/api/definitions.js';
 import type { JobReport } from '../../services/api/reports.js';
+import { hasChildrenMessage, parentsFirst } from '../../services/spec/jobs/dependency-graph.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';

@@ -1,6 +1,6 @@
 /** Connects the user's streams to the tasks of `job run -i` or `-t`, and keeps the run alive only as long as this command. */
 import { getErrorMessage, MesoError } from '../../base/error.js';
-import { INTERACTIVE_LEASE_MS } from '../../services/api/definitions.js';
+import { INTERACTIVE_LEASE_MS } from '../../services/spec/job-spec.js';
 import type { TaskConsole } from '../launch/task-console.js';
 import type { ServicesSession } from '../services/services-session.js';
 import { findContainer } from '../task/task-container.js';

@@ -1,10 +1,10 @@
 /** Formats jobs and runs as JSON records (docs/schemas/job-list.json). */
 
-import { priorityOf } from '../../services/api/definitions.js';
 import { describeWaitReason } from '../../services/api/messages/queue-messages.js';
 import type { Run, RunMember } from '../../services/api/records/jobs.js';
 import type { QueuedRun } from '../../services/api/records/queues.js';
 import type { JobReport } from '../../services/api/reports.js';
+import { priorityOf } from '../../services/spec/priority.js';
 
 export function jobToJson({
   nextDueAt,

@@ -3,11 +3,11 @@
 import { MesoError } from '../../base/error.js';
 import { workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { parseArrayIndexes } from '../../services/api/definition-rules.js';
-import { jobIdOfName } from '../../services/api/definitions.js';
 import type { Run, RunMember } from '../../services/api/records/jobs.js';
 import { formatMemberId, taskNumberOf } from '../../services/api/records/run-id.js';
 import type { JobReport } from '../../services/api/reports.js';
+import { jobIdOfName } from '../../services/spec/app-id.js';
+import { parseArrayIndexes } from '../../services/spec/array-indexes.js';
 import { memberNoun } from '../../views/fields/services/job.js';
 import type { AppLogFlags } from '../app/app-logs.js';
 import { printLogs } from '../app/log-reader.js';

@@ -4,9 +4,9 @@ import { MesoError } from '../../base/error.js';
 import { workloadName } from '../../base/text/format.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
-import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, jobIdOfName } from '../../services/api/definitions.js';
 import { jobIdFromRunId, runIdFromTaskId } from '../../services/api/records/run-id.js';
 import type { JobReport, RunReport } from '../../services/api/reports.js';
+import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, jobIdOfName } from '../../services/spec/app-id.js';
 
 /** Returns the job with the given name. Throws NOT_FOUND if there is none. */
 export function findJob<Found extends { readonly spec: { readonly id: string } }>(

@@ -1,9 +1,11 @@
 /** Applies the flags of `job run` and `job schedule` to the document of a job. */
 
 import { resolve } from 'node:path';
-import { durationSecondsSchema } from '../../services/api/definition-formats.js';
-import { ROOT_USER, SUBMIT_DIR_VARIABLE } from '../../services/api/definitions.js';
-import { DURATION, type JobDocument } from '../../services/api/documents.js';
+import { ROOT_USER } from '../../services/spec/images/image-semantics.js';
+import { SUBMIT_DIR_VARIABLE } from '../../services/spec/job-spec.js';
+import type { JobDocument } from '../../services/spec/native/document-schema.js';
+import { DURATION } from '../../services/spec/native/units.js';
+import { durationSecondsSchema } from '../../services/spec/schemas/file-schemas.js';
 import { applyTaskFlags } from '../app/container-request.js';
 import { setForeignSetting } from '../app/foreign-settings.js';
 import { invalidFlagError } from '../args/bad-flag.js';

@@ -3,10 +3,9 @@
 import { MesoError } from '../../base/error.js';
 import { formatAgeSince, formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { jobIdOfName } from '../../services/api/definitions.js';
-import type { Run, RunMember } from '../../services/api/records/jobs.js';
-import { hasLog } from '../../services/api/records/jobs.js';
+import { hasLog, type Run, type RunMember } from '../../services/api/records/jobs.js';
 import type { JobReport } from '../../services/api/reports.js';
+import { jobIdOfName } from '../../services/spec/app-id.js';
 import { RunMemberLoader } from '../../views/control/member-loader.js';
 import { type DetailSection, tableSection } from '../../views/fields/details/details.js';
 import { jobDetails } from '../../views/fields/details/job.js';

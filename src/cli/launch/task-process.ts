@@ -1,5 +1,7 @@
 /** Determines the command, users and image semantics of a task launched from the CLI. Pure. */
-import { changeDirectoryLine, withImageOptions, withShellPrelude } from '../../services/api/definition-rules.js';
+
+import { withImageOptions } from '../../services/spec/images/image-options.js';
+import { changeDirectoryLine, withShellPrelude } from '../../services/spec/run-command.js';
 import type { DockerSemantics } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { invalidFlagError } from '../args/bad-flag.js';

@@ -3,7 +3,7 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { formatAge, formatCountWithNoun, formatLocalDateTime, formatTimeOfDay } from '../../base/text/format.js';
-import { jobIdOfName } from '../../services/api/definitions.js';
+import { jobIdOfName } from '../../services/spec/app-id.js';
 import { withNames } from '../../views/fields/health/problems.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import type { GetHistory, History, ProblemPeriod } from '../../wire/gen/mesoctl-history.js';

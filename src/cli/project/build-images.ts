@@ -6,15 +6,15 @@ import { groupBy } from '../../base/group-by.js';
 import { formatBytes } from '../../base/text/format.js';
 import { parseImageConfig } from '../../runtime/provision/image-config.js';
 import type { PlanRequest } from '../../services/api/changes.js';
-import { scalarTextOf } from '../../services/api/definition-formats.js';
 import {
   type BuildTarget,
   findBuilds,
   isRemoteContext,
   readBuildKeys,
-  valueAt,
   withBuiltImage,
-} from '../../services/api/documents.js';
+} from '../../services/spec/native/builds.js';
+import { scalarTextOf } from '../../services/spec/native/parse-document.js';
+import { valueAt } from '../../services/spec/native/request-draft.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { formatClusterImageName } from '../../wire/cluster-images.js';
 import { invalidFlagError } from '../args/bad-flag.js';

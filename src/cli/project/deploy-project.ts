@@ -6,9 +6,10 @@
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import type { PlanResponse, ProjectChangeResponse } from '../../services/api/changes.js';
-import { isPrivatePort } from '../../services/api/definitions.js';
-import { findBuilds, type ProjectDocument } from '../../services/api/documents.js';
 import type { ReleaseResource } from '../../services/api/projects.js';
+import { isPrivatePort } from '../../services/spec/app-traits.js';
+import { findBuilds } from '../../services/spec/native/builds.js';
+import type { ProjectDocument } from '../../services/spec/native/document-schema.js';
 import type { DefinitionSource } from '../../views/operations/parse-definitions.js';
 import {
   type AppDeployFlags,

@@ -1,8 +1,8 @@
 /** Finds the data that a release's new files would hide in the volumes of local directories. */
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import type { ProjectChangeResponse } from '../../services/api/changes.js';
-import { LOCAL_VOLUME_PREFIX } from '../../services/api/definitions.js';
-import type { AppDocument, ProjectDocument } from '../../services/api/documents.js';
+import type { AppDocument, ProjectDocument } from '../../services/spec/native/document-schema.js';
+import { LOCAL_VOLUME_PREFIX } from '../../services/spec/project-spec.js';
 import { toVolumeRows } from '../../views/fields/services/volume-rows.js';
 import { type ServicesSession, send } from '../services/services-session.js';
 import { AgentVolumes } from '../volume/agent-volumes.js';

@@ -1,8 +1,8 @@
 /** Implements `project logs`: prints the output of a project's tasks, prefixing each line with its service's name. */
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import { projectNameOf } from '../../services/api/definitions.js';
 import { isRunFinished, type Run } from '../../services/api/records/jobs.js';
+import { projectNameOf } from '../../services/spec/project-spec.js';
 import {
   findNewlyFailedTask,
   INSTANCE_LABEL_LENGTH,

@@ -1,6 +1,6 @@
 /** Sends a project's secret values directly to the masters. Secret values never pass through the scheduler. */
 import { MesoError } from '../../base/error.js';
-import { DEFAULT_RESIDENT_ROLE } from '../../services/api/definition-rules.js';
+import { DEFAULT_RESIDENT_ROLE } from '../../services/spec/rules/resident-rules.js';
 import { describeSetResult, UNSEALED_WARNING } from '../../views/fields/details/secret.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { callSecretsApi } from '../../views/operations/secrets.js';

@@ -1,10 +1,10 @@
 /** Implements `project list`, `show` and `history`, and `why project`. */
 import { MesoError } from '../../base/error.js';
 import { withJobName } from '../../base/text/format.js';
-import { projectNameOf } from '../../services/api/definitions.js';
 import { toSymptom } from '../../services/api/messages/symptom.js';
 import type { ProjectResource } from '../../services/api/projects.js';
 import type { ServiceProblem } from '../../services/api/records/problems.js';
+import { projectNameOf } from '../../services/spec/project-spec.js';
 import { explainVerdict, toEvidence, withEvidence } from '../../views/explain/explanation.js';
 import { projectDetails } from '../../views/fields/details/project.js';
 import { projectRow, releaseRow } from '../../views/fields/services/project-rows.js';
@@ -68,7 +68,7 @@ export function showProject(name: string, flags: AppShowFlags & { readonly defin
     const { console, nowMs } = session;
     const project = await fetchProject(name, session);
     if (flags.definition) {
-      const { withImageCheckKey } = await import('../../services/api/definition-rules.js');
+      const { withImageCheckKey } = await import('../../services/spec/native/image-check.js');
       return console.print(await formatJsonOrYaml('yaml', withImageCheckKey(project.definition)));
     }
     if (format === 'name') return console.print(`${project.name}\n`);

@@ -1,7 +1,8 @@
 /** Finds the data of Compose volumes that have a `name`. Version 0.2.0 stored it under their key instead. */
 import { mapValues } from '../../base/map-values.js';
-import { keyOfDockerVolume, persistentVolumesOf } from '../../services/api/definitions.js';
-import type { AppDocument, ProjectDocument } from '../../services/api/documents.js';
+import { persistentVolumesOf } from '../../services/spec/app-traits.js';
+import type { AppDocument, ProjectDocument } from '../../services/spec/native/document-schema.js';
+import { keyOfDockerVolume } from '../../services/spec/shared-volumes.js';
 import type { DeployRules } from '../args/deploy-rules.js';
 import { type ServicesSession, send } from '../services/services-session.js';
 import type { LocalProject } from './read-project.js';

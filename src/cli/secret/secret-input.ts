@@ -1,7 +1,7 @@
 /** Parses `--secret`, `--secret-file`, `--config-file` and `--pull-secret`, and reads the configuration files. */
 import { isRejection } from '../../base/rejection.js';
 import { parseSecretReference } from '../../security/secrets/secret-rules.js';
-import type { FileEntry } from '../../services/api/definitions.js';
+import type { FileEntry } from '../../services/spec/common-spec.js';
 import { parseFileMode } from '../../wire/file-modes.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { readLocalFiles } from '../config-files/local-files.js';

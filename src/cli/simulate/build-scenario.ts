@@ -4,7 +4,7 @@
  */
 import { isRejection } from '../../base/rejection.js';
 import { Resources } from '../../offers/resources/resources.js';
-import { priorityOf } from '../../services/api/definitions.js';
+import { priorityOf } from '../../services/spec/priority.js';
 import type { Distribution } from '../../simulator/distribution.js';
 import type { Partition } from '../../simulator/partitions.js';
 import type {

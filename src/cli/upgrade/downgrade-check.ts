@@ -4,12 +4,12 @@
  */
 import { FIRST_RELEASE, isBuildOf } from '../../base/release.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
+import type { UsedFeaturesReport } from '../../services/api/reports.js';
 import {
   DEFINITION_FEATURE_LEVEL,
   featureLevelOf,
   JOURNAL_FEATURE_LEVEL,
-} from '../../services/api/definition-rules.js';
-import type { UsedFeaturesReport } from '../../services/api/reports.js';
+} from '../../services/spec/rules/definition-features.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import {
   agentGroupsMatchingVersion,

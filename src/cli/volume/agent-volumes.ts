@@ -7,8 +7,9 @@ import { accessForRole } from '../../client/access.js';
 import { type HttpRequest, type HttpResponse, readBody, sendRequest } from '../../client/http-request.js';
 import { connectionFailureToError, readResponseError } from '../../client/response-error.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
-import { type AppSpec, hasDockerSemantics } from '../../services/api/definitions.js';
 import { sharedVolumeIn } from '../../services/api/records/reservations.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { hasDockerSemantics } from '../../services/spec/app-traits.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { volumeInUseError } from '../../views/operations/volumes.js';
 import {

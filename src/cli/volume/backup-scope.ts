@@ -5,13 +5,10 @@ import { describeSystemError } from '../../runtime/util/system-error.js';
 import { Restic } from '../../runtime/volumes/backup/restic.js';
 import { readResticSettings } from '../../runtime/volumes/backup/restic-settings.js';
 import { parseSecretReference, type SecretReference } from '../../security/secrets/secret-rules.js';
-import {
-  type AppSpec,
-  backupMountsOf,
-  persistentVolumesOf,
-  warnOfUncoveredMounts,
-} from '../../services/api/definitions.js';
-import type { ProjectDocument } from '../../services/api/documents.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { persistentVolumesOf } from '../../services/spec/app-traits.js';
+import { backupMountsOf, warnOfUncoveredMounts } from '../../services/spec/backup-coverage.js';
+import type { ProjectDocument } from '../../services/spec/native/document-schema.js';
 import { findAppAndInstance } from '../../views/fields/services/app-name.js';
 import { toVolumeRows, type VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { callSecretsApi } from '../../views/operations/secrets.js';

@@ -10,7 +10,7 @@ import {
   isSameLineage,
   type Snapshot,
 } from '../../runtime/volumes/backup/restic.js';
-import { keyOfDockerVolume } from '../../services/api/definitions.js';
+import { keyOfDockerVolume } from '../../services/spec/shared-volumes.js';
 import { shortInstanceId } from '../../views/fields/services/app-volumes.js';
 import { instanceReference, type VolumeRow } from '../../views/fields/services/volume-rows.js';
 import type { BackupScope, VolumeOwner } from './backup-scope.js';

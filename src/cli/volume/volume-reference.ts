@@ -2,8 +2,9 @@
 
 import { isNotFound, MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import { absoluteId, isImpliedVolume } from '../../services/api/definitions.js';
 import { sharedVolumeIn } from '../../services/api/records/reservations.js';
+import { absoluteId } from '../../services/spec/app-id.js';
+import { isImpliedVolume } from '../../services/spec/project-spec.js';
 import { findAppAndInstance, instanceUuid } from '../../views/fields/services/app-name.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 

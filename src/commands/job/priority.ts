@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
-import { MAX_PRIORITY, MIN_PRIORITY } from '../../services/api/definitions.js';
+import { MAX_PRIORITY, MIN_PRIORITY } from '../../services/spec/priority.js';
 
 export default class JobPriority extends BaseCommand {
   static override summary = 'Set the priority of a job and of its waiting and active runs.';

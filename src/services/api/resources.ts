@@ -300,7 +300,6 @@ export const logHeaders = z.object({
   'Mesoctl-End': z.boolean().describe('Whether the task has ended and no output follows.'),
 });
 
-export type { AppDocument, JobDocument, PodDocument, ProjectDocument } from '../spec/native/document-schema.js';
 export type TaskResource = z.infer<typeof task>;
 export type AppSummary = z.infer<typeof appSummary>;
 export type AppResource = z.infer<typeof appResource>;

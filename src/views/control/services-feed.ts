@@ -7,8 +7,8 @@
  * the full refresh, so no change is missed.
  */
 
-import { projectNameOf } from '../../services/api/definitions.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
+import { projectNameOf } from '../../services/spec/project-spec.js';
 import type { ExplainClient } from '../explain/explanation.js';
 import { queueRow } from '../fields/services/app-rows.js';
 import { failureText, isForbidden } from './failure-text.js';

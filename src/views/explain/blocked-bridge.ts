@@ -7,8 +7,9 @@ import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { dockerEngineOnlyFields, hasPrivatePorts, isBridge } from '../../services/api/definitions.js';
 import type { AppReport } from '../../services/api/reports.js';
+import { hasPrivatePorts, isBridge } from '../../services/spec/app-traits.js';
+import { dockerEngineOnlyFields } from '../../services/spec/images/docker-requirements.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { replaceControlChars } from '../text/width.js';
 

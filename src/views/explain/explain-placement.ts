@@ -5,13 +5,15 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import { type AppSpec, persistentVolumesOf, priorityOf } from '../../services/api/definitions.js';
 import { relevantRejections } from '../../services/api/messages/offer-rejections.js';
 import { adviseOnQuota, shortRunName } from '../../services/api/messages/queue-messages.js';
 import type { OfferRejectionReason } from '../../services/api/records/queues.js';
 import type { ReservationStatus } from '../../services/api/records/reservations.js';
 import type { AppReport } from '../../services/api/reports.js';
 import type { VerdictCode } from '../../services/api/verdict.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { persistentVolumesOf } from '../../services/spec/app-traits.js';
+import { priorityOf } from '../../services/spec/priority.js';
 import type { Call_Why } from '../../wire/gen/mesoctl-api.js';
 import type { ClaimStatus } from '../../wire/gen/mesoctl-claims.js';
 import type { WhyExplanation } from '../fields/health/problems.js';

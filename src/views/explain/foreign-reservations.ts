@@ -5,8 +5,9 @@
 import { sh } from '../../base/text/shell-word.js';
 import { containsRanges } from '../../offers/resources/resource-value.js';
 import { Resources } from '../../offers/resources/resources.js';
-import { type AppSpec, fixedHostPortsOf, persistentVolumesOf } from '../../services/api/definitions.js';
 import type { AppReport } from '../../services/api/reports.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { fixedHostPortsOf, persistentVolumesOf } from '../../services/spec/app-traits.js';
 import type * as master from '../../wire/gen/master.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { foreignReservationsOf, formatReserved } from '../operations/reservations.js';

@@ -6,8 +6,8 @@ import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { AGENT_QUERY_TIMEOUT_MS, createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { isSchedulerCheck } from '../../services/api/definitions.js';
 import type { AppReport } from '../../services/api/reports.js';
+import { isSchedulerCheck } from '../../services/spec/app-traits.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;

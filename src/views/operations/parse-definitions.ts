@@ -3,13 +3,11 @@
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { isMap, isScalar, isSeq, type Node, type YAMLMap } from '../../base/text/yaml.js';
 import { type ParsedYamlDocument, parseYamlDocuments, yamlErrorAtOffset } from '../../base/text/yaml-text.js';
-import {
-  type AppOrJobDefinition,
-  isNativeDocument,
-  parseDefinitionDocument,
-} from '../../services/api/definition-formats.js';
-import { type FieldError, type FieldPath, formatWarning } from '../../services/api/definitions.js';
-import { valueAt } from '../../services/api/documents.js';
+import { type AppOrJobDefinition, parseDefinitionDocument } from '../../services/spec/files/read-files.js';
+import { isNativeDocument } from '../../services/spec/native/parse-document.js';
+import { valueAt } from '../../services/spec/native/request-draft.js';
+import type { FieldError, FieldPath } from '../../services/spec/spec-errors.js';
+import { formatWarning } from '../../services/spec/warnings.js';
 
 export interface DefinitionSource {
   /** File name for messages. */

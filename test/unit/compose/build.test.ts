@@ -7,7 +7,7 @@ import { toBuilderOptions, withAbsolutePaths } from '../../../src/cli/image/buil
 import { withBuilder } from '../../../src/cli/image/builder.js';
 import { inspectDockerfile } from '../../../src/cli/image/dockerfile.js';
 import { ownPlatform } from '../../../src/runtime/provision/platform.js';
-import { findBuilds, readBuildKeys, withBuiltImage } from '../../../src/services/api/documents.js';
+import { findBuilds, readBuildKeys, withBuiltImage } from '../../../src/services/spec/native/builds.js';
 import { parseDefinitionFile } from '../../../src/views/operations/parse-definitions.js';
 import { type ConvertOptions, convertFile, errorsOf, writeProject } from './compose-directory.js';
 

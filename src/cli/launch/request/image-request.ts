@@ -4,7 +4,7 @@ import {
   type ImageOptions,
   toDockerParameterName,
   validateImageOptions,
-} from '../../../services/api/definition-rules.js';
+} from '../../../services/spec/images/image-options.js';
 import { invalidFlagError, unwrapParsedFlag } from '../../args/bad-flag.js';
 
 export interface ImageInput {

@@ -1,11 +1,11 @@
 /** Adds the secrets and files of the flags to a task. The task holds only references, which the master resolves. Pure. */
 
+import { validateFileMap } from '../../../services/spec/rules/file-rules.js';
 import {
   buildFileModeLabels,
   buildFileVolumes,
   buildSecretReference,
-  validateFileMap,
-} from '../../../services/api/definition-rules.js';
+} from '../../../services/spec/secrets/secret-volumes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { invalidFlagError } from '../../args/bad-flag.js';
 import { requireImageForPullSecret, type SecretInput } from '../../secret/secret-input.js';

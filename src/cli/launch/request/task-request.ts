@@ -5,7 +5,7 @@ import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { parseDuration } from '../../../base/text/duration.js';
 import { type ImageReference, parseImageReference } from '../../../runtime/provision/reference.js';
-import { DOCKER_STOP_GRACE_SECONDS } from '../../../services/api/definitions.js';
+import { DOCKER_STOP_GRACE_SECONDS } from '../../../services/spec/app-traits.js';
 import type { DockerSemantics } from '../../../wire/docker-semantics.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { OfferConstraints_RoleConstraints } from '../../../wire/gen/scheduler.js';

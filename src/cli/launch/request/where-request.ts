@@ -1,7 +1,7 @@
 /** Parses `--where`, which has the syntax of `why --where`. Both functions throw BAD_INPUT. */
 import { compileConstraintGroups } from '../../../offers/allocator/offer-constraints.js';
 import { formatAttributeValue } from '../../../offers/resources/attributes.js';
-import type { JobDocument } from '../../../services/api/documents.js';
+import type { JobDocument } from '../../../services/spec/native/document-schema.js';
 import {
   parseConstraint,
   parsePlacementConstraints,

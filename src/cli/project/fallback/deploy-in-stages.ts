@@ -8,18 +8,18 @@ import { MesoError } from '../../../base/error.js';
 import { formatCountWithNoun, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { PlanResponse, ProjectChangeResponse } from '../../../services/api/changes.js';
-import { toAppRequest } from '../../../services/api/definition-formats.js';
-import {
-  type AppSpec,
-  absoluteId,
-  hasPersistentVolumes,
-  isSpecErrors,
-  routesOf,
-} from '../../../services/api/definitions.js';
-import { type AppDocument, findBuilds, readNativeDocument } from '../../../services/api/documents.js';
 import { withVersionNumbers } from '../../../services/api/records/app-versions.js';
 import { isRunFinished, type Run } from '../../../services/api/records/jobs.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
+import { absoluteId } from '../../../services/spec/app-id.js';
+import type { AppSpec } from '../../../services/spec/app-spec.js';
+import { hasPersistentVolumes } from '../../../services/spec/app-traits.js';
+import { toAppRequest } from '../../../services/spec/files/write-files.js';
+import { findBuilds } from '../../../services/spec/native/builds.js';
+import type { AppDocument } from '../../../services/spec/native/document-schema.js';
+import { readNativeDocument } from '../../../services/spec/native/read-document.js';
+import { routesOf } from '../../../services/spec/network/routes.js';
+import { isSpecErrors } from '../../../services/spec/spec-errors.js';
 import type { SourceDocument } from '../../../views/operations/parse-definitions.js';
 import {
   type AppDeployFlags,

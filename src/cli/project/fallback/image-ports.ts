@@ -2,8 +2,10 @@
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { canonicalName, parseImageReference } from '../../../runtime/provision/reference.js';
 import { parseSecretReference } from '../../../security/secrets/secret-rules.js';
-import { type AppDocument, IMAGE_PORTS_LABEL, type splitProject } from '../../../services/api/documents.js';
+import type { splitProject } from '../../../services/api/documents.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import type { AppDocument } from '../../../services/spec/native/document-schema.js';
+import { IMAGE_PORTS_LABEL } from '../../../services/spec/native/image-ports.js';
 import { callSecretsApi, unwrapSecretName } from '../../../views/operations/secrets.js';
 import type { Call, Image } from '../../../wire/gen/mesoctl-agent.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';

@@ -1,6 +1,8 @@
 /** Converts a Compose project to separate apps and jobs, with the role, secret versions and image ports of the cluster. */
-import { COMPOSE_PROJECT_LABEL, parentGroupId, toIdSegment } from '../../../services/api/definitions.js';
+
 import { splitProject } from '../../../services/api/documents.js';
+import { parentGroupId, toIdSegment } from '../../../services/spec/app-id.js';
+import { COMPOSE_PROJECT_LABEL } from '../../../services/spec/project-spec.js';
 import type { SourceDocument } from '../../../views/operations/parse-definitions.js';
 import { locateError } from '../../../views/operations/submit-documents.js';
 import type { DeployRules } from '../../args/deploy-rules.js';

@@ -1,9 +1,10 @@
 /** Describes an app for `app show`, `top` and the web UI. Pure. */
 
 import { formatAge, formatCountWithNoun, workloadName } from '../../../base/text/format.js';
-import { type AppSpec, type HealthCheck, isPrivatePort } from '../../../services/api/definitions.js';
 import { outdatedText } from '../../../services/api/messages/outdated.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import type { AppSpec, HealthCheck } from '../../../services/spec/app-spec.js';
+import { isPrivatePort } from '../../../services/spec/app-traits.js';
 import {
   appStateLabel,
   oldestVersionUnixSeconds,

@@ -1,6 +1,7 @@
 /** The table of the `files` of an app, a pod or a job. Pure. */
-import type { SpecWithSecrets } from '../../../services/api/definitions.js';
+
 import { describeFiles } from '../../../services/api/messages/describe-files.js';
+import type { SpecWithSecrets } from '../../../services/spec/secrets/secret-references.js';
 import { type DetailSection, tableSection } from './details.js';
 
 export function fileSection(spec: SpecWithSecrets): DetailSection {

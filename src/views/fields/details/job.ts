@@ -7,14 +7,11 @@ import {
   withJobName,
   workloadName,
 } from '../../../base/text/format.js';
-import {
-  maxLatenessMs,
-  priorityOf,
-  UNLIMITED_RETRIES,
-  UNLIMITED_WAIT_SECONDS,
-} from '../../../services/api/definitions.js';
 import { dueTimeText } from '../../../services/api/messages/due-time.js';
 import type { JobReport } from '../../../services/api/reports.js';
+import { UNLIMITED_RETRIES, UNLIMITED_WAIT_SECONDS } from '../../../services/spec/job-spec.js';
+import { priorityOf } from '../../../services/spec/priority.js';
+import { maxLatenessMs } from '../../../services/spec/schedule/job-due-time.js';
 import { truncateEnd } from '../../text/width.js';
 import { buildImageDetailFields } from '../services/image-fields.js';
 import { runStateLabel, scheduleText, severityOfRun } from '../services/job.js';

@@ -2,7 +2,7 @@
 import { MesoError } from '../../../base/error.js';
 import { workloadName } from '../../../base/text/format.js';
 import { findNearest } from '../../../base/text/nearest.js';
-import { absoluteId } from '../../../services/api/definitions.js';
+import { absoluteId } from '../../../services/spec/app-id.js';
 
 const MAX_SHOWN = 5;
 

@@ -2,7 +2,6 @@
 
 import { formatMegabytes, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import { type AppSpec, persistentVolumesOf } from '../../../services/api/definitions.js';
 import {
   describeAgentObstacle,
   describeResize,
@@ -10,6 +9,8 @@ import {
 } from '../../../services/api/messages/reservation-messages.js';
 import { dataHoldOf } from '../../../services/api/records/reservations.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import type { AppSpec } from '../../../services/spec/app-spec.js';
+import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
 import { type DetailSection, linkSpan, tableSection } from '../details/details.js';
 import { instanceUuid } from './app-name.js';
 

@@ -1,9 +1,11 @@
 /** Fields of `app show` and `job show` that describe how an image runs. Pure. */
 
 import { shortImageName } from '../../../base/text/format.js';
-import { definedImageOptionKeys, toNativeDocument } from '../../../services/api/definition-rules.js';
-import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../../../services/api/definitions.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
+import { hasDockerSemantics } from '../../../services/spec/app-traits.js';
+import { definedImageOptionKeys } from '../../../services/spec/images/image-options.js';
+import { type ImageWorkload, ROOT_USER } from '../../../services/spec/images/image-semantics.js';
+import { toNativeDocument } from '../../../services/spec/native/print-document.js';
 import { codeSpan, type FieldEntry } from '../details/details.js';
 import { formatKeys } from '../details/workload.js';
 

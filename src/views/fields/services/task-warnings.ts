@@ -2,16 +2,16 @@
 
 import { formatCountWithNoun, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import {
-  DOCKER_STOP_GRACE_SECONDS,
-  effectiveKillGraceSeconds,
-  isOnHostNetwork,
-  ROOT_USER,
-} from '../../../services/api/definitions.js';
 import { forcedKillText } from '../../../services/api/messages/failure-remedy.js';
 import { formatFullAgents } from '../../../services/api/messages/offer-rejections.js';
 import { HOST_PATH_REMEDY } from '../../../services/api/messages/symptom.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import {
+  DOCKER_STOP_GRACE_SECONDS,
+  effectiveKillGraceSeconds,
+  isOnHostNetwork,
+} from '../../../services/spec/app-traits.js';
+import { ROOT_USER } from '../../../services/spec/images/image-semantics.js';
 import { replaceControlChars } from '../../text/width.js';
 
 interface TaskWarning {

@@ -1,14 +1,16 @@
 /** Describes the versions of an app, with their differences. Pure. */
 
 import { diffLines } from '../../../base/text/line-diff.js';
-import { toRollbackSpec } from '../../../services/api/definition-formats.js';
-import { type AppSpec, isDeepEqual, mapFiles, withoutContent } from '../../../services/api/definitions.js';
 import { formatAppSpecDiff } from '../../../services/api/messages/describe-change.js';
 import { formatFileDiff } from '../../../services/api/messages/describe-files.js';
 import { describeDigestChanges } from '../../../services/api/messages/image-messages.js';
 import { describeSecretChanges } from '../../../services/api/messages/secret-messages.js';
 import { withVersionNumbers } from '../../../services/api/records/app-versions.js';
 import type { App } from '../../../services/api/records/apps.js';
+import type { AppSpec } from '../../../services/spec/app-spec.js';
+import { toRollbackSpec } from '../../../services/spec/apps/rollback-spec.js';
+import { isDeepEqual } from '../../../services/spec/configuration.js';
+import { mapFiles, withoutContent } from '../../../services/spec/secrets/file-map.js';
 import { truncateEnd } from '../../text/width.js';
 import { formatDefinition } from './definition.js';
 import type { AppVersion } from './service-rows.js';

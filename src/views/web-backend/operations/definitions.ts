@@ -8,9 +8,9 @@ import { diffLines } from '../../../base/text/line-diff.js';
 import { stringify } from '../../../base/text/yaml.js';
 import { exceedsYamlTokens, type ParsedYamlDocument, parseYamlDocuments } from '../../../base/text/yaml-text.js';
 import { withinTimeout } from '../../../client/within-timeout.js';
-import { withImageCheckKey } from '../../../services/api/definition-rules.js';
 import type { NativeClient } from '../../../services/api/native-client.js';
 import { withConflictAdvice } from '../../../services/api/services-error.js';
+import { withImageCheckKey } from '../../../services/spec/native/image-check.js';
 import { requireServices } from '../../control/change-services.js';
 import {
   type LocatedDefinition,

@@ -1,6 +1,6 @@
 /** Subscriptions for the job list and for one job with its runs. */
 
-import { jobIdOfName } from '../../../services/api/definitions.js';
+import { jobIdOfName } from '../../../services/spec/app-id.js';
 import { ServiceDetailLoader } from '../../control/service-loader.js';
 import { jobRow, queueRow } from '../../fields/services/app-rows.js';
 import { compareJobs } from '../../fields/services/job.js';
