@@ -1,4 +1,5 @@
 /** Implements `team create`, `apply`, `diff` and `delete`. */
+
 import { MesoError } from '../../base/error.js';
 import { diffLines } from '../../base/text/line-diff.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -15,7 +16,8 @@ import { formatJsonOrYaml } from '../output/output-format.js';
 import { applyAmountChanges, parseAmountChanges } from '../quota/quota-amounts.js';
 import type { ServicesSessionFlags } from '../services/services-session.js';
 import { fetchQuota, fetchTeams, withTeams } from './read-teams.js';
-import { DEFAULT_NETWORK, readTeamFiles, toTeamDocument } from './team-file.js';
+import { DEFAULT_NETWORK, toTeamDocument } from './team-document.js';
+import { readTeamFiles } from './team-file.js';
 import { listNewViolations, readFrameworkUsers, readWorkloads, type TeamSession } from './team-workloads.js';
 
 type Flags = ServicesSessionFlags & { readonly json: boolean };

@@ -16,7 +16,7 @@ import { formatTable } from '../output/table.js';
 import { formatQuotaAmounts } from '../quota/quota-amounts.js';
 import { readRoleSettings } from '../quota/role-settings.js';
 import type { ServicesSessionFlags } from '../services/services-session.js';
-import { toTeamDocument } from './team-file.js';
+import { toTeamDocument } from './team-document.js';
 import { grantsFor, listNewViolations, readWorkloads, type TeamSession } from './team-workloads.js';
 
 export async function fetchTeams(session: TeamSession): Promise<Teams> {

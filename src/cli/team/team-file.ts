@@ -1,4 +1,4 @@
-/** Reads and prints team files (docs/teams.md#keys). */
+/** Reads and validates team files (docs/teams.md#keys). */
 
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,25 +7,22 @@ import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { isScalar } from '../../base/text/yaml.js';
 import { type ParsedYamlDocument, yamlErrorAtOffset } from '../../base/text/yaml-text.js';
-import { formatExactAmounts, parseAmount, validateResourceSpelling } from '../../offers/resources/amount-text.js';
-import { DEFAULT_TEAM_SHARE_PERCENT } from '../../security/rules/shares.js';
+import { parseAmount, validateResourceSpelling } from '../../offers/resources/amount-text.js';
 import { DURATION } from '../../services/spec/native/units.js';
 import { mapSchema, parseWithCoercion, strictSchemaFactory } from '../../services/spec/schemas/schema.js';
 import type { FieldError, FieldPath } from '../../services/spec/spec-errors.js';
 import { formatWarning } from '../../services/spec/warnings.js';
-import { formatPortRange } from '../../views/fields/details/role.js';
 import { MAX_REPORTED_ERRORS, nodeAt, plainValue } from '../../views/operations/parse-definitions.js';
-import type { Quota, Team } from '../../wire/gen/mesoctl-teams.js';
+import type { Team } from '../../wire/gen/mesoctl-teams.js';
 import { findTeamError } from '../../wire/validation/team-call.js';
 import { readDefinitionSources } from '../app/definition-files.js';
-
-export const DEFAULT_NETWORK = 'bridge';
+import { DEFAULT_NETWORK, mapSorted } from './team-document.js';
 
 const { fields } = strictSchemaFactory;
 const names = z.array(z.string().min(1)).default([]);
 
 const amounts = mapSchema(z.string()).transform((texts, context) =>
-  mapValues(texts, (text, name) => {
+  mapSorted(texts, (text, name) => {
     const value = validateResourceSpelling(name) ?? parseAmount(name, text);
     if (!isRejection(value)) return { value };
     context.addIssue({ code: 'custom', message: value.message, path: [name] });
@@ -140,60 +137,4 @@ function parseTeam(
 function locate(error: FieldError, written: ParsedYamlDocument, file: string): string {
   const offset = nodeAt(written, error.at, true)?.range?.[0] ?? 0;
   return yamlErrorAtOffset({ file, lines: written.lines }, offset, formatWarning(error)).message;
-}
-
-/** Returns the canonical document, without defaults. Teams with the same meaning have equal documents. */
-export function toTeamDocument({ ci, domains, listen, members, name, policy, quota, share }: Team) {
-  const { driver_volumes = [], host_paths = [], networks } = policy;
-  const { account_limit, default_timeout, max_priority, max_timeout } = quota?.run_limits ?? {};
-  const formatAmounts = (of: Quota['limits'] = {}) =>
-    unlessEmpty(
-      mapValues(of, ({ value }, resource) => {
-        const [text] = formatExactAmounts(resource, value);
-        return Number.isNaN(Number(text)) ? text : Number(text);
-      }),
-    );
-  const volumes = Object.fromEntries(driver_volumes.map((grant) => [grant.driver, grant]));
-  const paths = Object.fromEntries(host_paths.map(({ path, writable }) => [path, writable]));
-  return {
-    kind: 'team',
-    name,
-    quota: unlessEmpty({
-      guarantee: formatAmounts(quota?.guarantees),
-      limit: formatAmounts(quota?.limits),
-      max_priority,
-      default_kill_after: default_timeout && DURATION.format(default_timeout),
-      max_kill_after: max_timeout && DURATION.format(max_timeout),
-      account_limit: formatAmounts(account_limit),
-    }),
-    members: unlessEmpty({ operate: sorted(members?.operate), view: sorted(members?.view) }),
-    ci: unlessEmpty(ci?.map(({ claims = {}, issuer }) => ({ issuer, claims: mapValues(claims, String) }))),
-    domains: sorted(domains),
-    listen: sorted(listen?.map(formatPortRange)),
-    host_user: policy.host_user,
-    host_paths: unlessEmpty(mapValues(paths, (writable) => (writable ? 'rw' : 'ro'))),
-    driver_volumes: unlessEmpty(
-      mapValues(volumes, (one) => ({ names: sorted(one.names), options: sorted(one.options) })),
-    ),
-    // Networks are not sorted, because the first one can serve as the default network.
-    networks: networks?.join() === DEFAULT_NETWORK ? undefined : networks,
-    without_image: policy.without_image || undefined,
-    seccomp: policy.seccomp,
-    setuid: policy.setuid || undefined,
-    share: share === undefined || share === DEFAULT_TEAM_SHARE_PERCENT ? undefined : `${share}%`,
-  };
-}
-
-function sorted(values: readonly string[] | undefined): readonly string[] | undefined {
-  return unlessEmpty([...new Set(values)].sort());
-}
-
-function unlessEmpty<T extends object>(value: T | undefined): T | undefined {
-  return Object.values(value ?? {}).some((item) => item !== undefined) ? value : undefined;
-}
-
-/** Converts each value of a map, and sorts the keys. */
-function mapValues<From, To>(map: Readonly<Record<string, From>>, convert: (value: From, key: string) => To) {
-  const entries = Object.entries(map).sort(([a], [b]) => (a < b ? -1 : 1));
-  return Object.fromEntries(entries.map(([key, value]) => [key, convert(value, key)]));
 }

@@ -18,7 +18,7 @@ import { isCliLaunchFramework } from '../../wire/launch-label.js';
 import { rolesOfFramework } from '../../wire/validation/framework-info.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { findServicesSession, type ServicesSessionFlags, send } from '../services/services-session.js';
-import { DEFAULT_NETWORK } from './team-file.js';
+import { DEFAULT_NETWORK } from './team-document.js';
 
 export type TeamSession = ClusterSession<OperatorClient>;
 

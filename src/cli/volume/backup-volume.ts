@@ -7,7 +7,7 @@ import { isRunFinished } from '../../services/api/records/jobs.js';
 import { textColumn } from '../../views/fields/field.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { BACKUP_INIT_VARIABLE, BACKUP_SHRINK_VARIABLE } from '../../wire/backup-task.js';
-import { followNewRun, type JobRunFlags } from '../job/run-job.js';
+import type { JobRunFlags } from '../job/run-job.js';
 import { openConsole } from '../output/console.js';
 import { createListPrinter, type ServicesListFlags } from '../services/print-list.js';
 import { send, withServicesSession } from '../services/services-session.js';
@@ -61,6 +61,7 @@ export function backUpVolumes(
       });
     for (const row of rows.filter((one) => (isCurrent(one) || one.state === 'lost') && one.backup === undefined))
       console.printMessage(`Warning: ${row.reference} (${row.state}) has no backup job, and is not backed up.`);
+    const { followNewRun } = await import('../job/run-job.js');
     let failure = 0;
     for (const [index, job] of [...jobs].entries()) {
       const creates = flags.init && index === 0;

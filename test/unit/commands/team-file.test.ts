@@ -1,10 +1,12 @@
 /** Reading, printing and deriving team files. */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { formatJsonOrYaml } from '../../../src/cli/output/output-format.js';
-import { readTeamFiles, toTeamDocument } from '../../../src/cli/team/team-file.js';
+import { toTeamDocument } from '../../../src/cli/team/team-document.js';
+import { readTeamFiles } from '../../../src/cli/team/team-file.js';
 import { grantsFor, listNewViolations } from '../../../src/cli/team/team-workloads.js';
 import { NO_TEAMS } from '../../../src/security/rules/teams.js';
 import type { WorkloadNeeds } from '../../../src/services/api/reports.js';
