@@ -20,7 +20,7 @@ export interface SeccompArgCondition {
 
 /** A rule's `includes` or `excludes` selector. Empty fields impose no condition. */
 export interface SeccompRuleSelector {
-  /** A capability bit set (`users/capability-sets.ts`). */
+  /** A capability bit set (`wire/capability-sets.ts`). */
   readonly capabilities: bigint;
   readonly architectures: readonly string[];
   readonly minKernelVersion?: readonly [major: number, minor: number] | undefined;

@@ -34,8 +34,22 @@ import { MISSING_KEY_MESSAGE, parseWithCoercion } from '../schemas/schema.js';
 import { withDeclaredSecrets } from '../secrets/declare-secrets.js';
 import { type FieldError, type FieldPath, isSpecErrors } from '../spec-errors.js';
 import { prefixWarningPaths, type SpecWarning, unknownKeyWarnings } from '../warnings.js';
-import { foreignFormatError } from './foreign-formats.js';
 import { misplacedKeyError, withKeysInPlace } from './misplaced-keys.js';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const FOREIGN_FORMATS: readonly { readonly matches: (fields: Fields) => boolean; readonly advice: string }[] = [
+  {
+    matches: ({ apiVersion, kind }) => typeof apiVersion === 'string' && typeof kind === 'string',
+    advice:
+      'this is a Kubernetes manifest, which mesoctl does not read. Describe the workload with "kind: app", "name", "image", "instances", "env" and "ports"',
+  },
+  {
+    matches: ({ kind, services }) => kind === undefined && typeof services === 'object' && services !== null,
+    advice:
+      'this is a Docker Compose file: deploy it with "mesoctl app deploy", or translate it with "mesoctl app convert"',
+  },
+];
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -243,4 +257,12 @@ function idsOf(written: Pick<AppInFile, 'id' | 'dependencies'>, base: string, be
   const id = absoluteId(written.id, base);
   const own = (written.dependencies ?? []).map((dependency) => absoluteId(dependency, base));
   return { id, dependencies: [...new Set([...own, ...before])].filter((dependency) => dependency !== id) };
+}
+
+/**
+ * Returns an error that names the format of another tool's file instead of listing its unknown keys, or undefined.
+ * Every definition of ours has an `id`, and none of these formats does.
+ */
+function foreignFormatError(value: object): string | undefined {
+  return 'id' in value ? undefined : FOREIGN_FORMATS.find(({ matches }) => matches(value as Fields))?.advice;
 }
