@@ -12,9 +12,23 @@ const layers = {
   client: ['base', 'security', 'net', 'wire', 'offers'],
   views: ['base', 'security', 'net', 'wire', 'offers', 'client', 'services'],
   services: ['base', 'security', 'net', 'wire', 'offers', 'http', 'client'],
-  daemon: ['base', 'security', 'net', 'wire', 'raft', 'offers', 'http', 'runtime', 'client', 'views'],
-  cli: ['base', 'security', 'net', 'wire', 'offers', 'simulator', 'runtime', 'client', 'daemon', 'views', 'services'],
-  sdk: ['base', 'net', 'wire', 'offers', 'client', 'services', 'cli'],
+  daemon: ['base', 'security', 'net', 'wire', 'raft', 'offers', 'http', 'runtime', 'client', 'views', 'services'],
+  compose: ['base', 'net', 'wire', 'runtime', 'services'],
+  cli: [
+    'base',
+    'security',
+    'net',
+    'wire',
+    'offers',
+    'simulator',
+    'runtime',
+    'client',
+    'daemon',
+    'views',
+    'services',
+    'compose',
+  ],
+  sdk: ['base', 'net', 'wire', 'offers', 'client', 'services'],
   commands: ['base', 'security', 'net', 'wire', 'client', 'daemon', 'runtime', 'views', 'services', 'cli'],
 };
 
@@ -44,14 +58,17 @@ function orderOf([core, order]) {
 // The layers within a folder, lowest first: each may import only those before it. "." stands for the folder's own files.
 // Where it is not listed, every layer may import them. Nothing may import a folder that is not listed.
 const folderLayers = {
-  cli: [
-    'args output context cluster input account list master errors daemon services config-files image show sandbox completion',
-    'proxy task secret launch ingress problem why route app job volume compose project deploy secret-store agent dev emulate events framework import',
-    'maintenance migrate notify offer quota security simulate single-executable store team top upgrade',
-  ].join(' '),
-  daemon: 'config metrics lifecycle libprocess link http auth master agent emulator dev',
-  services: 'spec api placement diagnosis plan compat core jobs store auth shell dns http .',
-  'services/spec': '. schedule secrets images schemas network rules completion apps jobs native files',
+  cli: 'shared cluster access workloads inspect tools',
+  'cli/shared': 'args output errors input files sessions list tasks logs waiting',
+  'cli/cluster': 'agent daemon framework maintenance master offer quota store upgrade',
+  'cli/access': 'context account proxy security team',
+  'cli/workloads': 'image sandbox task secret launch route app job volume project deploy',
+  'cli/inspect': 'events notify problem show top why',
+  'cli/tools': 'completion dev emulate import migrate simulate single-executable',
+  daemon: 'config metrics lifecycle libprocess link http auth master agent ingress emulator dev',
+  services: 'spec formats records api placement diagnosis plan compat core jobs store auth shell dns http .',
+  'services/spec': '. schedule secrets images schemas network rules completion',
+  'services/formats': 'marathon metronome native .',
   'services/placement': '. backfill task matching',
   'services/core':
     'model protocol state step decisions validation events instances volumes apps rollouts agents status changes reconcile offers takeover read projects .',
@@ -106,7 +123,7 @@ module.exports = {
       name: 'core-is-pure',
       severity: 'error',
       from: {
-        path: '^src/(offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|diagnosis|plan|jobs|spec|api/(records|messages)))/',
+        path: '^src/(offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|diagnosis|plan|jobs|spec|formats|records|api/messages))/',
       },
       to: { dependencyTypes: ['core'] },
     },
@@ -114,7 +131,7 @@ module.exports = {
       name: 'core-knows-no-system',
       severity: 'error',
       from: {
-        path: '^src/(wire|offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|diagnosis|plan|jobs|spec|api/(records|messages)))/',
+        path: '^src/(wire|offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|diagnosis|plan|jobs|spec|formats|records|api/messages))/',
       },
       to: { path: '^src/(base/system|net/(?!address))' },
     },
@@ -144,10 +161,27 @@ module.exports = {
     },
     {
       name: 'clients-use-the-api',
-      comment: 'Clients may import only src/services/api. The exception is the file that starts the scheduler.',
+      comment: 'Of src/services, clients import only spec, formats, records and api, except to start the scheduler.',
       severity: 'error',
-      from: { path: '^src/(cli|commands|sdk|views)/', pathNot: '^src/cli/services/run-services\\.ts$' },
-      to: { path: '^src/services/', pathNot: '^src/services/api/' },
+      from: {
+        path: '^src/(cli|commands|compose|daemon|sdk|views)/',
+        pathNot: '^src/cli/cluster/daemon/run-services\\.ts$',
+      },
+      to: { path: '^src/services/', pathNot: '^src/services/(spec|formats|records|api)/' },
+    },
+    {
+      name: 'only-ingress-knows-services',
+      comment: 'To masters and agents, the scheduler of apps and jobs is an ordinary framework.',
+      severity: 'error',
+      from: { path: '^src/daemon/', pathNot: '^src/daemon/ingress/' },
+      to: { path: '^src/services/' },
+    },
+    {
+      name: 'compose-does-no-io',
+      comment: 'The converter reads files through the UserFiles of its caller.',
+      severity: 'error',
+      from: { path: '^src/compose/' },
+      to: { path: '^(src/(base/system/|runtime/(?!provision/reference))|(node:)?(fs|os)\\b)' },
     },
     {
       name: 'api-loads-compat-lazily',

@@ -16,7 +16,7 @@ const MODULES = ['sdk/index.ts', 'client/index.ts', 'views/tui/create-ui.tsx', '
  * The CLI's entry points, which oclif loads by path. They are CommonJS, because only that can use the V8 code cache
  * (src/base/system/cached-code.ts).
  */
-const PROGRAM = ['cli/main.ts', 'cli/help.ts', 'cli/unknown-command.ts', 'cli/completion/main.ts'];
+const PROGRAM = ['cli/main.ts', 'cli/help.ts', 'cli/unknown-command.ts', 'cli/tools/completion/main.ts'];
 
 /** Defines the CommonJS globals in an ES module, for bundled packages. The `$` prefix avoids name collisions. */
 const COMMON_JS = [

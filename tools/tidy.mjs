@@ -34,7 +34,7 @@ function patternOf(glob) {
 const MESSAGE_ADAPTERS = {
   'src/base/error.ts': 'OpenSSL',
   'src/base/text/source-position.ts': 'the position at the start of a message about a file',
-  'src/cli/ingress/traefik-process.ts': 'Traefik',
+  'src/daemon/ingress/traefik-process.ts': 'Traefik',
   'src/cli/machine-needs.ts': "Node's module loader and the dynamic linker",
   'src/client/response-error.ts': 'error responses and ERROR events of the Mesos APIs',
   'src/client/task-exit.ts': 'the exit status in a Mesos task status',

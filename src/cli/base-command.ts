@@ -1,10 +1,10 @@
 /** Base class of all commands. It provides the global flags and leaves error printing to `main`. */
 
-import { normalizeFlagSpelling, splitAtDoubleDash } from './args/arguments.js';
-import { wrapArgumentParser } from './args/positional-errors.js';
-import type { MutatesCluster } from './context/guard-context.js';
+import type { MutatesCluster } from '../client/contexts/guard-context.js';
 import { Command, Errors, Flags, type Interfaces } from './oclif.js';
-import { applyColorFlagToEnv } from './output/color.js';
+import { normalizeFlagSpelling, splitAtDoubleDash } from './shared/args/arguments.js';
+import { wrapArgumentParser } from './shared/args/positional-errors.js';
+import { applyColorFlagToEnv } from './shared/output/color.js';
 
 export const globalFlags = {
   color: Flags.option({
@@ -62,7 +62,7 @@ export abstract class BaseCommand extends Command {
     const parsed = await super.parse(options, argv);
     const { changes } = this.ctor as typeof BaseCommand;
     if (changes !== undefined) {
-      const { requireWritableContext } = await import('./context/guard-context.js');
+      const { requireWritableContext } = await import('../client/contexts/guard-context.js');
       await requireWritableContext(changes, parsed.flags, process.env);
     }
     return parsed;
@@ -71,7 +71,7 @@ export abstract class BaseCommand extends Command {
   /** Rewrites usage errors and rethrows everything, so that `main` formats all errors. */
   override async catch(error: Error): Promise<never> {
     if (!(error instanceof Errors.CLIError) || error instanceof Errors.ExitError) throw error;
-    const { rewriteUsageError, requiresTrailingCommand } = await import('./errors/usage-error.js');
+    const { rewriteUsageError, requiresTrailingCommand } = await import('./shared/errors/usage-error.js');
     const { flags, baseFlags, usage = '' } = this.ctor;
     const flagNames = Object.keys({ ...baseFlags, ...flags });
     throw rewriteUsageError(error, {

@@ -7,7 +7,7 @@ import { groupBy } from '../base/group-by.js';
 import type { HelpExtras } from './base-command.js';
 import { HELP_TOPICS, type HelpBlock, type HelpTopic, ROOT_EXAMPLES, ROOT_SUMMARY } from './help-topics.js';
 import { type Command, Help, type Interfaces } from './oclif.js';
-import { shortenTopicDescription } from './output/brief.js';
+import { shortenTopicDescription } from './shared/output/brief.js';
 import { unknownCommandError } from './unknown-command.js';
 
 type Flag = Command.Flag.Cached;

@@ -37,7 +37,7 @@ export async function requireSqlite(command: string): Promise<void> {
       `Node ${NEWER_SQLITE.node} or newer; on Node 20, reinstall mesoctl with npm`,
     ]);
   try {
-    (await import('./daemon/sqlite-probe.js')).probeSqlite();
+    (await import('./cluster/daemon/sqlite-probe.js')).probeSqlite();
   } catch (error) {
     throw missing(command, explainSqliteLoadError(error, { isSingleExecutable: isSea() }), error);
   }

@@ -3,11 +3,11 @@
  * data. Messages and errors go to stderr, even with `--json`.
  */
 import { setImmediate } from 'node:timers/promises';
-import { expandAliases } from './args/aliases.js';
-import { escapeSortValue, moveLeadingFlags, normalizeDashes, wantsDebug, wantsJson } from './args/arguments.js';
-import { formatFailure, formatFailureJson, isOclifError, toFailureReport } from './errors/failure.js';
-import { stdoutWriteError } from './errors/lost-output.js';
 import { type Interfaces, run, settings } from './oclif.js';
+import { expandAliases } from './shared/args/aliases.js';
+import { escapeSortValue, moveLeadingFlags, normalizeDashes, wantsDebug, wantsJson } from './shared/args/arguments.js';
+import { formatFailure, formatFailureJson, isOclifError, toFailureReport } from './shared/errors/failure.js';
+import { stdoutWriteError } from './shared/errors/lost-output.js';
 
 export { buildOclifLoadOptions } from './known-config.js';
 

@@ -5,10 +5,10 @@ import { fileURLToPath } from 'node:url';
 import { setUserEnvDefaults } from '../base/system/account.js';
 import { loadFile } from '../base/system/cached-code.js';
 import { isMasterStart, resetHeapFlags } from '../base/system/heap-flags.js';
-import { normalizeDashes } from './args/arguments.js';
-import type * as completion from './completion/main.js';
-import { redactProcessTitle } from './daemon/hide-token.js';
+import { redactProcessTitle } from './cluster/daemon/hide-token.js';
 import type * as program from './main.js';
+import { normalizeDashes } from './shared/args/arguments.js';
+import type * as completion from './tools/completion/main.js';
 
 // The build writes the code cache with these (tools/code-cache.mjs).
 export { compile, loadFile, scripts } from '../base/system/cached-code.js';
@@ -25,7 +25,7 @@ export async function start(): Promise<never> {
   const load = (path: string) => loadFile(join(ROOT, 'dist', path));
   if (process.argv[2] === '__complete') {
     // Completion must respond between keystrokes, so it skips loading oclif.
-    const { completeMain } = load('cli/completion/main.cjs') as typeof completion;
+    const { completeMain } = load('cli/tools/completion/main.cjs') as typeof completion;
     return completeMain(process.argv.slice(3));
   }
   const [noun, verb, ...flags] = process.argv.slice(2);

@@ -5,9 +5,9 @@
 
 import { typoDistance } from '../base/text/nearest.js';
 import { sh } from '../base/text/shell-word.js';
-import { suggestEquivalentCommands } from './args/aliases.js';
-import { requiresTrailingCommand } from './errors/usage-error.js';
 import { Errors, type Hook, type Interfaces } from './oclif.js';
+import { suggestEquivalentCommands } from './shared/args/aliases.js';
+import { requiresTrailingCommand } from './shared/errors/usage-error.js';
 
 /** Commands that stop tasks or delete data. Similar spelling is never a reason to suggest one of them. */
 const DESTRUCTIVE =

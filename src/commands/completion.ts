@@ -1,7 +1,7 @@
 import { BaseCommand } from '../cli/base-command.js';
-import { SHELLS } from '../cli/completion/format-candidates.js';
-import { COMPLETION_SCRIPTS } from '../cli/completion/scripts.js';
 import { Args } from '../cli/oclif.js';
+import { SHELLS } from '../cli/tools/completion/format-candidates.js';
+import { COMPLETION_SCRIPTS } from '../cli/tools/completion/scripts.js';
 
 export default class Completion extends BaseCommand {
   static override summary = 'Print a shell completion script: commands, flags and cluster objects.';

@@ -1,7 +1,7 @@
-import { splitAtDoubleDash } from '../cli/args/arguments.js';
 import { BaseCommand } from '../cli/base-command.js';
-import { loadTaskInputFromFlags, taskFlags } from '../cli/launch/request/task-flags.js';
 import { Flags } from '../cli/oclif.js';
+import { splitAtDoubleDash } from '../cli/shared/args/arguments.js';
+import { loadTaskInputFromFlags, taskFlags } from '../cli/workloads/launch/request/task-flags.js';
 
 export default class Dev extends BaseCommand {
   static override summary = 'Run a local development cluster for one command, or until Ctrl-C.';
@@ -70,7 +70,7 @@ export default class Dev extends BaseCommand {
     const { before, after } = splitAtDoubleDash(this.argv);
     const { flags } = await this.parse(Dev, [...before]);
     const { agents, port, debug, local, fault: faults, services } = flags;
-    const { runDev } = await import('../cli/dev/run-dev.js');
+    const { runDev } = await import('../cli/tools/dev/run-dev.js');
     const hasTask = after !== undefined || flags.image !== undefined;
     const input = hasTask ? { ...(await loadTaskInputFromFlags(flags, after ?? [])), role: '*' } : undefined;
     process.exitCode = await runDev(input, {

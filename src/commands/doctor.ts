@@ -26,7 +26,7 @@ export default class Doctor extends BaseCommand {
     const report = await diagnose({ dockerSocket: flags['docker-socket'] });
     if (flags.json) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);
     else {
-      const { formatDoctorReport } = await import('../cli/output/doctor-text.js');
+      const { formatDoctorReport } = await import('../cli/shared/output/doctor-text.js');
       process.stdout.write(formatDoctorReport(report, process.stdout));
     }
     if (report.isolation.length === 0) process.exitCode = 1;

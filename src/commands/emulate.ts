@@ -1,7 +1,7 @@
-import { splitAtDoubleDash } from '../cli/args/arguments.js';
 import { BaseCommand, globalFlags } from '../cli/base-command.js';
-import { emulateFlags } from '../cli/emulate/emulate-flags.js';
 import { Flags } from '../cli/oclif.js';
+import { splitAtDoubleDash } from '../cli/shared/args/arguments.js';
+import { emulateFlags } from '../cli/tools/emulate/emulate-flags.js';
 
 export default class Emulate extends BaseCommand {
   static override summary = 'Test a cluster of any size locally: real masters, emulated agents and frameworks.';
@@ -36,7 +36,7 @@ export default class Emulate extends BaseCommand {
   async run(): Promise<void> {
     const { after, before } = splitAtDoubleDash(this.argv);
     const { argv, flags } = await this.parse(Emulate, [...before]);
-    const { runEmulate } = await import('../cli/emulate/run-emulate.js');
+    const { runEmulate } = await import('../cli/tools/emulate/run-emulate.js');
     process.exitCode = await runEmulate({ ...flags, words: argv.map(String), masterArgs: after ?? [] });
   }
 }

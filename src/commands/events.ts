@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
 import { Flags } from '../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../cli/shared/args/client-flags.js';
 
 export default class Events extends BaseCommand {
   static override summary = 'Stream cluster events: agents, frameworks, tasks, offers, roles and secrets.';
@@ -45,9 +45,9 @@ export default class Events extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Events);
-    const { resolveOutputFormat } = await import('../cli/output/output-format.js');
-    const { withSession } = await import('../cli/cluster/session.js');
-    const { printEvents } = await import('../cli/events/print-events.js');
+    const { resolveOutputFormat } = await import('../cli/shared/output/output-format.js');
+    const { withSession } = await import('../cli/shared/sessions/session.js');
+    const { printEvents } = await import('../cli/inspect/events/print-events.js');
     const format = resolveOutputFormat(flags) as 'table' | 'wide' | 'json';
     const options = { format, kinds: flags.kind ?? [], filter: flags.filter ?? '', limit: flags.limit };
     process.exitCode = await withSession(flags, (session) => printEvents(options, session));

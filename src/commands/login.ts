@@ -43,9 +43,9 @@ export default class Login extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Login);
-    const { parseTimeoutFlag } = await import('../cli/args/client-flags.js');
-    const { openConsole } = await import('../cli/output/console.js');
-    const { logIn } = await import('../cli/account/login.js');
+    const { parseTimeoutFlag } = await import('../cli/shared/args/client-flags.js');
+    const { openConsole } = await import('../cli/shared/output/console.js');
+    const { logIn } = await import('../cli/access/account/login.js');
     const { ca, context, sso, team, timeout, user } = flags;
     const options = { masters: args.masters, context, user, tokenFile: flags['token-file'], ca, sso, ciTeam: team };
     await logIn({ ...options, timeoutMs: parseTimeoutFlag(timeout) }, process.env, openConsole());

@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
+import { clientFlagsWithTimeout } from '../cli/shared/args/client-flags.js';
 
 export default class Logout extends BaseCommand {
   static override summary = 'Log out of a cluster and invalidate the saved login token.';
@@ -12,8 +12,8 @@ export default class Logout extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Logout);
-    const { withSession } = await import('../cli/cluster/session.js');
-    const { logOut } = await import('../cli/account/logout.js');
+    const { withSession } = await import('../cli/shared/sessions/session.js');
+    const { logOut } = await import('../cli/access/account/logout.js');
     await withSession(flags, (session) => logOut(session, session.access?.authorization?.(), process.env));
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
 import { Flags } from '../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../cli/shared/args/client-flags.js';
 
 export default class ProxyCommand extends BaseCommand {
   static override summary = 'Run a local plaintext proxy that uses your login, for clients without TLS or tokens.';
@@ -25,8 +25,8 @@ export default class ProxyCommand extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ProxyCommand);
-    const { withSession } = await import('../cli/cluster/session.js');
-    const { runProxy } = await import('../cli/proxy/run-proxy.js');
+    const { withSession } = await import('../cli/shared/sessions/session.js');
+    const { runProxy } = await import('../cli/access/proxy/run-proxy.js');
     process.exitCode = await withSession(flags, (session) => runProxy(flags, session));
   }
 }

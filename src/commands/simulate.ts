@@ -73,7 +73,7 @@ export default class Simulate extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Simulate);
-    const { startSimulate } = await import('../cli/simulate/start-simulate.js');
+    const { startSimulate } = await import('../cli/tools/simulate/start-simulate.js');
     await startSimulate({ ...flags, file: args.file });
   }
 }

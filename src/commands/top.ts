@@ -1,8 +1,8 @@
-import { clusterFlags } from '../cli/args/client-flags.js';
 import { BaseCommand, globalFlags } from '../cli/base-command.js';
+import { runTop } from '../cli/inspect/top/run-top.js';
+import { SCREEN_NAMES } from '../cli/inspect/top/settings.js';
 import { Flags } from '../cli/oclif.js';
-import { runTop } from '../cli/top/run-top.js';
-import { SCREEN_NAMES } from '../cli/top/settings.js';
+import { clusterFlags } from '../cli/shared/args/client-flags.js';
 
 export default class Top extends BaseCommand {
   static override summary = 'Monitor and manage the cluster in a live terminal dashboard.';

@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, showFlags } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
+import { clientFlagsWithTimeout, showFlags } from '../cli/shared/args/client-flags.js';
 
 export default class Ui extends BaseCommand {
   static override summary = 'Print the web UI URL; in a secured cluster it is a one-time login link.';
@@ -16,7 +16,7 @@ export default class Ui extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Ui);
-    const { runWebUiCommand } = await import('../cli/show/print-web-ui.js');
+    const { runWebUiCommand } = await import('../cli/inspect/show/print-web-ui.js');
     await runWebUiCommand(flags);
   }
 }

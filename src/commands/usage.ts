@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
 import { Flags } from '../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../cli/shared/args/client-flags.js';
 
 export default class Usage extends BaseCommand {
   static override summary = 'Report resource usage: the CPU, memory and GPU hours of teams, accounts and workloads.';
@@ -36,8 +36,8 @@ export default class Usage extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Usage);
-    const { withSession } = await import('../cli/cluster/session.js');
-    const { parseUsageFlags, printUsage } = await import('../cli/quota/print-usage.js');
+    const { withSession } = await import('../cli/shared/sessions/session.js');
+    const { parseUsageFlags, printUsage } = await import('../cli/cluster/quota/print-usage.js');
     const request = parseUsageFlags(flags, Date.now());
     await withSession(flags, (session) => printUsage(request, session));
   }

@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, showFlags } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
+import { clientFlagsWithTimeout, showFlags } from '../cli/shared/args/client-flags.js';
 
 export default class Whoami extends BaseCommand {
   static override summary = 'Show your identity, permissions and credential expiry.';
@@ -13,9 +13,9 @@ export default class Whoami extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Whoami);
-    const { withSession } = await import('../cli/cluster/session.js');
-    const { resolveOutputFormat } = await import('../cli/output/output-format.js');
-    const { whoAmI } = await import('../cli/account/whoami.js');
+    const { withSession } = await import('../cli/shared/sessions/session.js');
+    const { resolveOutputFormat } = await import('../cli/shared/output/output-format.js');
+    const { whoAmI } = await import('../cli/access/account/whoami.js');
     await withSession(flags, (session) => whoAmI(resolveOutputFormat(flags), session));
   }
 }

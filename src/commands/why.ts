@@ -1,7 +1,7 @@
-import { showFlags } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
 import { Args, Flags } from '../cli/oclif.js';
-import { servicesFlags } from '../cli/services/services-flags.js';
+import { showFlags } from '../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../cli/shared/args/services-flags.js';
 
 export default class Why extends BaseCommand {
   static override summary = 'Explain why a workload gets no offers or has terminated, and suggest a fix.';
@@ -53,24 +53,25 @@ export default class Why extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Why);
-    if (flags.at !== undefined) return (await import('../cli/problem/show-history.js')).runWhyAt(flags.at, args, flags);
+    if (flags.at !== undefined)
+      return (await import('../cli/inspect/problem/show-history.js')).runWhyAt(flags.at, args, flags);
     if (args.kind === 'project') {
-      const { runWhyProject } = await import('../cli/project/show-project.js');
+      const { runWhyProject } = await import('../cli/workloads/project/show-project.js');
       return runWhyProject(args.id, flags);
     }
     if (args.kind === 'app') {
-      const { runWhyApp } = await import('../cli/app/why-app.js');
+      const { runWhyApp } = await import('../cli/workloads/app/why-app.js');
       return runWhyApp(args.id, flags);
     }
     if (args.kind === 'job') {
-      const { runWhyJob } = await import('../cli/job/why-job.js');
+      const { runWhyJob } = await import('../cli/workloads/job/why-job.js');
       return runWhyJob(args.id, flags);
     }
     if (args.kind === 'route') {
-      const { runWhyRoute } = await import('../cli/route/why-route.js');
+      const { runWhyRoute } = await import('../cli/workloads/route/why-route.js');
       return runWhyRoute(args.id, flags);
     }
-    const { runWhy } = await import('../cli/why/run-why.js');
+    const { runWhy } = await import('../cli/inspect/why/run-why.js');
     await runWhy(args, flags);
   }
 }

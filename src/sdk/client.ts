@@ -2,11 +2,11 @@
 
 import { userInfo } from 'node:os';
 import { MesoError, type MesoErrorCode } from '../base/error.js';
-import { chooseCluster, type ResolvedCluster } from '../cli/context/choose-cluster.js';
-import { readonlyContextMessage } from '../cli/context/guard-context.js';
-import { findCredentialSources, loadCredentials } from '../cli/context/resolve-cluster.js';
 import { bearer } from '../client/access.js';
 import { isSafeToRetry } from '../client/call-kinds.js';
+import { chooseCluster, type ResolvedCluster } from '../client/contexts/choose-cluster.js';
+import { readonlyContextMessage } from '../client/contexts/guard-context.js';
+import { findCredentialSources, loadCredentials } from '../client/contexts/resolve-cluster.js';
 import type { LeaderRouteOptions } from '../client/leader-route.js';
 import { type CallOptions, OperatorClient } from '../client/operator-client.js';
 import type { ApplyResponse, ChangeResponse, RunRequest } from '../services/api/changes.js';
@@ -21,7 +21,7 @@ import type {
   JobDocument,
   PodDocument,
   ProjectDocument,
-} from '../services/spec/native/document-schema.js';
+} from '../services/formats/native/document-schema.js';
 import type * as master from '../wire/gen/master.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import { type Api, createApi, type RequestOf, unsupportedError } from './api.js';

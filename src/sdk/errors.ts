@@ -1,7 +1,7 @@
 /** Extensions of `MesoError` for errors of the native API. */
 import { MesoError } from '../base/error.js';
 import type { ErrorResponse } from '../services/api/changes.js';
-import type { Verdict } from '../services/api/verdict.js';
+import type { Verdict } from '../services/records/verdict.js';
 
 /** Thrown when an awaited change or job run fails. `verdict` describes the failure. */
 export class VerdictError extends MesoError {

@@ -4,7 +4,7 @@ import { pause } from '../base/system/pause.js';
 import type { CallOptions } from '../client/operator-client.js';
 import type { ApplyResponse, ChangeResponse } from '../services/api/changes.js';
 import type { RunResource } from '../services/api/resources.js';
-import type { Verdict } from '../services/api/verdict.js';
+import type { Verdict } from '../services/records/verdict.js';
 import type { Api } from './api.js';
 import { VerdictError } from './errors.js';
 

@@ -2,13 +2,13 @@
 /// <reference types="node" preserve="true" />
 
 export * from '../client/index.js';
-export type { Verdict } from '../services/api/verdict.js';
 export type {
   AppDocument,
   JobDocument,
   PodDocument,
   ProjectDocument,
-} from '../services/spec/native/document-schema.js';
+} from '../services/formats/native/document-schema.js';
+export type { Verdict } from '../services/records/verdict.js';
 export type { Api, LogPart, RequestOf, ResponseOf } from './api.js';
 export { type Client, type ConnectOptions, connect } from './client.js';
 export { invalidFieldsOf, VerdictError } from './errors.js';

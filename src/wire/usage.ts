@@ -14,7 +14,7 @@ export const DAY_MS = 86_400_000;
 const CPU_LABEL = 'mesoctl.cpu_seconds';
 const PEAK_LABEL = 'mesoctl.peak_mem_mb';
 const MAX_ACCOUNT_LENGTH = 256;
-/** Patterns for the task ids of apps and jobs, as built in services/api/records/instance-id.ts and run-id.ts. */
+/** Patterns for the task ids of apps and jobs, as built in services/records/instance-id.ts and run-id.ts. */
 const APP_TASK = /^(.+)\.instance-[^.]+\.(?:_app|[a-z0-9-]+)\.\d+$/;
 const JOB_TASK = /^(.+)\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?(?:_\d+)?\.\d+$/;
 

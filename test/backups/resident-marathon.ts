@@ -9,7 +9,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { SchedulerClient } from '../../src/client/scheduler-client.js';
-import { labelOf } from '../../src/services/api/records/reservations.js';
+import { labelOf } from '../../src/services/records/reservations.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 import { launch } from '../e2e/frameworks/builders.js';
 import { INFO, instanceOf, reserve, reservedIn, unreserve } from '../e2e/frameworks/marathon.js';

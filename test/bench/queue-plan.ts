@@ -10,7 +10,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import type { QueuedRun } from '../../src/services/api/records/queues.js';
+import type { QueuedRun } from '../../src/services/records/queues.js';
 import { until } from '../harness/process.mjs';
 import { parseCount } from './compare.js';
 import { callJson } from './peers/call-json.js';

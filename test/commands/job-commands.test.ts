@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Run } from '../../src/services/api/records/jobs.js';
+import type { Run } from '../../src/services/records/jobs.js';
 import { CliRun, CommandHost } from '../e2e/cli-process.js';
 import { API_POLL, killServices, lastApiOf, requestApi, waitForScheduler } from '../e2e/services-fixture.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';

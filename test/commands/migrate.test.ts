@@ -6,7 +6,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { SCHEDULER_DRIVER_SUPPORT } from '../../src/cli/migrate/framework-features.js';
+import { SCHEDULER_DRIVER_SUPPORT } from '../../src/cli/tools/migrate/framework-features.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { type Command, makeScratch, paste, startOld } from '../e2e/migrate-fixture.js';
 import { type Cluster, freePorts, startCluster, untilAgentsActive } from '../harness/cluster.mjs';

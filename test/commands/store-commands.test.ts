@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type ChangeStoreFlags, deleteKeys, setValue } from '../../src/cli/store/change-store.js';
-import { listKeys, showValue } from '../../src/cli/store/read-store.js';
+import { type ChangeStoreFlags, deleteKeys, setValue } from '../../src/cli/cluster/store/change-store.js';
+import { listKeys, showValue } from '../../src/cli/cluster/store/read-store.js';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import { type Cluster, cleanEnvironment, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';

@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, test } from 'vitest';
-import { findComposeFiles } from '../../src/cli/compose/convert-compose.js';
-import { diskFiles } from '../../src/cli/project/disk-files.js';
+import { diskFiles } from '../../src/cli/shared/files/disk-files.js';
+import { findComposeFiles } from '../../src/compose/convert-compose.js';
 import { installFromConda } from '../harness/conda.js';
 import { convertFile, writeProject } from '../unit/compose/compose-directory.js';
 

@@ -1,8 +1,8 @@
 /** Sample reports of an array with a failed index and of a waiting gang. */
 
-import type { RunMember } from '../../src/services/api/records/jobs.js';
-import type { QueuedRun } from '../../src/services/api/records/queues.js';
 import type { JobReport } from '../../src/services/api/reports.js';
+import type { RunMember } from '../../src/services/records/jobs.js';
+import type { QueuedRun } from '../../src/services/records/queues.js';
 
 export const ARRAY_MEMBERS: readonly RunMember[] = [
   { index: 17, state: 'failed', exitStatus: 3 } as const,

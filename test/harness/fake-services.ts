@@ -6,8 +6,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { appFilter, compareApps } from '../../src/services/api/app-order.js';
 import type { AppListPage, AppReport, JobReport, ProblemsReport } from '../../src/services/api/reports.js';
-import { readApp } from '../../src/services/spec/apps/read-app.js';
-import { readJob } from '../../src/services/spec/jobs/read-job.js';
+import { readApp } from '../../src/services/formats/marathon/read-app.js';
+import { readJob } from '../../src/services/formats/metronome/read-job.js';
 import { isSpecErrors } from '../../src/services/spec/spec-errors.js';
 
 type Instance = NonNullable<AppReport['instances']>[number];

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { assertPresent } from '../../src/base/assert.js';
-import { accessViaAdminSocket } from '../../src/cli/context/admin-access.js';
+import { accessViaAdminSocket } from '../../src/client/contexts/admin-access.js';
 import { OperatorClient } from '../../src/client/index.js';
 import type { Network } from '../failover/network.js';
 import { cleanEnvironment, type Daemon, startAgent, startMaster } from '../harness/cluster.mjs';

@@ -8,7 +8,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { seededRandom } from '../../src/base/random.js';
-import type { Run } from '../../src/services/api/records/jobs.js';
+import type { Run } from '../../src/services/records/jobs.js';
 import {
   killServices,
   lastApiOf,

@@ -9,7 +9,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../src/base/random.js';
-import type { Run } from '../../src/services/api/records/jobs.js';
+import type { Run } from '../../src/services/records/jobs.js';
 import { requestApi } from '../e2e/services-fixture.js';
 import { type Cluster, cleanEnvironment, freePorts, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath, StartedProcess, until } from '../harness/process.mjs';

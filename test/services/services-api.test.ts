@@ -4,7 +4,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
-import type { Run } from '../../src/services/api/records/jobs.js';
+import type { Run } from '../../src/services/records/jobs.js';
 import { resolverOf, waitForPorts } from '../e2e/dns-fixture.js';
 import {
   API_POLL,

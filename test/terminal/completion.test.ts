@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { SHELLS, type Shell } from '../../src/cli/completion/format-candidates.js';
+import { SHELLS, type Shell } from '../../src/cli/tools/completion/format-candidates.js';
 import { encodeProtobuf } from '../../src/wire/codec.js';
 import * as extension from '../../src/wire/gen/mesoctl-api.js';
 import { mesoctl } from '../e2e/cli-process.js';

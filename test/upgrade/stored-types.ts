@@ -3,7 +3,7 @@
  * keys: released-state.test.ts compares them with those of the release. Protobuf records are pinned by the released surface.
  */
 
-import type { StoredMasters } from '../../src/cli/context/stored-masters.js';
+import type { StoredMasters } from '../../src/client/contexts/stored-masters.js';
 import type { InitProcessIdentity } from '../../src/runtime/docker/init-process.js';
 import type { OutputProgressRecord } from '../../src/runtime/docker/output/output-record.js';
 import type { BridgeAttachmentPlan } from '../../src/runtime/network/bridge/bridge-plan.js';
@@ -13,8 +13,8 @@ import type { ImageUse } from '../../src/runtime/provision/store/image-uses.js';
 import type { LayerMetadata } from '../../src/runtime/provision/store/layer-metadata.js';
 import type { StoredDriverVolume } from '../../src/runtime/volumes/drivers/volume-drivers.js';
 import type { Caller } from '../../src/security/caller.js';
-import type { Route } from '../../src/services/api/records/routes.js';
 import type { StoredRecord } from '../../src/services/core/protocol/protocol.js';
+import type { Route } from '../../src/services/records/routes.js';
 import type { ValuePartsRef } from '../../src/services/store/codec.js';
 import type { StoredInstance } from '../../src/services/store/stored-instance.js';
 import type { StoredRuns } from '../../src/services/store/stored-runs.js';

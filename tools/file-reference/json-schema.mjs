@@ -3,15 +3,15 @@ import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { withAppDefaults } from '../../src/services/spec/completion/app-defaults.ts';
-import { jobFileSchema } from '../../src/services/spec/jobs/job-schema.ts';
-import { documentSchemas, projectSchema, serviceSchemas } from '../../src/services/spec/native/document-schema.ts';
 import {
   appWithNamedPortsSchema,
   appWithPortListSchema,
   groupFileSchema,
   podFileSchema,
-} from '../../src/services/spec/schemas/file-schemas.ts';
+} from '../../src/services/formats/marathon/file-schemas.ts';
+import { jobFileSchema } from '../../src/services/formats/metronome/job-schema.ts';
+import { documentSchemas, projectSchema, serviceSchemas } from '../../src/services/formats/native/document-schema.ts';
+import { withAppDefaults } from '../../src/services/spec/completion/app-defaults.ts';
 
 const DESCRIPTIONS = 'tools/file-reference/descriptions.yaml';
 

@@ -1,5 +1,5 @@
 // Builds the single executable application: Node with an embedded launcher and the compressed program. The launcher,
-// src/cli/single-executable, reads the assets written here.
+// src/cli/tools/single-executable, reads the assets written here.
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ export async function makeSingleExecutable(job, parts, architecture) {
   write(join(directory, 'contents'), JSON.stringify(contents));
   write(join(directory, 'files'), gzipSync(bytes, { level: job.isQuick ? 1 : 9 }));
   await build({
-    entryPoints: [join(root, 'src/cli/single-executable/main.ts')],
+    entryPoints: [join(root, 'src/cli/tools/single-executable/main.ts')],
     outfile: join(directory, 'mesoctl.cjs'),
     absWorkingDir: root,
     bundle: true,

@@ -1,5 +1,5 @@
 /**
- * Builds the command that makes `process.execPath` run one of mesoctl's files. The single executable (src/cli/single-executable)
+ * Builds the command that makes `process.execPath` run one of mesoctl's files. The single executable (src/cli/tools/single-executable)
  * always runs its embedded script, and accepts Node flags only through the environment.
  */
 import { isSea } from 'node:sea';

@@ -1,12 +1,12 @@
+import { BaseCommand } from '../../cli/base-command.js';
+import { Flags } from '../../cli/oclif.js';
 import {
   agentArgs,
   clientFlagsWithTimeout,
   confirmAndDryRunFlags,
   irreversibleFlags,
   parseDurationFlag,
-} from '../../cli/args/client-flags.js';
-import { BaseCommand } from '../../cli/base-command.js';
-import { Flags } from '../../cli/oclif.js';
+} from '../../cli/shared/args/client-flags.js';
 
 export default class AgentDrain extends BaseCommand {
   static override summary = 'Drain an agent: move its apps to other agents, then kill its remaining tasks.';
@@ -42,9 +42,9 @@ export default class AgentDrain extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AgentDrain);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { changeAgentState } = await import('../../cli/agent/change-agent.js');
-    const { findServicesSession } = await import('../../cli/services/services-session.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { changeAgentState } = await import('../../cli/cluster/agent/change-agent.js');
+    const { findServicesSession } = await import('../../cli/shared/sessions/services-session.js');
     const { confirm, yes, json } = flags;
     const grace = flags['max-grace'];
     const maxGraceMs = grace === undefined ? undefined : parseDurationFlag('--max-grace', grace);

@@ -1,5 +1,5 @@
-import { agentArgs, clientFlagsWithTimeout, irreversibleFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { agentArgs, clientFlagsWithTimeout, irreversibleFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class AgentGone extends BaseCommand {
   static override summary = 'Mark an agent and its tasks as permanently gone.';
@@ -20,9 +20,9 @@ export default class AgentGone extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AgentGone);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { changeAgentState } = await import('../../cli/agent/change-agent.js');
-    const { findServicesSession } = await import('../../cli/services/services-session.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { changeAgentState } = await import('../../cli/cluster/agent/change-agent.js');
+    const { findServicesSession } = await import('../../cli/shared/sessions/services-session.js');
     const { confirm, yes = false, json } = flags;
     const common = { noInput: flags['no-input'], dryRun: flags['dry-run'] };
     const options = { reference: args.agent, confirm, yes, json, ...common };

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { buildOclifFlags, extractMesosOnlyFlags, pickCommandLineFlags } from '../../cli/daemon/daemon-flags.js';
+import { buildOclifFlags, extractMesosOnlyFlags, pickCommandLineFlags } from '../../cli/cluster/daemon/daemon-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { AGENT_FLAGS } from '../../daemon/config/agent-flags.js';
 import { UNIMPLEMENTED_AGENT_FLAGS } from '../../daemon/config/mesos-flags.js';
@@ -35,7 +35,7 @@ export default class AgentJoin extends BaseCommand {
     this.argv = words;
     const { args, flags } = await this.parse(AgentJoin);
     const given = { ...mesosFlags, ...pickCommandLineFlags(AGENT_FLAGS, flags) };
-    const { runAgent } = await import('../../cli/daemon/run-agent.js');
+    const { runAgent } = await import('../../cli/cluster/daemon/run-agent.js');
     await runAgent(
       { flags: { ...given, master: args.masters ?? given.master }, env: process.env, configFile: flags.config },
       flags.debug,

@@ -1,5 +1,5 @@
-import { agentArgs, clientFlagsWithTimeout, logFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { agentArgs, clientFlagsWithTimeout, logFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class AgentLogs extends BaseCommand {
   static override summary = "Print or follow an agent's daemon log.";
@@ -17,8 +17,8 @@ export default class AgentLogs extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AgentLogs);
-    const { showAgentLog } = await import('../../cli/agent/daemon-log.js');
-    const { withSession } = await import('../../cli/cluster/session.js');
+    const { showAgentLog } = await import('../../cli/cluster/agent/daemon-log.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
     process.exitCode = await withSession(flags, (session) => showAgentLog(args.agent, flags, session));
   }
 }

@@ -1,5 +1,5 @@
-import { agentArgs, clientFlagsWithTimeout, membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { agentArgs, clientFlagsWithTimeout, membershipFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class AgentReactivate extends BaseCommand {
   static override summary = 'Reactivate a deactivated or drained agent: resume offering its resources.';
@@ -18,8 +18,8 @@ export default class AgentReactivate extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AgentReactivate);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { changeAgentState } = await import('../../cli/agent/change-agent.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { changeAgentState } = await import('../../cli/cluster/agent/change-agent.js');
     const asked = { confirm: undefined, yes: true, noInput: true, dryRun: flags['dry-run'] };
     const options = { reference: args.agent, json: flags.json, ...asked };
     process.exitCode = await withSession(flags, (session) =>

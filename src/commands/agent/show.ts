@@ -1,5 +1,5 @@
-import { agentArgs, clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { agentArgs, clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class AgentShow extends BaseCommand {
   static override summary = 'Show an agent: state, resources and allocation by role.';
@@ -18,7 +18,7 @@ export default class AgentShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AgentShow);
-    const { showAgent } = await import('../../cli/show/show-agent.js');
+    const { showAgent } = await import('../../cli/inspect/show/show-agent.js');
     await showAgent(args.agent, flags);
   }
 }

@@ -1,4 +1,4 @@
-import { RolloutControlCommand } from '../../cli/app/rollout/rollout-control-command.js';
+import { RolloutControlCommand } from '../../cli/workloads/app/rollout-control-command.js';
 
 export default class AppAbort extends RolloutControlCommand {
   static override summary = "Abort an app's rollout and restore the last healthy release.";

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { composeFlags } from '../../cli/compose/compose-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { composeFlags } from '../../cli/workloads/project/compose-flags.js';
 
 export default class AppConvert extends BaseCommand {
   static override summary = 'Print a Compose, Marathon, Metronome or Chronos file as definitions.';
@@ -33,7 +33,7 @@ export default class AppConvert extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppConvert);
-    const { printConversion } = await import('../../cli/deploy/print-conversion.js');
+    const { printConversion } = await import('../../cli/workloads/deploy/print-conversion.js');
     await printConversion(args.file, flags);
   }
 }

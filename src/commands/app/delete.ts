@@ -1,7 +1,7 @@
-import { confirmationFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { confirmationFlags } from '../../cli/shared/args/client-flags.js';
+import { rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppDelete extends BaseCommand {
   static override summary = 'Delete apps with all their instances and versions, and wait for them to stop.';
@@ -29,7 +29,7 @@ export default class AppDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(AppDelete);
-    const { deleteApps } = await import('../../cli/app/change-apps.js');
+    const { deleteApps } = await import('../../cli/workloads/app/change-apps.js');
     process.exitCode = await deleteApps(argv.map(String), flags);
   }
 }

@@ -1,9 +1,9 @@
-import { confirmationFlags, membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { composeFlags } from '../../cli/compose/compose-flags.js';
-import { buildFlags } from '../../cli/image/build-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { confirmationFlags, membershipFlags } from '../../cli/shared/args/client-flags.js';
+import { rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { buildFlags } from '../../cli/workloads/image/build-flags.js';
+import { composeFlags } from '../../cli/workloads/project/compose-flags.js';
 
 export default class AppDeploy extends BaseCommand {
   static override summary = 'Create or update apps from files, and wait until they are ready.';
@@ -47,7 +47,7 @@ export default class AppDeploy extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(AppDeploy);
-    const { deployFiles } = await import('../../cli/deploy/deploy-files.js');
+    const { deployFiles } = await import('../../cli/workloads/deploy/deploy-files.js');
     process.exitCode = await deployFiles(argv.map(String), flags);
   }
 }

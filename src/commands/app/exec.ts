@@ -1,7 +1,7 @@
-import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppExec extends BaseCommand {
   static override summary = 'Run a command in an app instance, like task exec.';
@@ -41,7 +41,7 @@ export default class AppExec extends BaseCommand {
     const { args, argv, flags } = await this.parse(AppExec, [...before]);
     const [, ...misplaced] = argv.map(String);
     const { interactive, tty, user } = flags;
-    const { execInApp } = await import('../../cli/app/exec-app.js');
+    const { execInApp } = await import('../../cli/workloads/app/exec-app.js');
     const options = { reference: args.app, words: after ?? [], misplaced, interactive, tty, user };
     process.exitCode = await execInApp(options, flags);
   }

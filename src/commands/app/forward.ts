@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppForward extends BaseCommand {
   static override summary = 'Forward local ports to an app, even to private ports.';
@@ -28,9 +28,9 @@ export default class AppForward extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(AppForward);
-    const { findAppContainer } = await import('../../cli/app/exec-app.js');
-    const { withServicesSession } = await import('../../cli/services/services-session.js');
-    const { forwardPorts, parseForwardedPort } = await import('../../cli/task/forward-ports.js');
+    const { findAppContainer } = await import('../../cli/workloads/app/exec-app.js');
+    const { withServicesSession } = await import('../../cli/shared/sessions/services-session.js');
+    const { forwardPorts, parseForwardedPort } = await import('../../cli/workloads/task/forward-ports.js');
     const ports = argv.slice(1).map(String).map(parseForwardedPort);
     process.exitCode = await withServicesSession(flags, (session) =>
       forwardPorts(ports, () => findAppContainer(args.app, session), session),

@@ -1,7 +1,7 @@
-import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
-import { appArgs, servicesFlags } from '../../cli/services/services-flags.js';
+import { showFlags } from '../../cli/shared/args/client-flags.js';
+import { appArgs, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppHistory extends BaseCommand {
   static override summary = 'List the versions of an app, newest first: who changed what, and why.';
@@ -23,7 +23,7 @@ export default class AppHistory extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppHistory);
-    const { showHistory } = await import('../../cli/app/app-history.js');
+    const { showHistory } = await import('../../cli/workloads/app/app-history.js');
     await showHistory(args.app, flags);
   }
 }

@@ -1,7 +1,7 @@
-import { membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { membershipFlags } from '../../cli/shared/args/client-flags.js';
+import { rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppImport extends BaseCommand {
   static override summary = 'Import apps, groups and jobs from Marathon, Metronome or Chronos.';
@@ -47,7 +47,7 @@ export default class AppImport extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppImport);
-    const { importApps } = await import('../../cli/import/import-apps.js');
+    const { importApps } = await import('../../cli/tools/import/import-apps.js');
     process.exitCode = await importApps(args.source, flags);
   }
 }

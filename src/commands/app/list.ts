@@ -1,6 +1,6 @@
-import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { listFlags, showFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 import { APP_COLUMNS } from '../../views/fields/services/service-fields.js';
 
 export default class AppList extends BaseCommand {
@@ -24,7 +24,7 @@ export default class AppList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(AppList);
-    const { listApps } = await import('../../cli/app/list-apps.js');
+    const { listApps } = await import('../../cli/workloads/app/list-apps.js');
     await listApps(flags);
   }
 }

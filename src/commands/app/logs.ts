@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { logFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { logFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppLogs extends BaseCommand {
   static override summary = "Print an app's logs, labelling each line with its instance.";
@@ -32,7 +32,7 @@ export default class AppLogs extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppLogs);
-    const { showAppLogs } = await import('../../cli/app/app-logs.js');
+    const { showAppLogs } = await import('../../cli/workloads/app/app-logs.js');
     process.exitCode = await showAppLogs(args.app, flags);
   }
 }

@@ -1,4 +1,4 @@
-import { RolloutControlCommand } from '../../cli/app/rollout/rollout-control-command.js';
+import { RolloutControlCommand } from '../../cli/workloads/app/rollout-control-command.js';
 
 export default class AppPause extends RolloutControlCommand {
   static override summary = "Pause an app's rollout; instances that exit are still replaced.";

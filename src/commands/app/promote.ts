@@ -1,4 +1,4 @@
-import { RolloutControlCommand } from '../../cli/app/rollout/rollout-control-command.js';
+import { RolloutControlCommand } from '../../cli/workloads/app/rollout-control-command.js';
 
 export default class AppPromote extends RolloutControlCommand {
   static override summary = 'Promote a new version after you have checked its first instances.';

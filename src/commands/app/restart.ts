@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { appArgs, rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppRestart extends BaseCommand {
   static override summary = 'Restart an app by replacing all its instances in a rollout.';
@@ -16,7 +16,7 @@ export default class AppRestart extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppRestart);
-    const { restartApp } = await import('../../cli/app/change-apps.js');
+    const { restartApp } = await import('../../cli/workloads/app/change-apps.js');
     process.exitCode = await restartApp(args.app, flags);
   }
 }

@@ -1,4 +1,4 @@
-import { RolloutControlCommand } from '../../cli/app/rollout/rollout-control-command.js';
+import { RolloutControlCommand } from '../../cli/workloads/app/rollout-control-command.js';
 
 export default class AppResume extends RolloutControlCommand {
   static override summary = 'Resume a rollout: paused, cancelled or failed.';

@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { appArgs, rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppRollback extends BaseCommand {
   static override summary = 'Restore the last healthy release of an app, and keep its instance count.';
@@ -25,7 +25,7 @@ export default class AppRollback extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppRollback);
-    const { rollBackApp } = await import('../../cli/app/change-apps.js');
+    const { rollBackApp } = await import('../../cli/workloads/app/change-apps.js');
     process.exitCode = await rollBackApp(args.app, args.version, flags);
   }
 }

@@ -1,10 +1,10 @@
-import { appFlags } from '../../cli/app/app-flags.js';
-import { parseInstanceCount } from '../../cli/app/instance-count-arg.js';
-import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { loadTaskInputFromFlags } from '../../cli/launch/request/task-flags.js';
 import { Args } from '../../cli/oclif.js';
-import { readyTimeoutFlag, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
+import { readyTimeoutFlag, rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { appFlags } from '../../cli/workloads/app/app-flags.js';
+import { parseInstanceCount } from '../../cli/workloads/app/instance-count-arg.js';
+import { loadTaskInputFromFlags } from '../../cli/workloads/launch/request/task-flags.js';
 
 export default class AppRun extends BaseCommand {
   static override summary = 'Run a command as an app, restarting or rescheduling it as needed.';
@@ -45,7 +45,7 @@ export default class AppRun extends BaseCommand {
     const { before, after } = splitAtDoubleDash(this.argv);
     const { args, flags } = await this.parse(AppRun, [...before]);
     const input = await loadTaskInputFromFlags(flags, after ?? []);
-    const { runApp } = await import('../../cli/app/run-app.js');
+    const { runApp } = await import('../../cli/workloads/app/run-app.js');
     const instances = flags.instances === undefined ? undefined : parseInstanceCount('--instances', flags.instances);
     const { alias, port: ports, priority, role, route, scope, 'volume-size': volumeSize } = flags;
     const app = { ...input, alias, instances, ports, priority, role, route, scope, volumeSize };

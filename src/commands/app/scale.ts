@@ -1,7 +1,7 @@
-import { parseInstanceCount } from '../../cli/app/instance-count-arg.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { appArgs, rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { parseInstanceCount } from '../../cli/workloads/app/instance-count-arg.js';
 
 export default class AppScale extends BaseCommand {
   static override summary = "Set an app's instance count, and wait until the instances are ready.";
@@ -26,7 +26,7 @@ export default class AppScale extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppScale);
-    const { scaleApp } = await import('../../cli/app/change-apps.js');
+    const { scaleApp } = await import('../../cli/workloads/app/change-apps.js');
     process.exitCode = await scaleApp(args.app, parseInstanceCount('COUNT', args.count), flags);
   }
 }

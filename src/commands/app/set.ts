@@ -1,11 +1,11 @@
-import { networkFlags, priorityFlag } from '../../cli/app/app-flags.js';
-import { splitAtDoubleDash } from '../../cli/args/arguments.js';
-import { membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { imageFlags, imageInputFromFlags, taskFlags } from '../../cli/launch/request/task-flags.js';
 import { Flags } from '../../cli/oclif.js';
-import { taskSecretFlags } from '../../cli/secret/secret-flags.js';
-import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
+import { membershipFlags } from '../../cli/shared/args/client-flags.js';
+import { appArgs, rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { networkFlags, priorityFlag } from '../../cli/workloads/app/app-flags.js';
+import { imageFlags, imageInputFromFlags, taskFlags } from '../../cli/workloads/launch/request/task-flags.js';
+import { taskSecretFlags } from '../../cli/workloads/secret/secret-flags.js';
 
 const settings = { helpValue: 'NAME=VALUE', multiple: true, multipleNonGreedy: true } as const;
 
@@ -65,7 +65,7 @@ export default class AppSet extends BaseCommand {
   async run(): Promise<void> {
     const { before, after } = splitAtDoubleDash(this.argv);
     const { args, flags } = await this.parse(AppSet, [...before]);
-    const { setApp } = await import('../../cli/app/set-app.js');
+    const { setApp } = await import('../../cli/workloads/app/set-app.js');
     const input = { ...flags, ...imageInputFromFlags(flags), volumes: flags.volume, words: after ?? [] };
     process.exitCode = await setApp(args.app, { ...input, volumeSize: flags['volume-size'] }, flags);
   }

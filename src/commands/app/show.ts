@@ -1,6 +1,6 @@
-import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { appArgs, definitionFlag, servicesFlags } from '../../cli/services/services-flags.js';
+import { showFlags } from '../../cli/shared/args/client-flags.js';
+import { appArgs, definitionFlag, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppShow extends BaseCommand {
   static override summary = 'Show an app: its state, instances, versions and recent events.';
@@ -19,7 +19,7 @@ export default class AppShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppShow);
-    const { showApp } = await import('../../cli/app/show-app.js');
+    const { showApp } = await import('../../cli/workloads/app/show-app.js');
     await showApp(args.app, flags);
   }
 }

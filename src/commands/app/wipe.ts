@@ -1,7 +1,7 @@
-import { irreversibleFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { irreversibleFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppWipe extends BaseCommand {
   static override summary = 'Kill an app instance and delete its persistent volumes.';
@@ -26,7 +26,7 @@ export default class AppWipe extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppWipe);
-    const { wipeInstance } = await import('../../cli/app/wipe-instance.js');
+    const { wipeInstance } = await import('../../cli/workloads/app/wipe-instance.js');
     process.exitCode = await wipeInstance(args.instance, flags);
   }
 }

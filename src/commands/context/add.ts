@@ -1,6 +1,6 @@
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { HEADER_BAR_COLORS } from '../../views/tui/bar-colors.js';
+import { HEADER_BAR_COLORS } from '../../client/contexts/contexts.js';
 
 export default class ContextAdd extends BaseCommand {
   static override summary = 'Add a context: a local name and safety settings for a cluster.';
@@ -41,8 +41,8 @@ export default class ContextAdd extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ContextAdd);
-    const { openConsole } = await import('../../cli/output/console.js');
-    const { addContext } = await import('../../cli/context/change-contexts.js');
+    const { openConsole } = await import('../../cli/shared/output/console.js');
+    const { addContext } = await import('../../cli/access/context/change-contexts.js');
     const { bar: color, force, master: masters, readonly, use } = flags;
     const options = {
       name: args.name,

@@ -1,5 +1,5 @@
-import { jsonFlag, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
+import { jsonFlag, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class ContextList extends BaseCommand {
   static override summary = 'List saved contexts and mark the current one.';
@@ -10,9 +10,9 @@ export default class ContextList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ContextList);
-    const { openConsole } = await import('../../cli/output/console.js');
-    const { listContexts } = await import('../../cli/context/list-contexts.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
+    const { openConsole } = await import('../../cli/shared/output/console.js');
+    const { listContexts } = await import('../../cli/access/context/list-contexts.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
     await listContexts(resolveOutputFormat(flags), process.env, openConsole());
   }
 }

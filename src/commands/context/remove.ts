@@ -10,8 +10,8 @@ export default class ContextRemove extends BaseCommand {
 
   async run(): Promise<void> {
     const { args } = await this.parse(ContextRemove);
-    const { openConsole } = await import('../../cli/output/console.js');
-    const { removeContext } = await import('../../cli/context/change-contexts.js');
+    const { openConsole } = await import('../../cli/shared/output/console.js');
+    const { removeContext } = await import('../../cli/access/context/change-contexts.js');
     await removeContext(args.context, process.env, openConsole());
   }
 }

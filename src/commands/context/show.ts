@@ -1,6 +1,6 @@
-import { clientFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlags, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class ContextShow extends BaseCommand {
   static override summary = 'Show which cluster commands use, and with --origin where that is set.';
@@ -27,10 +27,10 @@ export default class ContextShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ContextShow);
-    const { openConsole } = await import('../../cli/output/console.js');
-    const { chooseCluster } = await import('../../cli/context/choose-cluster.js');
-    const { showContext } = await import('../../cli/context/show-context.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
+    const { openConsole } = await import('../../cli/shared/output/console.js');
+    const { chooseCluster } = await import('../../client/contexts/choose-cluster.js');
+    const { showContext } = await import('../../cli/access/context/show-context.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
     const cluster = await chooseCluster({ master: flags.master, context: args.context ?? flags.context }, process.env);
     await showContext(
       cluster,

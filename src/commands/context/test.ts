@@ -1,6 +1,6 @@
-import { clientFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { clientFlags, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class ContextTest extends BaseCommand {
   static override summary = 'Check each master: reachability, leadership, version and clock.';
@@ -19,10 +19,10 @@ export default class ContextTest extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ContextTest);
-    const { openConsole } = await import('../../cli/output/console.js');
-    const { resolveClusterAccess } = await import('../../cli/context/resolve-cluster.js');
-    const { testContext } = await import('../../cli/context/test-context.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
+    const { openConsole } = await import('../../cli/shared/output/console.js');
+    const { resolveClusterAccess } = await import('../../client/contexts/resolve-cluster.js');
+    const { testContext } = await import('../../cli/access/context/test-context.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
     const cluster = await resolveClusterAccess(
       { master: flags.master, context: args.context ?? flags.context },
       process.env,

@@ -19,8 +19,8 @@ export default class ContextUse extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ContextUse);
     const { MesoError } = await import('../../base/error.js');
-    const { openConsole } = await import('../../cli/output/console.js');
-    const { switchContext } = await import('../../cli/context/change-contexts.js');
+    const { openConsole } = await import('../../cli/shared/output/console.js');
+    const { switchContext } = await import('../../cli/access/context/change-contexts.js');
     if ((args.context === undefined) !== flags.none)
       throw new MesoError('BAD_INPUT', 'specify either a context or --none', { suggestions: ['mesoctl context list'] });
     await switchContext(args.context, process.env, openConsole());

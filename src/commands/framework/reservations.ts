@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, listFlags, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class FrameworkReservations extends BaseCommand {
   static override summary = 'List the dynamic reservations of other frameworks.';
@@ -18,7 +18,7 @@ export default class FrameworkReservations extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(FrameworkReservations);
-    const { listReservations } = await import('../../cli/framework/reservations.js');
+    const { listReservations } = await import('../../cli/cluster/framework/reservations.js');
     await listReservations(args.framework, flags);
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, listFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, listFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class FrameworkShow extends BaseCommand {
   static override summary = 'Show a framework: connection state, resources and recent tasks.';
@@ -26,10 +26,10 @@ export default class FrameworkShow extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(FrameworkShow);
     if (flags.calls) {
-      const { showFrameworkCalls } = await import('../../cli/show/framework-calls.js');
+      const { showFrameworkCalls } = await import('../../cli/inspect/show/framework-calls.js');
       await showFrameworkCalls(args.framework, flags);
     } else {
-      const { showFramework } = await import('../../cli/show/show-framework.js');
+      const { showFramework } = await import('../../cli/inspect/show/show-framework.js');
       await showFramework(args.framework, flags);
     }
   }

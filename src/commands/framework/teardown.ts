@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class FrameworkTeardown extends BaseCommand {
   static override summary = 'Remove a framework permanently and kill its tasks.';
@@ -23,8 +23,8 @@ export default class FrameworkTeardown extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(FrameworkTeardown);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { teardownFramework } = await import('../../cli/framework/teardown-framework.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { teardownFramework } = await import('../../cli/cluster/framework/teardown-framework.js');
     const { confirm, yes, json } = flags;
     const options = {
       reference: args.framework,

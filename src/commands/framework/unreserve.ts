@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class FrameworkUnreserve extends BaseCommand {
   static override summary = 'Free the reservations of a removed framework.';
@@ -24,7 +24,7 @@ export default class FrameworkUnreserve extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(FrameworkUnreserve);
-    const { unreserveFramework } = await import('../../cli/framework/reservations.js');
+    const { unreserveFramework } = await import('../../cli/cluster/framework/reservations.js');
     process.exitCode = await unreserveFramework(args.framework, flags);
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class ImageDelete extends BaseCommand {
   static override summary = 'Delete a tag from the masters, and its image if that is then unused.';
@@ -19,8 +19,8 @@ export default class ImageDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ImageDelete);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { deleteClusterImage } = await import('../../cli/image/cluster-images.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { deleteClusterImage } = await import('../../cli/workloads/image/cluster-images.js');
     await withSession(flags, (session) => deleteClusterImage(args.image, { ...flags, 'no-header': false }, session));
   }
 }

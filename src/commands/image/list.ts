@@ -1,6 +1,11 @@
-import { agentSelectorFlags, clientFlagsWithTimeout, listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
+import {
+  agentSelectorFlags,
+  clientFlagsWithTimeout,
+  listFlags,
+  showFlags,
+} from '../../cli/shared/args/client-flags.js';
 
 export default class ImageList extends BaseCommand {
   static override summary = 'List the images on agents and how many containers use them.';
@@ -27,12 +32,12 @@ export default class ImageList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ImageList);
-    const { withSession } = await import('../../cli/cluster/session.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
     if (flags.cluster) {
-      const { listClusterImages } = await import('../../cli/image/cluster-images.js');
+      const { listClusterImages } = await import('../../cli/workloads/image/cluster-images.js');
       return withSession(flags, (session) => listClusterImages(flags, session));
     }
-    const { listImages } = await import('../../cli/image/list-images.js');
+    const { listImages } = await import('../../cli/workloads/image/list-images.js');
     await withSession(flags, (session) => listImages(flags, session));
   }
 }

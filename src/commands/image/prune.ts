@@ -1,6 +1,6 @@
-import { agentSelectorFlags, longTimeoutFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
+import { agentSelectorFlags, longTimeoutFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class ImagePrune extends BaseCommand {
   static override summary = 'Remove unused images from one agent or all agents.';
@@ -41,12 +41,12 @@ export default class ImagePrune extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ImagePrune);
-    const { withSession } = await import('../../cli/cluster/session.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
     if (flags.cluster) {
-      const { pruneClusterImages } = await import('../../cli/image/cluster-images.js');
+      const { pruneClusterImages } = await import('../../cli/workloads/image/cluster-images.js');
       return withSession(flags, (session) => pruneClusterImages({ ...flags, 'no-header': false }, session));
     }
-    const { pruneImages } = await import('../../cli/image/prune-images.js');
+    const { pruneImages } = await import('../../cli/workloads/image/prune-images.js');
     await withSession(flags, (session) => pruneImages({ ...flags, 'no-header': false }, session));
   }
 }

@@ -1,6 +1,6 @@
-import { agentSelectorFlags, longTimeoutFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { agentSelectorFlags, longTimeoutFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class ImagePull extends BaseCommand {
   static override summary = 'Pull an image on agents before tasks need it.';
@@ -35,8 +35,8 @@ export default class ImagePull extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ImagePull);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { pullImage } = await import('../../cli/image/pull-image.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { pullImage } = await import('../../cli/workloads/image/pull-image.js');
     await withSession(flags, (session) => pullImage(args.image, { ...flags, 'no-header': false }, session));
   }
 }

@@ -1,7 +1,7 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { builderFlag } from '../../cli/image/build-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
+import { builderFlag } from '../../cli/workloads/image/build-flags.js';
 
 export default class ImagePush extends BaseCommand {
   static override summary = 'Store an image on the masters, to run it without a registry.';
@@ -36,8 +36,8 @@ export default class ImagePush extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ImagePush);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { runImagePush } = await import('../../cli/image/push-command.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { runImagePush } = await import('../../cli/workloads/image/push-command.js');
     await withSession(flags, (session) => runImagePush(args.image, flags, session));
   }
 }

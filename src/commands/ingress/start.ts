@@ -1,8 +1,8 @@
-import { splitAtDoubleDash } from '../../cli/args/arguments.js';
-import { clusterFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
+import { clusterFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 const PORT = { helpValue: 'PORT', min: 1, max: 65535 };
 
@@ -62,7 +62,7 @@ export default class IngressStart extends BaseCommand {
     const { flags } = await this.parse(IngressStart, [...before]);
     const { requireLinux } = await import('../../cli/machine-needs.js');
     await requireLinux('ingress start');
-    const { runIngress } = await import('../../cli/ingress/run-ingress.js');
+    const { runIngress } = await import('../../cli/cluster/daemon/run-ingress.js');
     await runIngress(flags, after);
   }
 }

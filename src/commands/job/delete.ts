@@ -1,7 +1,7 @@
-import { confirmationFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { confirmationFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class JobDelete extends BaseCommand {
   static override summary = 'Delete jobs and all their runs, stopping any active runs.';
@@ -19,7 +19,7 @@ export default class JobDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(JobDelete);
-    const { deleteJobs } = await import('../../cli/job/delete-jobs.js');
+    const { deleteJobs } = await import('../../cli/workloads/job/delete-jobs.js');
     process.exitCode = await deleteJobs(argv.map(String), flags);
   }
 }

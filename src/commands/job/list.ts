@@ -1,7 +1,7 @@
-import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { listFlags, showFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 import { JOB_COLUMNS } from '../../views/fields/services/service-fields.js';
 
 export default class JobList extends BaseCommand {
@@ -25,7 +25,7 @@ export default class JobList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(JobList);
-    const { listJobs } = await import('../../cli/job/list-jobs.js');
+    const { listJobs } = await import('../../cli/workloads/job/list-jobs.js');
     await listJobs(flags);
   }
 }

@@ -1,7 +1,7 @@
-import { logSinceFlag } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { logSinceFlag } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class JobLogs extends BaseCommand {
   static override summary = "Print the logs of a job's latest run, or of a given run.";
@@ -34,7 +34,7 @@ export default class JobLogs extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobLogs);
-    const { showJobLogs } = await import('../../cli/job/job-logs.js');
+    const { showJobLogs } = await import('../../cli/workloads/job/job-logs.js');
     process.exitCode = await showJobLogs(args.job, flags);
   }
 }

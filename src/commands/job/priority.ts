@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 import { MAX_PRIORITY, MIN_PRIORITY } from '../../services/spec/priority.js';
 
 export default class JobPriority extends BaseCommand {
@@ -26,7 +26,7 @@ export default class JobPriority extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobPriority);
-    const { setJobPriority } = await import('../../cli/job/job-queue.js');
+    const { setJobPriority } = await import('../../cli/workloads/job/job-queue.js');
     await setJobPriority(args.job, args.priority, flags);
   }
 }

@@ -1,7 +1,7 @@
-import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { listFlags, showFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 import { QUEUE_COLUMNS } from '../../views/fields/services/service-fields.js';
 
 export default class JobQueue extends BaseCommand {
@@ -27,7 +27,7 @@ export default class JobQueue extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(JobQueue);
-    const { listQueue } = await import('../../cli/job/job-queue.js');
+    const { listQueue } = await import('../../cli/workloads/job/job-queue.js');
     await listQueue(flags.role, flags);
   }
 }

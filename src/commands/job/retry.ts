@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { newRunFlags } from '../../cli/job/job-flags.js';
 import { Args } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { newRunFlags } from '../../cli/workloads/job/job-flags.js';
 
 export default class JobRetry extends BaseCommand {
   static override summary = 'Retry a job whose last run failed, or repeat any finished run.';
@@ -23,7 +23,7 @@ export default class JobRetry extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags, metadata } = await this.parse(JobRetry);
-    const { retryJob } = await import('../../cli/job/run-job.js');
+    const { retryJob } = await import('../../cli/workloads/job/run-job.js');
     const waitsWithoutLimit = metadata.flags.timeout?.setFromDefault === true;
     process.exitCode = await retryJob(args.job, { ...flags, waitsWithoutLimit });
   }

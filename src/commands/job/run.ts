@@ -1,9 +1,9 @@
-import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { batchFlags, jobFlags, newRunFlags, runConditionFlags } from '../../cli/job/job-flags.js';
-import { loadTaskInputFromFlags } from '../../cli/launch/request/task-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { batchFlags, jobFlags, newRunFlags, runConditionFlags } from '../../cli/workloads/job/job-flags.js';
+import { loadTaskInputFromFlags } from '../../cli/workloads/launch/request/task-flags.js';
 
 export default class JobRun extends BaseCommand {
   static override summary = 'Run a job now, print its output, and exit with its status.';
@@ -48,7 +48,7 @@ export default class JobRun extends BaseCommand {
     const given = Object.keys(jobFlags).filter(
       (name) => (flags as Record<string, unknown>)[name] !== undefined && metadata.flags[name]?.setFromDefault !== true,
     );
-    const { runJob } = await import('../../cli/job/run-job.js');
+    const { runJob } = await import('../../cli/workloads/job/run-job.js');
     const { error, output, retries, role, scope } = flags;
     const waitsWithoutLimit = metadata.flags.timeout?.setFromDefault === true;
     process.exitCode = await runJob(args.job, { ...input, error, output, retries, role, scope }, given, {

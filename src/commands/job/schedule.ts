@@ -1,10 +1,10 @@
-import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { batchFlags, jobFlags, parentJobsFlag } from '../../cli/job/job-flags.js';
-import { loadTaskInputFromFlags } from '../../cli/launch/request/task-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { taskSecretFlags } from '../../cli/secret/secret-flags.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { batchFlags, jobFlags, parentJobsFlag } from '../../cli/workloads/job/job-flags.js';
+import { loadTaskInputFromFlags } from '../../cli/workloads/launch/request/task-flags.js';
+import { taskSecretFlags } from '../../cli/workloads/secret/secret-flags.js';
 
 export default class JobSchedule extends BaseCommand {
   static override summary = 'Create or change a job that runs on a cron schedule, or after other jobs.';
@@ -51,7 +51,7 @@ export default class JobSchedule extends BaseCommand {
     const { before, after } = splitAtDoubleDash(this.argv);
     const { args, flags } = await this.parse(JobSchedule, [...before]);
     const input = await loadTaskInputFromFlags(flags, after ?? [], { canRemove: true });
-    const { scheduleJob } = await import('../../cli/job/schedule-job.js');
+    const { scheduleJob } = await import('../../cli/workloads/job/schedule-job.js');
     const { error, output, retries, role, scope } = flags;
     await scheduleJob(args.job, { ...input, error, output, retries, role, scope }, flags);
   }

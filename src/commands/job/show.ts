@@ -1,7 +1,7 @@
-import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { definitionFlag, servicesFlags } from '../../cli/services/services-flags.js';
+import { showFlags } from '../../cli/shared/args/client-flags.js';
+import { definitionFlag, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class JobShow extends BaseCommand {
   static override summary = "Show a job's schedule and the results of its recent runs.";
@@ -23,7 +23,7 @@ export default class JobShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobShow);
-    const { showJob } = await import('../../cli/job/show-job.js');
+    const { showJob } = await import('../../cli/workloads/job/show-job.js');
     await showJob(args.job, flags);
   }
 }

@@ -1,7 +1,7 @@
-import { confirmationFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { confirmationFlags } from '../../cli/shared/args/client-flags.js';
+import { rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class JobStop extends BaseCommand {
   static override summary = 'Stop one or all active runs of a job; stopping several requires confirmation.';
@@ -31,7 +31,7 @@ export default class JobStop extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobStop);
-    const { stopJob } = await import('../../cli/job/stop-job.js');
+    const { stopJob } = await import('../../cli/workloads/job/stop-job.js');
     process.exitCode = await stopJob(args.job, flags);
   }
 }

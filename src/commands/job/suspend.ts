@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class JobSuspend extends BaseCommand {
   static override summary = "Suspend a job's scheduled runs until job resume.";
@@ -16,7 +16,7 @@ export default class JobSuspend extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobSuspend);
-    const { suspendOrResumeJob } = await import('../../cli/job/switch-job.js');
+    const { suspendOrResumeJob } = await import('../../cli/workloads/job/switch-job.js');
     await suspendOrResumeJob(args.job, 'suspend', flags);
   }
 }

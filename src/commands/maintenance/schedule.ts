@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, machineArgs, membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, machineArgs, membershipFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class MaintenanceSchedule extends BaseCommand {
   static override summary = 'Schedule machine maintenance, or reschedule or cancel it.';
@@ -37,7 +37,7 @@ export default class MaintenanceSchedule extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(MaintenanceSchedule);
-    const { runSchedule } = await import('../../cli/maintenance/run-maintenance.js');
+    const { runSchedule } = await import('../../cli/cluster/maintenance/run-maintenance.js');
     process.exitCode = await runSchedule(argv.map(String), flags);
   }
 }

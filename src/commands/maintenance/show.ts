@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class MaintenanceShow extends BaseCommand {
   static override summary = 'Show maintenance windows, machine states and framework responses.';
@@ -21,7 +21,7 @@ export default class MaintenanceShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(MaintenanceShow);
-    const { showMaintenance } = await import('../../cli/maintenance/show-maintenance.js');
+    const { showMaintenance } = await import('../../cli/cluster/maintenance/show-maintenance.js');
     await showMaintenance(flags);
   }
 }

@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, confirmAndDryRunFlags, machineArgs } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, confirmAndDryRunFlags, machineArgs } from '../../cli/shared/args/client-flags.js';
 
 export default class MaintenanceStart extends BaseCommand {
   static override summary = 'Take scheduled machines down: agents shut down and stay out, and tasks are lost.';
@@ -22,7 +22,7 @@ export default class MaintenanceStart extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(MaintenanceStart);
-    const { runMaintenanceStartOrStop } = await import('../../cli/maintenance/run-maintenance.js');
+    const { runMaintenanceStartOrStop } = await import('../../cli/cluster/maintenance/run-maintenance.js');
     process.exitCode = await runMaintenanceStartOrStop(argv.map(String), 'start', flags);
   }
 }

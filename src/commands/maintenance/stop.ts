@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, machineArgs, membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, machineArgs, membershipFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class MaintenanceStop extends BaseCommand {
   static override summary = 'End maintenance: unschedule machines and allow their agents to register.';
@@ -17,7 +17,7 @@ export default class MaintenanceStop extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(MaintenanceStop);
-    const { runMaintenanceStartOrStop } = await import('../../cli/maintenance/run-maintenance.js');
+    const { runMaintenanceStartOrStop } = await import('../../cli/cluster/maintenance/run-maintenance.js');
     process.exitCode = await runMaintenanceStartOrStop(argv.map(String), 'stop', flags);
   }
 }

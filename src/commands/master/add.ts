@@ -1,6 +1,6 @@
-import { longTimeoutFlags, membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { longTimeoutFlags, membershipFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class MasterAdd extends BaseCommand {
   static override summary = 'Add a master started with --join: it replicates the log, then becomes a voter.';
@@ -25,8 +25,8 @@ export default class MasterAdd extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MasterAdd);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { addMember, parseNewMember } = await import('../../cli/master/add-member.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { addMember, parseNewMember } = await import('../../cli/cluster/master/add-member.js');
     const newcomer = parseNewMember(args.newcomer);
     const options = { dryRun: flags['dry-run'], json: flags.json };
     process.exitCode = await withSession(flags, (session) => addMember(newcomer, options, session));

@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, listFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, listFlags } from '../../cli/shared/args/client-flags.js';
 import { MEMBER_COLUMNS } from '../../views/fields/cluster/member-columns.js';
 
 export default class MasterList extends BaseCommand {
@@ -19,7 +19,7 @@ export default class MasterList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(MasterList);
-    const { listMembers } = await import('../../cli/master/list-members.js');
+    const { listMembers } = await import('../../cli/cluster/master/list-members.js');
     await listMembers(flags);
   }
 }

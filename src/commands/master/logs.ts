@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, logFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, logFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class MasterLogs extends BaseCommand {
   static override summary = "Print or follow the leading master's log.";
@@ -17,8 +17,8 @@ export default class MasterLogs extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(MasterLogs);
-    const { showMasterLog } = await import('../../cli/agent/daemon-log.js');
-    const { withSession } = await import('../../cli/cluster/session.js');
+    const { showMasterLog } = await import('../../cli/cluster/agent/daemon-log.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
     process.exitCode = await withSession(flags, (session) => showMasterLog(flags, session));
   }
 }

@@ -1,6 +1,6 @@
-import { irreversibleFlags, longTimeoutFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { irreversibleFlags, longTimeoutFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class MasterRemove extends BaseCommand {
   static override summary = 'Remove a master, even the leader; its work directory cannot be reused.';
@@ -23,8 +23,8 @@ export default class MasterRemove extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MasterRemove);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { removeMember } = await import('../../cli/master/remove-member.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { removeMember } = await import('../../cli/cluster/master/remove-member.js');
     const { confirm, yes, json } = flags;
     const options = { confirm, yes, json, noInput: flags['no-input'], dryRun: flags['dry-run'] };
     process.exitCode = await withSession(flags, (session) => removeMember(args.master, options, session));

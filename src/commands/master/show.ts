@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class MasterShow extends BaseCommand {
   static override summary = 'Show the leading master and the cluster: version, term, counts and resources.';
@@ -17,7 +17,7 @@ export default class MasterShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(MasterShow);
-    const { showMaster } = await import('../../cli/show/show-master.js');
+    const { showMaster } = await import('../../cli/inspect/show/show-master.js');
     await showMaster(flags);
   }
 }

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { buildOclifFlags, extractMesosOnlyFlags, pickCommandLineFlags } from '../../cli/daemon/daemon-flags.js';
+import { buildOclifFlags, extractMesosOnlyFlags, pickCommandLineFlags } from '../../cli/cluster/daemon/daemon-flags.js';
 import { MASTER_FLAGS } from '../../daemon/config/master-flags.js';
 import { UNIMPLEMENTED_MASTER_FLAGS } from '../../daemon/config/mesos-flags.js';
 
@@ -25,7 +25,7 @@ export default class MasterStart extends BaseCommand {
     const { words, mesosFlags } = extractMesosOnlyFlags(this.argv, MASTER_FLAGS, UNIMPLEMENTED_MASTER_FLAGS);
     this.argv = words;
     const { flags } = await this.parse(MasterStart);
-    const { runMaster } = await import('../../cli/daemon/run-master.js');
+    const { runMaster } = await import('../../cli/cluster/daemon/run-master.js');
     await runMaster(
       {
         flags: { ...mesosFlags, ...pickCommandLineFlags(MASTER_FLAGS, flags) },

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, membershipFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class MasterTransfer extends BaseCommand {
   static override summary = 'Transfer leadership to another master without an election or task disruption.';
@@ -22,8 +22,8 @@ export default class MasterTransfer extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MasterTransfer);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { transferLeadership } = await import('../../cli/master/transfer-leadership.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { transferLeadership } = await import('../../cli/cluster/master/transfer-leadership.js');
     const options = { dryRun: flags['dry-run'], json: flags.json };
     process.exitCode = await withSession(flags, (session) => transferLeadership(args.master, options, session));
   }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, jsonFlag } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, jsonFlag } from '../../cli/shared/args/client-flags.js';
 
 export default class MigrateCheck extends BaseCommand {
   static override summary = 'Check a running Apache Mesos cluster for compatibility, and show how to migrate.';
@@ -42,7 +42,7 @@ export default class MigrateCheck extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MigrateCheck);
-    const { runMigrateCheck } = await import('../../cli/migrate/run-migrate-check.js');
+    const { runMigrateCheck } = await import('../../cli/tools/migrate/run-migrate-check.js');
     process.exitCode = await runMigrateCheck(args.source, flags);
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class NotifyAdd extends BaseCommand {
   static override summary = 'Send problems and their resolutions to Slack, ntfy or Alertmanager.';
@@ -30,8 +30,8 @@ export default class NotifyAdd extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(NotifyAdd);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { addReceiver } = await import('../../cli/notify/receivers.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { addReceiver } = await import('../../cli/inspect/notify/receivers.js');
     await withSession(flags, (session) => addReceiver(args.name, flags, session));
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class NotifyAllow extends BaseCommand {
   static override summary = 'Allow the masters to send notifications to a host or network.';
@@ -21,8 +21,8 @@ export default class NotifyAllow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(NotifyAllow);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { setDestination } = await import('../../cli/notify/receivers.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { setDestination } = await import('../../cli/inspect/notify/receivers.js');
     await withSession(flags, (session) => setDestination({ ...args, allowed: true }, flags, session));
   }
 }

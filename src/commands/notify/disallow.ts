@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class NotifyDisallow extends BaseCommand {
   static override summary = 'Remove an allowed destination, so that deliveries to it fail.';
@@ -17,8 +17,8 @@ export default class NotifyDisallow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(NotifyDisallow);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { setDestination } = await import('../../cli/notify/receivers.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { setDestination } = await import('../../cli/inspect/notify/receivers.js');
     await withSession(flags, (session) => setDestination({ ...args, allowed: false }, flags, session));
   }
 }

@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class NotifyList extends BaseCommand {
   static override summary = 'List the receivers, their last deliveries and the allowed destinations.';
@@ -10,8 +10,8 @@ export default class NotifyList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(NotifyList);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { listReceivers } = await import('../../cli/notify/receivers.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { listReceivers } = await import('../../cli/inspect/notify/receivers.js');
     await withSession(flags, (session) => listReceivers(flags, session));
   }
 }

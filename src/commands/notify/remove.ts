@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class NotifyRemove extends BaseCommand {
   static override summary = 'Remove a receiver, and keep its secret.';
@@ -16,8 +16,8 @@ export default class NotifyRemove extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(NotifyRemove);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { removeReceiver } = await import('../../cli/notify/receivers.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { removeReceiver } = await import('../../cli/inspect/notify/receivers.js');
     await withSession(flags, (session) => removeReceiver(args.name, flags, session));
   }
 }

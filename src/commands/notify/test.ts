@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class NotifyTest extends BaseCommand {
   static override summary = 'Make the leader send a test message to a receiver.';
@@ -16,8 +16,8 @@ export default class NotifyTest extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(NotifyTest);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { testReceiver } = await import('../../cli/notify/receivers.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { testReceiver } = await import('../../cli/inspect/notify/receivers.js');
     await withSession(flags, (session) => testReceiver(args.name, flags, session));
   }
 }

@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, listFlags, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class OfferClaims extends BaseCommand {
   static override summary = 'List claims: the resources that frameworks wait for, and the agents held for them.';
@@ -15,7 +15,7 @@ export default class OfferClaims extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(OfferClaims);
-    const { listClaims } = await import('../../cli/offer/list-claims.js');
+    const { listClaims } = await import('../../cli/cluster/offer/list-claims.js');
     await listClaims(flags);
   }
 }

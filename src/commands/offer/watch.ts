@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, listFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { buildListColumnsHelp } from '../../cli/list/list-columns.js';
+import { clientFlagsWithTimeout, listFlags } from '../../cli/shared/args/client-flags.js';
+import { buildListColumnsHelp } from '../../cli/shared/list/list-columns.js';
 
 /** A more discoverable name for `offer list --watch`. */
 export default class OfferWatch extends BaseCommand {
@@ -19,8 +19,8 @@ export default class OfferWatch extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(OfferWatch);
-    const { listObjects } = await import('../../cli/list/list-objects.js');
-    const { OFFER_ENTITY_TYPE } = await import('../../cli/cluster/entity-types.js');
+    const { listObjects } = await import('../../cli/shared/list/list-objects.js');
+    const { OFFER_ENTITY_TYPE } = await import('../../cli/shared/sessions/entity-types.js');
     process.exitCode = await listObjects(OFFER_ENTITY_TYPE, { ...flags, watch: true });
   }
 }

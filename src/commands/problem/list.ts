@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class ProblemList extends BaseCommand {
   static override summary = 'List what is broken, since when, why, and what to do. Root causes come first.';
@@ -18,10 +18,10 @@ export default class ProblemList extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(ProblemList);
     if (flags.since !== undefined)
-      return (await import('../../cli/problem/show-history.js')).listPastProblems(flags.since, flags);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
-    const { listProblems } = await import('../../cli/problem/list-problems.js');
+      return (await import('../../cli/inspect/problem/show-history.js')).listPastProblems(flags.since, flags);
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
+    const { listProblems } = await import('../../cli/inspect/problem/list-problems.js');
     await withSession(flags, (session) => listProblems(resolveOutputFormat(flags), flags, session));
   }
 }

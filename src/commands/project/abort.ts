@@ -1,5 +1,5 @@
-import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
-import { releaseFlags } from '../../cli/services/services-flags.js';
+import { releaseFlags } from '../../cli/shared/args/services-flags.js';
+import { ProjectActionCommand } from '../../cli/workloads/project/project-action-command.js';
 
 export default class ProjectAbort extends ProjectActionCommand {
   static override summary = 'Cancel the release in progress, and wait for its rollback.';

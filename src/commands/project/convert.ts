@@ -1,6 +1,6 @@
-import { jsonFlag } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { projectFileFlags } from '../../cli/compose/compose-flags.js';
+import { jsonFlag } from '../../cli/shared/args/client-flags.js';
+import { projectFileFlags } from '../../cli/workloads/project/compose-flags.js';
 
 export default class ProjectConvert extends BaseCommand {
   static override summary = 'Print Compose files as one project document, without a cluster.';
@@ -14,7 +14,7 @@ export default class ProjectConvert extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ProjectConvert);
-    const { printProjectDocument } = await import('../../cli/project/read-project.js');
+    const { printProjectDocument } = await import('../../cli/workloads/project/read-project.js');
     await printProjectDocument(flags);
   }
 }

@@ -1,7 +1,7 @@
-import { confirmationFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
-import { projectArgs, releaseFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { confirmationFlags } from '../../cli/shared/args/client-flags.js';
+import { projectArgs, releaseFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class ProjectDelete extends BaseCommand {
   static override summary = 'Delete a project with its services and releases, and keep its data.';
@@ -27,7 +27,7 @@ export default class ProjectDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ProjectDelete);
-    const { deleteProject } = await import('../../cli/project/change-project.js');
+    const { deleteProject } = await import('../../cli/workloads/project/change-project.js');
     process.exitCode = await deleteProject(args.project, flags);
   }
 }

@@ -1,9 +1,9 @@
-import { confirmationFlags, membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { projectFileFlags } from '../../cli/compose/compose-flags.js';
-import { buildFlags } from '../../cli/image/build-flags.js';
 import { Flags } from '../../cli/oclif.js';
-import { releaseFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { confirmationFlags, membershipFlags } from '../../cli/shared/args/client-flags.js';
+import { releaseFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { buildFlags } from '../../cli/workloads/image/build-flags.js';
+import { projectFileFlags } from '../../cli/workloads/project/compose-flags.js';
 
 export default class ProjectDeploy extends BaseCommand {
   static override summary = 'Release a Compose file or a project file as a whole, and wait for the outcome.';
@@ -39,7 +39,7 @@ export default class ProjectDeploy extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ProjectDeploy);
-    const { deployProjectFiles } = await import('../../cli/project/deploy-project.js');
+    const { deployProjectFiles } = await import('../../cli/workloads/project/deploy-project.js');
     process.exitCode = await deployProjectFiles(flags);
   }
 }

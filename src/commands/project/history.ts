@@ -1,6 +1,6 @@
-import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { projectArgs, servicesFlags } from '../../cli/services/services-flags.js';
+import { listFlags, showFlags } from '../../cli/shared/args/client-flags.js';
+import { projectArgs, servicesFlags } from '../../cli/shared/args/services-flags.js';
 import { RELEASE_COLUMNS } from '../../views/fields/services/service-fields.js';
 
 export default class ProjectHistory extends BaseCommand {
@@ -20,7 +20,7 @@ export default class ProjectHistory extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ProjectHistory);
-    const { listReleases } = await import('../../cli/project/show-project.js');
+    const { listReleases } = await import('../../cli/workloads/project/show-project.js');
     await listReleases(args.project, flags);
   }
 }

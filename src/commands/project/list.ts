@@ -1,6 +1,6 @@
-import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { listFlags, showFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 import { PROJECT_COLUMNS } from '../../views/fields/services/service-fields.js';
 
 export default class ProjectList extends BaseCommand {
@@ -20,7 +20,7 @@ export default class ProjectList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ProjectList);
-    const { listProjects } = await import('../../cli/project/show-project.js');
+    const { listProjects } = await import('../../cli/workloads/project/show-project.js');
     await listProjects(flags);
   }
 }

@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { logFlags, projectArgs, servicesFlags } from '../../cli/services/services-flags.js';
+import { logFlags, projectArgs, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class ProjectLogs extends BaseCommand {
   static override summary = "Print the logs of a project's services, labelling each line with its service.";
@@ -21,7 +21,7 @@ export default class ProjectLogs extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(ProjectLogs);
-    const { showProjectLogs } = await import('../../cli/project/project-logs.js');
+    const { showProjectLogs } = await import('../../cli/workloads/project/project-logs.js');
     process.exitCode = await showProjectLogs(args.project, argv.slice(1).map(String), flags);
   }
 }

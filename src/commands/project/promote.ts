@@ -1,5 +1,5 @@
-import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
-import { releaseFlags } from '../../cli/services/services-flags.js';
+import { releaseFlags } from '../../cli/shared/args/services-flags.js';
+import { ProjectActionCommand } from '../../cli/workloads/project/project-action-command.js';
 
 export default class ProjectPromote extends ProjectActionCommand {
   static override summary = 'Continue a release that waits for promotion, or has paused after a failure.';

@@ -1,4 +1,4 @@
-import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
+import { ProjectActionCommand } from '../../cli/workloads/project/project-action-command.js';
 
 export default class ProjectRestart extends ProjectActionCommand {
   static override summary = 'Replace the tasks of all services in the order of their needs, as a new release.';

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
-import { projectArgs, releaseFlags, servicesFlags } from '../../cli/services/services-flags.js';
+import { projectArgs, releaseFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { ProjectActionCommand } from '../../cli/workloads/project/project-action-command.js';
 
 export default class ProjectRollback extends BaseCommand {
   static override summary = 'Restore the definitions, image digests and secret versions of an earlier release.';
@@ -31,7 +31,7 @@ export default class ProjectRollback extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ProjectRollback);
-    const { actOnProject } = await import('../../cli/project/change-project.js');
+    const { actOnProject } = await import('../../cli/workloads/project/change-project.js');
     const options = { release: args.release, force: flags.force, accept_data_risk: flags['accept-data-risk'] };
     process.exitCode = await actOnProject(
       {

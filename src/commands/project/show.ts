@@ -1,6 +1,6 @@
-import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { definitionFlag, projectArgs, servicesFlags } from '../../cli/services/services-flags.js';
+import { showFlags } from '../../cli/shared/args/client-flags.js';
+import { definitionFlag, projectArgs, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class ProjectShow extends BaseCommand {
   static override summary = 'Show a project: its verdict, latest release, services, images and routes.';
@@ -15,7 +15,7 @@ export default class ProjectShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ProjectShow);
-    const { showProject } = await import('../../cli/project/show-project.js');
+    const { showProject } = await import('../../cli/workloads/project/show-project.js');
     await showProject(args.project, flags);
   }
 }

@@ -1,4 +1,4 @@
-import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
+import { ProjectActionCommand } from '../../cli/workloads/project/project-action-command.js';
 
 export default class ProjectStart extends ProjectActionCommand {
   static override summary = 'Start a stopped project in the order of its needs, and resume its schedules.';

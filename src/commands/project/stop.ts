@@ -1,4 +1,4 @@
-import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
+import { ProjectActionCommand } from '../../cli/workloads/project/project-action-command.js';
 
 export default class ProjectStop extends ProjectActionCommand {
   static override summary = 'Stop all apps and suspend the schedules, and keep definitions and data.';

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { QUOTA_COLUMNS } from '../../cli/quota/quota-columns.js';
+import { QUOTA_COLUMNS } from '../../cli/cluster/quota/quota-columns.js';
+import { clientFlagsWithTimeout, listFlags, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class QuotaList extends BaseCommand {
   static override summary = "List quotas: each role's guarantees, limits, usage and offered resources.";
@@ -22,7 +22,7 @@ export default class QuotaList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(QuotaList);
-    const { listQuotas } = await import('../../cli/quota/list-quotas.js');
+    const { listQuotas } = await import('../../cli/cluster/quota/list-quotas.js');
     await listQuotas(flags);
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class QuotaRemove extends BaseCommand {
   static override summary = 'Remove the quota guarantees, limits, run limits and preemptible marks of roles.';
@@ -24,8 +24,8 @@ export default class QuotaRemove extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(QuotaRemove);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { removeQuotas } = await import('../../cli/quota/change-quota.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { removeQuotas } = await import('../../cli/cluster/quota/change-quota.js');
     const { confirm, yes, json } = flags;
     const common = { noInput: flags['no-input'], dryRun: flags['dry-run'] };
     const options = { roles: argv.map(String), confirm, yes, json, ...common };

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/shared/args/client-flags.js';
 
 const amounts = { helpValue: 'NAME=AMOUNT,...', multiple: true, multipleNonGreedy: true } as const;
 
@@ -48,7 +48,7 @@ export default class QuotaSet extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(QuotaSet);
-    const { runSetQuota } = await import('../../cli/quota/run-set-quota.js');
+    const { runSetQuota } = await import('../../cli/cluster/quota/run-set-quota.js');
     await runSetQuota(args.role, flags);
   }
 }

@@ -1,6 +1,6 @@
-import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { listFlags, showFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class RouteList extends BaseCommand {
   static override summary = 'List the routes of apps and the ingresses that serve them.';
@@ -17,7 +17,7 @@ export default class RouteList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(RouteList);
-    const { listRoutes } = await import('../../cli/route/list-routes.js');
+    const { listRoutes } = await import('../../cli/workloads/route/list-routes.js');
     await listRoutes(flags);
   }
 }

@@ -1,8 +1,8 @@
-import { confirmAndDryRunFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
-import { secretArgs } from '../../cli/secret/secret-flags.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { confirmAndDryRunFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { secretArgs } from '../../cli/workloads/secret/secret-flags.js';
 
 export default class SecretDelete extends BaseCommand {
   static override summary = 'Delete a secret with all its versions, unless an app or job uses it.';
@@ -25,7 +25,7 @@ export default class SecretDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecretDelete);
-    const { deleteSecret } = await import('../../cli/secret-store/change-secret.js');
+    const { deleteSecret } = await import('../../cli/workloads/secret/change-secret.js');
     process.exitCode = await deleteSecret(args.secret, flags);
   }
 }

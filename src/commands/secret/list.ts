@@ -1,7 +1,7 @@
-import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { showFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class SecretList extends BaseCommand {
   static override summary = 'List secrets and the apps and jobs that use them, without values.';
@@ -16,7 +16,7 @@ export default class SecretList extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecretList);
-    const { listSecrets } = await import('../../cli/secret-store/read-secrets.js');
+    const { listSecrets } = await import('../../cli/workloads/secret/read-secrets.js');
     await listSecrets(args.prefix, flags);
   }
 }

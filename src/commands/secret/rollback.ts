@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { newVersionFlags, secretArgs } from '../../cli/secret/secret-flags.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { newVersionFlags, secretArgs } from '../../cli/workloads/secret/secret-flags.js';
 
 export default class SecretRollback extends BaseCommand {
   static override summary = 'Store an earlier value as a new version, and wait for the apps that restart.';
@@ -22,7 +22,7 @@ export default class SecretRollback extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecretRollback);
-    const { rollBackSecret } = await import('../../cli/secret-store/change-secret.js');
+    const { rollBackSecret } = await import('../../cli/workloads/secret/change-secret.js');
     process.exitCode = await rollBackSecret(args.secret, args.version, flags);
   }
 }

@@ -1,8 +1,8 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
-import { newVersionFlags, secretArgs } from '../../cli/secret/secret-flags.js';
-import { hideArgumentsInError } from '../../cli/secret-store/value-argument.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { newVersionFlags, secretArgs } from '../../cli/workloads/secret/secret-flags.js';
+import { hideArgumentsInError } from '../../cli/workloads/secret/value-argument.js';
 
 export default class SecretSet extends BaseCommand {
   static override summary = 'Create or change a secret, and wait for the apps that restart.';
@@ -50,7 +50,7 @@ export default class SecretSet extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecretSet);
-    const { setSecret } = await import('../../cli/secret-store/change-secret.js');
+    const { setSecret } = await import('../../cli/workloads/secret/change-secret.js');
     process.exitCode = await setSecret(args.secret, flags);
   }
 

@@ -1,8 +1,8 @@
-import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
-import { secretArgs } from '../../cli/secret/secret-flags.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { showFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { secretArgs } from '../../cli/workloads/secret/secret-flags.js';
 
 export default class SecretShow extends BaseCommand {
   static override summary = 'Show the versions of a secret and which apps run them, or its value.';
@@ -21,7 +21,7 @@ export default class SecretShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecretShow);
-    const { showSecret } = await import('../../cli/secret-store/read-secrets.js');
+    const { showSecret } = await import('../../cli/workloads/secret/read-secrets.js');
     await showSecret(args.secret, flags);
   }
 }

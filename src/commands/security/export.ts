@@ -21,8 +21,8 @@ export default class SecurityExport extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(SecurityExport);
-    const { openConsole } = await import('../../cli/output/console.js');
-    const { exportCaFile } = await import('../../cli/security/ca-files.js');
+    const { openConsole } = await import('../../cli/shared/output/console.js');
+    const { exportCaFile } = await import('../../cli/access/security/ca-files.js');
     await exportCaFile(flags['work-dir'], flags.out, openConsole());
   }
 }

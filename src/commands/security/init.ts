@@ -20,8 +20,8 @@ export default class SecurityInit extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(SecurityInit);
-    const { openConsole } = await import('../../cli/output/console.js');
-    const { createCaFile } = await import('../../cli/security/ca-files.js');
+    const { openConsole } = await import('../../cli/shared/output/console.js');
+    const { createCaFile } = await import('../../cli/access/security/ca-files.js');
     await createCaFile(flags.out, openConsole());
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class SecurityRevoke extends BaseCommand {
   static override summary = "Revoke a machine's certificate and disconnect it immediately.";
@@ -22,8 +22,8 @@ export default class SecurityRevoke extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecurityRevoke);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { revokeNode } = await import('../../cli/security/cluster-nodes.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { revokeNode } = await import('../../cli/access/security/cluster-nodes.js');
     const { confirm, yes } = flags;
     const options = { reference: args.node, confirm, yes, noInput: flags['no-input'] };
     process.exitCode = await withSession(flags, (session) => revokeNode(options, session));

@@ -1,6 +1,6 @@
-import { longTimeoutFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
+import { longTimeoutFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class SecurityRotate extends BaseCommand {
   static override summary = 'Rotate the cluster CA and node certificates without dropping connections.';
@@ -33,8 +33,8 @@ export default class SecurityRotate extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(SecurityRotate);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { rotateClusterCa } = await import('../../cli/security/cluster-nodes.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { rotateClusterCa } = await import('../../cli/access/security/cluster-nodes.js');
     await withSession(flags, (session) => rotateClusterCa(flags, session));
   }
 }

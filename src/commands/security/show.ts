@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class SecurityShow extends BaseCommand {
   static override summary = 'Show a secured cluster: CAs, nodes, and clients without TLS or credentials.';
@@ -16,9 +16,9 @@ export default class SecurityShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(SecurityShow);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
-    const { showSecurity } = await import('../../cli/security/cluster-nodes.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
+    const { showSecurity } = await import('../../cli/access/security/cluster-nodes.js');
     await withSession(flags, (session) => showSecurity(resolveOutputFormat(flags), session));
   }
 }

@@ -1,6 +1,6 @@
-import { clusterFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
+import { clusterFlags } from '../../cli/shared/args/client-flags.js';
 import { DEFAULT_SCOPE_SUBNET } from '../../wire/scopes.js';
 import { SERVICE_PORT_RANGE } from '../../wire/service-port-range.js';
 
@@ -59,7 +59,7 @@ export default class ServicesStart extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ServicesStart);
-    const { runServices } = await import('../../cli/services/run-services.js');
+    const { runServices } = await import('../../cli/cluster/daemon/run-services.js');
     await runServices(flags);
   }
 }

@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class SsoDelete extends BaseCommand {
   static override summary = 'Delete the single sign-on provider and end its logins, after confirmation.';
@@ -15,8 +15,8 @@ export default class SsoDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(SsoDelete);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { deleteSso } = await import('../../cli/account/sso.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { deleteSso } = await import('../../cli/access/account/sso.js');
     const options = { confirm: flags.confirm, yes: flags.yes, noInput: flags['no-input'] };
     process.exitCode = await withSession(flags, (session) => deleteSso(options, session));
   }

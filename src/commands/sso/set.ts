@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 const repeatable = (summary: string, helpValue: string) =>
   Flags.string({ summary: `${summary}; repeatable`, helpValue, multiple: true, multipleNonGreedy: true });
@@ -41,8 +41,8 @@ export default class SsoSet extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(SsoSet);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { setSso } = await import('../../cli/account/sso.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { setSso } = await import('../../cli/access/account/sso.js');
     await withSession(flags, (session) => setSso(flags, session));
   }
 }

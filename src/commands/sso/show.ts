@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class SsoShow extends BaseCommand {
   static override summary = 'Show the single sign-on provider, and the audience for CI jobs.';
@@ -13,9 +13,9 @@ export default class SsoShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(SsoShow);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
-    const { showSso } = await import('../../cli/account/sso.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
+    const { showSso } = await import('../../cli/access/account/sso.js');
     await withSession(flags, (session) => showSso(resolveOutputFormat(flags), session));
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
+import { keyArgs, revisionFlag } from '../../cli/cluster/store/store-flags.js';
+import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class StoreDelete extends BaseCommand {
   static override summary = 'Delete keys and their values.';
@@ -27,8 +27,8 @@ export default class StoreDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(StoreDelete);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { deleteKeys } = await import('../../cli/store/change-store.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { deleteKeys } = await import('../../cli/cluster/store/change-store.js');
     const keys = { namespace: args.namespace, keys: argv.slice(1).map(String) };
     process.exitCode = await withSession(flags, (session) => deleteKeys(keys, flags, session));
   }

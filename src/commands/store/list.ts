@@ -1,7 +1,7 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { namespaceArgs } from '../../cli/cluster/store/store-flags.js';
 import { Args } from '../../cli/oclif.js';
-import { namespaceArgs } from '../../cli/store/store-flags.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class StoreList extends BaseCommand {
   static override summary = 'List the keys that a framework stores on the masters, with their revisions.';
@@ -16,9 +16,9 @@ export default class StoreList extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(StoreList);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
-    const { listKeys } = await import('../../cli/store/read-store.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
+    const { listKeys } = await import('../../cli/cluster/store/read-store.js');
     await withSession(flags, (session) => listKeys({ ...args, format: resolveOutputFormat(flags) }, session));
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
+import { keyArgs, revisionFlag } from '../../cli/cluster/store/store-flags.js';
+import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class StoreSet extends BaseCommand {
   static override summary = 'Set a key to the raw bytes from stdin, up to 256 KiB.';
@@ -23,8 +23,8 @@ export default class StoreSet extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(StoreSet);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { setValue } = await import('../../cli/store/change-store.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { setValue } = await import('../../cli/cluster/store/change-store.js');
     process.exitCode = await withSession(flags, (session) => setValue(args, process.stdin, flags, session));
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { keyArgs } from '../../cli/store/store-flags.js';
+import { keyArgs } from '../../cli/cluster/store/store-flags.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class StoreShow extends BaseCommand {
   static override summary = 'Print the raw value of a key.';
@@ -19,8 +19,8 @@ export default class StoreShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(StoreShow);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { showValue } = await import('../../cli/store/read-store.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { showValue } = await import('../../cli/cluster/store/read-store.js');
     await withSession(flags, (session) => showValue({ ...args, json: flags.json }, session));
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskAttach extends BaseCommand {
   static override summary = 'Attach to the terminal of a running task.';
@@ -25,8 +25,8 @@ export default class TaskAttach extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TaskAttach);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { attachToTask } = await import('../../cli/task/attach-task.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { attachToTask } = await import('../../cli/workloads/task/attach-task.js');
     const input = !flags['no-stdin'];
     process.exitCode = await withSession(flags, (session) =>
       attachToTask({ reference: args.task, framework: flags.framework, input }, session),

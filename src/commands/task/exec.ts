@@ -1,7 +1,7 @@
-import { splitAtDoubleDash } from '../../cli/args/arguments.js';
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskExec extends BaseCommand {
   static override summary = 'Run a command in a running task.';
@@ -43,8 +43,8 @@ export default class TaskExec extends BaseCommand {
     const { args, argv, flags } = await this.parse(TaskExec, [...before]);
     const [, ...misplaced] = argv.map(String);
     const { framework, interactive, tty, user } = flags;
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { validateExecArgs, execInTask } = await import('../../cli/task/exec-task.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { validateExecArgs, execInTask } = await import('../../cli/workloads/task/exec-task.js');
     const options = { reference: args.task, framework, words: after ?? [], misplaced, interactive, tty, user };
     // Validate first. Without `--`, the `-c` of `sh -c` would be reported as an unknown context.
     validateExecArgs(options);

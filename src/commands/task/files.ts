@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskFiles extends BaseCommand {
   static override summary = 'List the sandbox files of a running or finished task.';
@@ -26,9 +26,9 @@ export default class TaskFiles extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TaskFiles);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
-    const { listSandbox } = await import('../../cli/sandbox/list-files.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
+    const { listSandbox } = await import('../../cli/workloads/sandbox/list-files.js');
     const { framework, recursive } = flags;
     const options = { reference: args.task, framework, path: args.path, recursive, format: resolveOutputFormat(flags) };
     await withSession(flags, (session) => listSandbox(options, session));

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskForward extends BaseCommand {
   static override summary = 'Forward local ports to a running task.';
@@ -27,9 +27,9 @@ export default class TaskForward extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(TaskForward);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { forwardPorts, parseForwardedPort } = await import('../../cli/task/forward-ports.js');
-    const { findContainer } = await import('../../cli/task/task-container.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { forwardPorts, parseForwardedPort } = await import('../../cli/workloads/task/forward-ports.js');
+    const { findContainer } = await import('../../cli/workloads/task/task-container.js');
     const ports = argv.slice(1).map(String).map(parseForwardedPort);
     process.exitCode = await withSession(flags, async (session) => {
       const task = await findContainer({ reference: args.task, framework: flags.framework }, session);

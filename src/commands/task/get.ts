@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskGet extends BaseCommand {
   static override summary = 'Copy files and directories from the sandbox of a task to this machine.';
@@ -40,8 +40,8 @@ export default class TaskGet extends BaseCommand {
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(TaskGet);
     const [reference = '', ...paths] = argv.map(String);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { downloadSandboxFiles } = await import('../../cli/sandbox/get-files.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { downloadSandboxFiles } = await import('../../cli/workloads/sandbox/get-files.js');
     const { force, framework, json, output } = flags;
     process.exitCode = await withSession(flags, (session) =>
       downloadSandboxFiles({ reference, framework, paths, output, force, json }, session),

@@ -1,7 +1,7 @@
-import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { buildListColumnsHelp } from '../../cli/list/list-columns.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/shared/args/client-flags.js';
+import { buildListColumnsHelp } from '../../cli/shared/list/list-columns.js';
 
 export default class TaskKill extends BaseCommand {
   static override summary = 'Kill tasks of any framework, and wait for them to terminate.';
@@ -45,7 +45,7 @@ export default class TaskKill extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(TaskKill);
-    const { runKill } = await import('../../cli/task/run-kill.js');
+    const { runKill } = await import('../../cli/workloads/task/run-kill.js');
     process.exitCode = await runKill(argv.map(String), flags);
   }
 }

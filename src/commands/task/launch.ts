@@ -1,9 +1,9 @@
-import { splitAtDoubleDash } from '../../cli/args/arguments.js';
-import { clientFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { loadTaskInputFromFlags, taskFlags, whereFlag } from '../../cli/launch/request/task-flags.js';
 import { Flags } from '../../cli/oclif.js';
-import { taskSecretFlags } from '../../cli/secret/secret-flags.js';
+import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
+import { clientFlags } from '../../cli/shared/args/client-flags.js';
+import { loadTaskInputFromFlags, taskFlags, whereFlag } from '../../cli/workloads/launch/request/task-flags.js';
+import { taskSecretFlags } from '../../cli/workloads/secret/secret-flags.js';
 
 export default class TaskLaunch extends BaseCommand {
   static override summary = 'Run a command as a task, print its output, and exit with its status.';
@@ -62,13 +62,13 @@ export default class TaskLaunch extends BaseCommand {
   async run(): Promise<void> {
     const { before, after } = splitAtDoubleDash(this.argv);
     const { flags } = await this.parse(TaskLaunch, [...before]);
-    const { launchTasksFromFile, launchTask } = await import('../../cli/launch/launch-task.js');
+    const { launchTasksFromFile, launchTask } = await import('../../cli/workloads/launch/launch-task.js');
     if (flags.file !== undefined) {
       process.exitCode = await launchTasksFromFile({ path: flags.file, role: flags.role, words: after, flags }, flags);
       return;
     }
     const input = await loadTaskInputFromFlags(flags, after ?? []);
-    const { getTerminalEnvVars } = await import('../../cli/task/local-terminal.js');
+    const { getTerminalEnvVars } = await import('../../cli/workloads/task/local-terminal.js');
     const terminal = Object.entries(flags.tty ? getTerminalEnvVars() : {}).map(([name, value]) => `${name}=${value}`);
     process.exitCode = await launchTask({ ...input, env: [...terminal, ...input.env], role: flags.role }, flags);
   }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, listFlags, watchFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { buildListColumnsHelp } from '../../cli/list/list-columns.js';
+import { clientFlagsWithTimeout, listFlags, watchFlags } from '../../cli/shared/args/client-flags.js';
+import { buildListColumnsHelp } from '../../cli/shared/list/list-columns.js';
 
 export default class TaskList extends BaseCommand {
   static override summary = 'List tasks: problems first, then newest.';
@@ -21,8 +21,8 @@ export default class TaskList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(TaskList);
-    const { listObjects } = await import('../../cli/list/list-objects.js');
-    const { TASK_ENTITY_TYPE } = await import('../../cli/cluster/entity-types.js');
+    const { listObjects } = await import('../../cli/shared/list/list-objects.js');
+    const { TASK_ENTITY_TYPE } = await import('../../cli/shared/sessions/entity-types.js');
     process.exitCode = await listObjects(TASK_ENTITY_TYPE, flags);
   }
 }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, logSinceFlag } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, logSinceFlag } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskLogs extends BaseCommand {
   static override summary = 'Print the stdout or stderr of a running or finished task.';
@@ -34,8 +34,8 @@ export default class TaskLogs extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TaskLogs);
     const { stdout, stderr, follow, since, tail, framework } = flags;
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { showLogs } = await import('../../cli/task/task-logs.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { showLogs } = await import('../../cli/shared/logs/task-logs.js');
     const names = stdout && stderr ? (['stdout', 'stderr'] as const) : ([stderr ? 'stderr' : 'stdout'] as const);
     process.exitCode = await withSession(flags, (session) =>
       showLogs({ reference: args.task, framework, names, follow, since, tail }, session),

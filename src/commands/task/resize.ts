@@ -1,6 +1,6 @@
-import { longTimeoutFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { longTimeoutFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskResize extends BaseCommand {
   static override summary = 'Change the CPU and memory of a running task.';
@@ -33,7 +33,7 @@ export default class TaskResize extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TaskResize);
-    const { runResize } = await import('../../cli/task/resize-task.js');
+    const { runResize } = await import('../../cli/workloads/task/resize-task.js');
     await runResize(args.task, flags);
   }
 }

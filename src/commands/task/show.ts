@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskShow extends BaseCommand {
   static override summary = 'Show a task: state and reason, resources and status history.';
@@ -24,7 +24,7 @@ export default class TaskShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TaskShow);
-    const { showTask } = await import('../../cli/show/show-task.js');
+    const { showTask } = await import('../../cli/inspect/show/show-task.js');
     await showTask(args.task, flags);
   }
 }

@@ -1,6 +1,6 @@
+import { teamChangeFlags, teamFileArgs } from '../../cli/access/team/team-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { teamChangeFlags, teamFileArgs } from '../../cli/team/team-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class TeamApply extends BaseCommand {
   static override summary = 'Create or replace teams from files.';
@@ -22,7 +22,7 @@ export default class TeamApply extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(TeamApply);
-    const { applyTeams } = await import('../../cli/team/change-teams.js');
+    const { applyTeams } = await import('../../cli/access/team/change-teams.js');
     await applyTeams(argv as string[], flags);
   }
 }

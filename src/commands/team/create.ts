@@ -1,7 +1,7 @@
+import { teamArgs, teamChangeFlags } from '../../cli/access/team/team-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { teamArgs, teamChangeFlags } from '../../cli/team/team-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 const repeated = { multiple: true, multipleNonGreedy: true } as const;
 
@@ -49,7 +49,7 @@ export default class TeamCreate extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TeamCreate);
-    const { createTeam } = await import('../../cli/team/change-teams.js');
+    const { createTeam } = await import('../../cli/access/team/change-teams.js');
     await createTeam(args.team, flags);
   }
 }

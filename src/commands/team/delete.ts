@@ -1,7 +1,7 @@
-import { confirmationFlags } from '../../cli/args/client-flags.js';
+import { teamArgs } from '../../cli/access/team/team-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { teamArgs } from '../../cli/team/team-flags.js';
+import { confirmationFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class TeamDelete extends BaseCommand {
   static override summary = 'Delete a team that has no workloads or volumes, after confirmation.';
@@ -18,8 +18,8 @@ export default class TeamDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TeamDelete);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { deleteTeam } = await import('../../cli/team/change-teams.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { deleteTeam } = await import('../../cli/access/team/change-teams.js');
     const options = { ...flags, noInput: flags['no-input'] };
     process.exitCode = await withSession(flags, (session) => deleteTeam(args.team, options, session));
   }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
+import { teamFileArgs } from '../../cli/access/team/team-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { teamFileArgs } from '../../cli/team/team-flags.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class TeamDiff extends BaseCommand {
   static override summary = 'Show how team files differ from the teams of the cluster.';
@@ -15,7 +15,7 @@ export default class TeamDiff extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(TeamDiff);
-    const { diffTeams } = await import('../../cli/team/change-teams.js');
+    const { diffTeams } = await import('../../cli/access/team/change-teams.js');
     process.exitCode = await diffTeams(argv as string[], flags);
   }
 }

@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class TeamList extends BaseCommand {
   static override summary = 'List the teams that you may view.';
@@ -13,9 +13,9 @@ export default class TeamList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(TeamList);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
-    const { listTeams } = await import('../../cli/team/read-teams.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
+    const { listTeams } = await import('../../cli/access/team/read-teams.js');
     await withSession(flags, (session) => listTeams(resolveOutputFormat(flags), session));
   }
 }

@@ -1,7 +1,7 @@
+import { teamArgs } from '../../cli/access/team/team-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { teamArgs } from '../../cli/team/team-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class TeamPrint extends BaseCommand {
   static override summary = 'Print a team as a file for "team apply".';
@@ -21,8 +21,8 @@ export default class TeamPrint extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TeamPrint);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { printTeam } = await import('../../cli/team/read-teams.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { printTeam } = await import('../../cli/access/team/read-teams.js');
     await withSession(flags, (session) => printTeam(args.team, flags, session));
   }
 }

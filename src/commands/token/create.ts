@@ -1,7 +1,7 @@
-import { driverTokenFlag } from '../../cli/account/account-flags.js';
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
+import { driverTokenFlag } from '../../cli/access/account/account-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class TokenCreate extends BaseCommand {
   static override summary = 'Create a user token or a join token for a secured cluster.';
@@ -38,8 +38,8 @@ export default class TokenCreate extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(TokenCreate);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { createToken } = await import('../../cli/account/tokens.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { createToken } = await import('../../cli/access/account/tokens.js');
     const { driver, join, json, replace, ttl, user, uses } = flags;
     await withSession(flags, (session) => createToken({ driver, join, json, replace, ttl, user, uses }, session));
   }

@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class TokenDelete extends BaseCommand {
   static override summary = 'Delete tokens, revoking their access immediately.';
@@ -20,8 +20,8 @@ export default class TokenDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(TokenDelete);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { deleteTokens } = await import('../../cli/account/tokens.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { deleteTokens } = await import('../../cli/access/account/tokens.js');
     await withSession(flags, (session) => deleteTokens(argv.map(String), session));
   }
 }

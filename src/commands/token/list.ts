@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class TokenList extends BaseCommand {
   static override summary = 'List your tokens, or all tokens if you are an admin. Secrets are never shown.';
@@ -17,9 +17,9 @@ export default class TokenList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(TokenList);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
-    const { listTokens } = await import('../../cli/account/tokens.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
+    const { listTokens } = await import('../../cli/access/account/tokens.js');
     await withSession(flags, (session) =>
       listTokens({ format: resolveOutputFormat(flags), user: flags.user }, session),
     );

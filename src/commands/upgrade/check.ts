@@ -1,6 +1,6 @@
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class UpgradeCheck extends BaseCommand {
   static override summary = 'Show running versions, what to upgrade next, and whether a downgrade is possible.';
@@ -38,7 +38,7 @@ export default class UpgradeCheck extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(UpgradeCheck);
-    const { checkUpgrade } = await import('../../cli/upgrade/check-upgrade.js');
+    const { checkUpgrade } = await import('../../cli/cluster/upgrade/check-upgrade.js');
     process.exitCode = await checkUpgrade(args.machine, flags);
   }
 }

@@ -3,10 +3,10 @@ import {
   driverTokenFlag,
   userArgs,
   userSettingsFlags,
-} from '../../cli/account/account-flags.js';
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
+} from '../../cli/access/account/account-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class UserCreate extends BaseCommand {
   static override summary = 'Create a user and an initial token in a secured cluster.';
@@ -36,8 +36,8 @@ export default class UserCreate extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(UserCreate);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { createUser } = await import('../../cli/account/users.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { createUser } = await import('../../cli/access/account/users.js');
     const { json, level, password, role } = flags;
     const settings = { name: args.user, level, role, runAs: flags['run-as'], password: password || undefined, json };
     await withSession(flags, (session) => createUser({ ...settings, driver: flags.driver }, session));

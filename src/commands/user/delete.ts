@@ -1,6 +1,6 @@
-import { userArgs } from '../../cli/account/account-flags.js';
-import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/args/client-flags.js';
+import { userArgs } from '../../cli/access/account/account-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class UserDelete extends BaseCommand {
   static override summary = 'Delete a user and all their tokens, after confirmation.';
@@ -17,9 +17,9 @@ export default class UserDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(UserDelete);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { deleteUser } = await import('../../cli/account/users.js');
-    const { printChangedBy } = await import('../../cli/services/changed-by.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { deleteUser } = await import('../../cli/access/account/users.js');
+    const { printChangedBy } = await import('../../cli/shared/sessions/changed-by.js');
     const { confirm, yes } = flags;
     const options = { name: args.user, confirm, yes, noInput: flags['no-input'] };
     process.exitCode = await withSession(flags, async (session) => {

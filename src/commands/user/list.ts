@@ -1,5 +1,5 @@
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class UserList extends BaseCommand {
   static override summary = 'List the users of a secured cluster and their permissions.';
@@ -16,9 +16,9 @@ export default class UserList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(UserList);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
-    const { listUsers } = await import('../../cli/account/users.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
+    const { listUsers } = await import('../../cli/access/account/users.js');
     await withSession(flags, (session) => listUsers(resolveOutputFormat(flags), session));
   }
 }

@@ -1,7 +1,7 @@
-import { accessLevelFlagOptions, userArgs, userSettingsFlags } from '../../cli/account/account-flags.js';
-import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
+import { accessLevelFlagOptions, userArgs, userSettingsFlags } from '../../cli/access/account/account-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 
 export default class UserSet extends BaseCommand {
   static override summary = "Update a user's permissions or password; omitted settings are unchanged.";
@@ -26,8 +26,8 @@ export default class UserSet extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(UserSet);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { changeUser } = await import('../../cli/account/users.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { changeUser } = await import('../../cli/access/account/users.js');
     const { json, level, password, role } = flags;
     const settings = { name: args.user, level, role, runAs: flags['run-as'], password, json };
     await withSession(flags, (session) => changeUser(settings, session));

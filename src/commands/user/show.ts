@@ -1,6 +1,6 @@
-import { userArgs } from '../../cli/account/account-flags.js';
-import { clientFlagsWithTimeout, showFlags } from '../../cli/args/client-flags.js';
+import { userArgs } from '../../cli/access/account/account-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class UserShow extends BaseCommand {
   static override summary = 'Show a user of a secured cluster and their permissions.';
@@ -15,9 +15,9 @@ export default class UserShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(UserShow);
-    const { withSession } = await import('../../cli/cluster/session.js');
-    const { resolveOutputFormat } = await import('../../cli/output/output-format.js');
-    const { showUser } = await import('../../cli/account/users.js');
+    const { withSession } = await import('../../cli/shared/sessions/session.js');
+    const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
+    const { showUser } = await import('../../cli/access/account/users.js');
     await withSession(flags, (session) => showUser(args.user, resolveOutputFormat(flags), session));
   }
 }

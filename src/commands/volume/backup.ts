@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { backupArgs } from '../../cli/volume/volume-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { backupArgs } from '../../cli/workloads/volume/volume-flags.js';
 
 export default class VolumeBackup extends BaseCommand {
   static override summary = 'Back up the volumes of a running app or project now.';
@@ -23,7 +23,7 @@ export default class VolumeBackup extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(VolumeBackup);
-    const { backUpVolumes } = await import('../../cli/volume/backup-volume.js');
+    const { backUpVolumes } = await import('../../cli/workloads/volume/backup-volume.js');
     process.exitCode = await backUpVolumes(args.app, flags);
   }
 }

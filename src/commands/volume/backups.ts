@@ -1,7 +1,7 @@
-import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { backupArgs, repositoryFlag } from '../../cli/volume/volume-flags.js';
+import { listFlags, showFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { backupArgs, repositoryFlag } from '../../cli/workloads/volume/volume-flags.js';
 
 export default class VolumeBackups extends BaseCommand {
   static override summary = 'List the backups of an app or project, newest first.';
@@ -23,7 +23,7 @@ export default class VolumeBackups extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(VolumeBackups);
-    const { listBackups } = await import('../../cli/volume/backup-volume.js');
+    const { listBackups } = await import('../../cli/workloads/volume/backup-volume.js');
     await listBackups(args.app, flags);
   }
 }

@@ -1,7 +1,7 @@
-import { irreversibleFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { volumeAgentFlag, volumeArgs } from '../../cli/volume/volume-flags.js';
+import { irreversibleFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { volumeAgentFlag, volumeArgs } from '../../cli/workloads/volume/volume-flags.js';
 
 export default class VolumeDelete extends BaseCommand {
   static override summary = 'Delete the volumes of a stopped instance, or an orphaned volume.';
@@ -25,7 +25,7 @@ export default class VolumeDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(VolumeDelete);
-    const { deleteVolume } = await import('../../cli/volume/delete-volume.js');
+    const { deleteVolume } = await import('../../cli/workloads/volume/delete-volume.js');
     process.exitCode = await deleteVolume(args.app, flags);
   }
 }

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { volumeAgentFlag, volumeArgs } from '../../cli/volume/volume-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { volumeAgentFlag, volumeArgs } from '../../cli/workloads/volume/volume-flags.js';
 
 export default class VolumeExport extends BaseCommand {
   static override summary = 'Write a volume as a tar archive.';
@@ -34,7 +34,7 @@ export default class VolumeExport extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(VolumeExport);
-    const { exportVolume } = await import('../../cli/volume/export-volume.js');
+    const { exportVolume } = await import('../../cli/workloads/volume/export-volume.js');
     process.exitCode = await exportVolume(args.app, args.file ?? '-', flags);
   }
 }

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { volumeArgs } from '../../cli/volume/volume-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { volumeArgs } from '../../cli/workloads/volume/volume-flags.js';
 
 export default class VolumeImport extends BaseCommand {
   static override summary = 'Restore or move a volume from a tar archive.';
@@ -35,7 +35,7 @@ export default class VolumeImport extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(VolumeImport);
-    const { importVolume } = await import('../../cli/volume/import-volume.js');
+    const { importVolume } = await import('../../cli/workloads/volume/import-volume.js');
     process.exitCode = await importVolume(args.app, args.file ?? '-', flags);
   }
 }

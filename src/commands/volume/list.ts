@@ -1,8 +1,8 @@
-import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { volumeAgentFlag } from '../../cli/volume/volume-flags.js';
+import { listFlags, showFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { volumeAgentFlag } from '../../cli/workloads/volume/volume-flags.js';
 
 export default class VolumeList extends BaseCommand {
   static override summary = 'List the persistent volumes of apps and other frameworks.';
@@ -27,7 +27,7 @@ export default class VolumeList extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(VolumeList);
-    const { listVolumes } = await import('../../cli/volume/list-volumes.js');
+    const { listVolumes } = await import('../../cli/workloads/volume/list-volumes.js');
     await listVolumes(args.app, flags);
   }
 }

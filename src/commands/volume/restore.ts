@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { backupArgs, repositoryFlag } from '../../cli/volume/volume-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { backupArgs, repositoryFlag } from '../../cli/workloads/volume/volume-flags.js';
 
 export default class VolumeRestore extends BaseCommand {
   static override summary = 'Restore the volumes of a stopped app or project from backups.';
@@ -28,7 +28,7 @@ export default class VolumeRestore extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(VolumeRestore);
-    const { restoreVolumes } = await import('../../cli/volume/restore-volume.js');
+    const { restoreVolumes } = await import('../../cli/workloads/volume/restore-volume.js');
     process.exitCode = await restoreVolumes(args.app, args.id, flags);
   }
 }

@@ -1,7 +1,7 @@
-import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
-import { volumeAgentFlag, volumeArgs } from '../../cli/volume/volume-flags.js';
+import { showFlags } from '../../cli/shared/args/client-flags.js';
+import { servicesFlags } from '../../cli/shared/args/services-flags.js';
+import { volumeAgentFlag, volumeArgs } from '../../cli/workloads/volume/volume-flags.js';
 
 export default class VolumeShow extends BaseCommand {
   static override summary = 'Show a persistent volume and its disk usage.';
@@ -18,7 +18,7 @@ export default class VolumeShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(VolumeShow);
-    const { showVolume } = await import('../../cli/volume/list-volumes.js');
+    const { showVolume } = await import('../../cli/workloads/volume/list-volumes.js');
     await showVolume(args.app, flags);
   }
 }

@@ -4,12 +4,12 @@ import { type FlagKind, flagWithDefault, optionalFlag } from '../../base/flags/f
 import * as kinds from '../../base/flags/kinds.js';
 import { isRejection, type Rejection } from '../../base/rejection.js';
 import type { LogLevel } from '../../base/system/logger.js';
+import { defaultWorkDir } from '../../base/system/work-dir.js';
 import { isIpAddress } from '../../net/ip.js';
 import { validateRole } from '../../wire/validation/roles.js';
 import * as daemonKinds from './flag-kinds.js';
 import { SECURITY_MODES } from './security-modes.js';
 import { TLS_FLAGS } from './tls-flags.js';
-import { defaultWorkDir } from './work-dir.js';
 
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'silent'];
 

@@ -10,13 +10,13 @@ import { getErrorMessage, MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import { masterHeapFlags } from '../../base/system/heap-flags.js';
 import { systemRandom } from '../../base/system/random.js';
+import { ADMIN_SOCKET_RELATIVE_PATH } from '../../base/system/work-dir.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { isPortInUse } from '../../net/port-use.js';
 import type { ChildProcess } from '../../runtime/process/start-process.js';
 import { startWorkerTiedToParent } from '../../runtime/process/tied-process.js';
 import { createCertificateAuthority } from '../../security/certificates/certificate.js';
 import { writeSecurityFile } from '../auth/nodes/security-file.js';
-import { ADMIN_SOCKET_RELATIVE_PATH } from '../config/work-dir.js';
 import type { EmulatorCredentials, LeaderFailureMode, LeaderProcess, MasterUsage, TargetMasters } from './masters.js';
 import { type ProcessUsage, readProcessUsage } from './process-usage.js';
 

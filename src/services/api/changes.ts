@@ -1,8 +1,8 @@
 /** Schemas of the `/mesoctl/v2` routes that change things, and of errors. Clients import only the types. */
 import { z } from 'zod';
 import { EXIT_STATUS_OF_ERROR, type MesoErrorCode } from '../../base/error.js';
+import { batchSchemas } from '../formats/metronome/batch-settings.js';
 import { MAX_PARENTS } from '../spec/job-spec.js';
-import { batchSchemas } from '../spec/jobs/batch-settings.js';
 import { stringMap } from '../spec/schemas/schema.js';
 
 const name = z.string().min(1);

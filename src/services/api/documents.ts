@@ -1,6 +1,6 @@
 /** Checks and splits documents without a cluster. This module loads the schemas and readers, so a command that only reads must not import it. */
 
-import { parseDefinitionDocument } from '../spec/files/read-files.js';
+import { parseDefinitionDocument } from '../formats/read-files.js';
 import type { FieldPath } from '../spec/spec-errors.js';
 
 export interface DocumentError {

@@ -1,9 +1,9 @@
 /** Schemas of the projects and releases that `/mesoctl/v2` returns (docs/api.md). Commands import only the types. */
 
 import { z } from 'zod';
-import { projectSchema, serviceSchemas } from '../spec/native/document-schema.js';
+import { projectSchema, serviceSchemas } from '../formats/native/document-schema.js';
+import { RELEASE_ACTIONS, RELEASE_STATES, STEP_CHANGES, STEP_STATES } from '../records/projects.js';
 import { secretChanges } from './changes.js';
-import { RELEASE_ACTIONS, RELEASE_STATES, STEP_CHANGES, STEP_STATES } from './records/projects.js';
 import { count, labels, listOf, pageOf, role, text, time, verdict } from './resources.js';
 
 const service = z.object({

@@ -1,18 +1,18 @@
 /** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
 
 import type { ContainerNeed } from '../../security/rules/team-policy.js';
+import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout, VersionTarget } from '../records/apps.js';
+import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../records/instances.js';
+import type { Job, Run, RunMember } from '../records/jobs.js';
+import type { AppState, ServiceProblem } from '../records/problems.js';
+import type { LaunchQueueStatus, QueuedRun } from '../records/queues.js';
+import type { ReservationStatus, RestartBlocker } from '../records/reservations.js';
+import type { RouteServing } from '../records/routes.js';
+import type { SecretStatus, UnavailableSecret } from '../records/secrets.js';
+import type { Verdict } from '../records/verdict.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { RouteAddress } from '../spec/network/routes.js';
 import type { ProjectSummary } from './projects.js';
-import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout, VersionTarget } from './records/apps.js';
-import type { EndedTask, Instance, RecentAgent, TaskFailure } from './records/instances.js';
-import type { Job, Run, RunMember } from './records/jobs.js';
-import type { AppState, ServiceProblem } from './records/problems.js';
-import type { LaunchQueueStatus, QueuedRun } from './records/queues.js';
-import type { ReservationStatus, RestartBlocker } from './records/reservations.js';
-import type { RouteServing } from './records/routes.js';
-import type { SecretStatus, UnavailableSecret } from './records/secrets.js';
-import type { Verdict } from './verdict.js';
 
 interface VersionReport extends Pick<App, 'by' | 'failure' | 'isUnproven' | 'number' | 'version'> {
   /** True if the task definition is the same as in the previous version, as after scaling or a secret update. */

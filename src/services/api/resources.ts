@@ -3,9 +3,9 @@
  * them, so a released field keeps its name and meaning. Commands import only the types, because zod is slow to load.
  */
 import { z } from 'zod';
-import { documentSchemas } from '../spec/native/document-schema.js';
+import { documentSchemas } from '../formats/native/document-schema.js';
+import { STATE_OF_VERDICT_CODE, VERDICT_STATES, type VerdictCode } from '../records/verdict.js';
 import { strictSchemaFactory } from '../spec/schemas/schema.js';
-import { STATE_OF_VERDICT_CODE, VERDICT_STATES, type VerdictCode } from './verdict.js';
 import { MAX_WAIT_MS, parseWaitMs, WAIT_PATTERN } from './wait-parameter.js';
 
 const DEFAULT_PAGE_SIZE = 100;

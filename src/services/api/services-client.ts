@@ -5,9 +5,12 @@
 
 import { isNotFound, MesoError } from '../../base/error.js';
 import type { ArchivedVersion } from '../../wire/volume-transfer.js';
+import type { GroupSettings } from '../formats/marathon/read-group.js';
+import type { Run, RunMember } from '../records/jobs.js';
+import type { QueuedRun } from '../records/queues.js';
+import type { RoutesReport } from '../records/routes.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import { absoluteId } from '../spec/app-id.js';
-import type { GroupSettings } from '../spec/apps/read-group.js';
 import {
   SchedulerConnection,
   type SchedulerConnectionOptions,
@@ -15,9 +18,6 @@ import {
 } from './connection/scheduler-connection.js';
 import { HttpNativeClient, type NativeClient, withFallback } from './native-client.js';
 import type { ProjectSummary } from './projects.js';
-import type { Run, RunMember } from './records/jobs.js';
-import type { QueuedRun } from './records/queues.js';
-import type { RoutesReport } from './records/routes.js';
 import type {
   AppHistory,
   AppListPage,

@@ -4,10 +4,6 @@
  * creates or restores. Pure.
  */
 
-import { findLastHealthyVersion } from '../api/records/app-versions.js';
-import type { App } from '../api/records/apps.js';
-import { appIdFromInstanceId } from '../api/records/instance-id.js';
-import { isRunFinished } from '../api/records/jobs.js';
 import { buildGroupRevertChanges } from '../core/changes/revert.js';
 import type { Deployment } from '../core/model/records.js';
 import type { ServicesView } from '../core/model/view.js';
@@ -20,6 +16,10 @@ import { isRolloutHalted } from '../core/rollouts/rollouts.js';
 import { currentServicesOf, deployedServiceOf, findProject } from '../core/state/projects.js';
 import { isReservationRetained } from '../core/state/reservation-index.js';
 import { findImportableVolume } from '../core/state/volume-sets.js';
+import { findLastHealthyVersion } from '../records/app-versions.js';
+import type { App } from '../records/apps.js';
+import { appIdFromInstanceId } from '../records/instance-id.js';
+import { isRunFinished } from '../records/jobs.js';
 import { parentGroupId } from '../spec/app-id.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { projectNameOf } from '../spec/project-spec.js';

@@ -4,16 +4,16 @@
  * are less precise.
  */
 
-import type { Rollout } from '../api/records/apps.js';
-import { parseTaskId } from '../api/records/instance-id.js';
-import type { EndedTask, FailureStreak } from '../api/records/instances.js';
-import { findDecidingRun } from '../api/records/jobs.js';
 import type { AppReport, InstanceReport, JobReport, RunReport } from '../api/reports.js';
 import { isLiveInstance } from '../diagnosis/app-obstacle.js';
 import { rolloutFailureOf } from '../diagnosis/app-verdict.js';
 import { assessApp } from '../diagnosis/assess-app.js';
 import { DEFAULT_STABILITY_PERIOD_MS, extendStreak, isInCrashLoop } from '../diagnosis/failure-streak.js';
 import { judgeJob, judgeRun } from '../diagnosis/run-verdict.js';
+import type { Rollout } from '../records/apps.js';
+import { parseTaskId } from '../records/instance-id.js';
+import type { EndedTask, FailureStreak } from '../records/instances.js';
+import { findDecidingRun } from '../records/jobs.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 
 type EarlierAppReport = Omit<AppReport, 'verdict'>;

@@ -20,23 +20,23 @@ import type {
   SchedulerRequest,
 } from '../api/connection/scheduler-connection.js';
 import type { AppReadRequest, DeleteRequest, NativeClient, ReadRequest } from '../api/native-client.js';
-import type { Job, Run } from '../api/records/jobs.js';
-import { jobIdFromRunId } from '../api/records/run-id.js';
 import type { AppReport, JobReport } from '../api/reports.js';
 import type { AppResource, InfoResource, JobResource } from '../api/resources.js';
 import { lockedError } from '../api/services-error.js';
-import type { Verdict } from '../api/verdict.js';
 import { judgeChange } from '../diagnosis/app-verdict.js';
+import { jobImageOptionsOf, toAppRequest, toJobRequest } from '../formats/write-files.js';
 import { describeObject, describePlannedObject, describeWarnings } from '../plan/describe-plan.js';
 import type { PlannedApp, PlannedJob, PlannedObject } from '../plan/plan-state.js';
 import { nameOf, type Plan, Planner } from '../plan/planner.js';
 import { readDocument } from '../plan/read-documents.js';
 import { requireUsableSecrets, secretNamesOf } from '../plan/require-secrets.js';
 import { toAppResource, toJobResource } from '../plan/to-resource.js';
+import type { Job, Run } from '../records/jobs.js';
+import { jobIdFromRunId } from '../records/run-id.js';
+import type { Verdict } from '../records/verdict.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import { absoluteId, jobIdOfName, segmentsOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { jobImageOptionsOf, toAppRequest, toJobRequest } from '../spec/files/write-files.js';
 import { definedImageOptionKeys } from '../spec/images/image-options.js';
 import { ROOT_USER } from '../spec/images/image-semantics.js';
 import type { JobSpec } from '../spec/job-spec.js';

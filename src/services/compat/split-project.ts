@@ -1,11 +1,11 @@
 /** Turns the project of a Compose file into the apps and jobs that 0.2.0 made from that file. Pure. */
 import { invalidFieldsError } from '../api/invalid-fields.js';
+import type { NativeDocument } from '../formats/native/document-schema.js';
+import type { Json } from '../formats/native/draft-builder.js';
+import { takesImagePorts, withImagePorts } from '../formats/native/image-ports.js';
+import { expandService, readProjectDocument } from '../formats/native/read-project.js';
 import { forEarlierScheduler } from '../plan/adoption.js';
 import { planVolumes } from '../plan/project-volumes.js';
-import type { NativeDocument } from '../spec/native/document-schema.js';
-import { takesImagePorts, withImagePorts } from '../spec/native/image-ports.js';
-import { expandService, readProjectDocument } from '../spec/native/read-project.js';
-import type { Json } from '../spec/native/request-draft.js';
 import { serviceIdOf } from '../spec/project-spec.js';
 
 export interface SplitService {

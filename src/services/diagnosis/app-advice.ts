@@ -4,9 +4,10 @@ import { sh } from '../../base/text/shell-word.js';
 import { type AgentFeature, describeFeatureRemedy } from '../../wire/agent-features.js';
 import { suggestFailureRemedy } from '../api/messages/failure-remedy.js';
 import { relevantRejections } from '../api/messages/offer-rejections.js';
-import { uuidOf } from '../api/records/instance-id.js';
-import type { Instance } from '../api/records/instances.js';
-import type { OfferRejectionReason } from '../api/records/queues.js';
+import type { AppReport } from '../api/reports.js';
+import { uuidOf } from '../records/instance-id.js';
+import type { Instance } from '../records/instances.js';
+import type { OfferRejectionReason } from '../records/queues.js';
 import {
   dataHoldOf,
   type OrphanedCopy,
@@ -14,9 +15,8 @@ import {
   type ResizeObstacle,
   type RestartBlocker,
   sharedVolumeIn,
-} from '../api/records/reservations.js';
-import type { AppReport } from '../api/reports.js';
-import type { Advice, VerdictCode } from '../api/verdict.js';
+} from '../records/reservations.js';
+import type { Advice, VerdictCode } from '../records/verdict.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { isResidentApp } from '../spec/app-traits.js';
 import {

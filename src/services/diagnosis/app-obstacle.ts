@@ -7,10 +7,10 @@ import { describeOfferRejections, formatFullAgents } from '../api/messages/offer
 import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import { describeResize, describeRestartBlocker, describeVolumeWait } from '../api/messages/reservation-messages.js';
 import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secret-messages.js';
-import { effectiveHealthChecks, type Instance, isCompleted, isQueued, taskIdOf } from '../api/records/instances.js';
-import type { OrphanedCopy, SharedVolumeStatus } from '../api/records/reservations.js';
 import type { AppReport } from '../api/reports.js';
-import type { Advice, VerdictCode } from '../api/verdict.js';
+import { effectiveHealthChecks, type Instance, isCompleted, isQueued, taskIdOf } from '../records/instances.js';
+import type { OrphanedCopy, SharedVolumeStatus } from '../records/reservations.js';
+import type { Advice, VerdictCode } from '../records/verdict.js';
 import { effectiveRolloutPolicy, isResidentApp } from '../spec/app-traits.js';
 import {
   adviseOnBlocker,

@@ -3,8 +3,8 @@
 import { sh } from '../../base/text/shell-word.js';
 import type { Symptom } from '../../wire/gen/mesoctl-problems.js';
 import { toSymptom } from '../api/messages/symptom.js';
-import { isRolloutActive } from '../api/records/apps.js';
-import type { ServiceProblem } from '../api/records/problems.js';
+import { isRolloutActive } from '../records/apps.js';
+import type { ServiceProblem } from '../records/problems.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 import { adviseOnBlocker, adviseOnFailure } from './app-advice.js';
 import { isReadyInstance } from './app-obstacle.js';

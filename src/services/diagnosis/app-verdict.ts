@@ -3,10 +3,10 @@
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { simplifyFailureMessage } from '../api/messages/plain-cause.js';
-import { type ChangeFailure, isRolloutActive, type Rollout, type TaskFailureCode } from '../api/records/apps.js';
-import { type FailureStreak, isCompleted, type TaskFailure, taskIdOf } from '../api/records/instances.js';
 import type { AppReport } from '../api/reports.js';
-import { type Advice, STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../api/verdict.js';
+import { type ChangeFailure, isRolloutActive, type Rollout, type TaskFailureCode } from '../records/apps.js';
+import { type FailureStreak, isCompleted, type TaskFailure, taskIdOf } from '../records/instances.js';
+import { type Advice, STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../records/verdict.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 import { adviseOnFailure, GENERAL_ADVICE, lacksClusterImage } from './app-advice.js';
 import type { AppFacts, Obstacle } from './app-obstacle.js';

@@ -1,8 +1,8 @@
 /** Assesses an app once, so that its state, verdict, problem and symptom agree. Pure; times are Unix ms. */
 
-import { isRolloutActive } from '../api/records/apps.js';
-import type { FailureStreak } from '../api/records/instances.js';
-import type { Verdict } from '../api/verdict.js';
+import { isRolloutActive } from '../records/apps.js';
+import type { FailureStreak } from '../records/instances.js';
+import type { Verdict } from '../records/verdict.js';
 import { type AppFacts, findObstacle } from './app-obstacle.js';
 import { type ExaminedApp, judgeApp } from './app-verdict.js';
 import { currentStreakOf } from './failure-streak.js';

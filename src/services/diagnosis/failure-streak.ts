@@ -1,8 +1,8 @@
 /** Decides when the consecutive task failures of an instance are a crash loop, and when that loop is over. Pure. */
 
 import { backoffMs } from '../../base/backoff.js';
-import type { TaskFailureCode } from '../api/records/apps.js';
-import type { FailureStreak } from '../api/records/instances.js';
+import type { TaskFailureCode } from '../records/apps.js';
+import type { FailureStreak } from '../records/instances.js';
 
 /** The default of --stability-period. */
 export const DEFAULT_STABILITY_PERIOD_MS = 10_000;

@@ -1,8 +1,8 @@
 /** The verdicts of a release and of its project. Pure. */
 
 import { sh } from '../../base/text/shell-word.js';
-import { isReleaseActive, type Release, type ReleaseFailure } from '../api/records/projects.js';
-import { STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../api/verdict.js';
+import { isReleaseActive, type Release, type ReleaseFailure } from '../records/projects.js';
+import { STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../records/verdict.js';
 import { serviceNameOf } from '../spec/project-spec.js';
 import { GENERAL_ADVICE } from './app-advice.js';
 

@@ -4,10 +4,10 @@ import { sh } from '../../base/text/shell-word.js';
 import { describeFeatureRemedy } from '../../wire/agent-features.js';
 import { forcedKillText, suggestFailureRemedy } from '../api/messages/failure-remedy.js';
 import { adviseOnQuota } from '../api/messages/queue-messages.js';
-import { hasLog, isRunFinished, type Run } from '../api/records/jobs.js';
-import type { QueuedRun } from '../api/records/queues.js';
-import { jobIdFromRunId, scheduledRunId } from '../api/records/run-id.js';
-import type { Advice } from '../api/verdict.js';
+import { hasLog, isRunFinished, type Run } from '../records/jobs.js';
+import type { QueuedRun } from '../records/queues.js';
+import { jobIdFromRunId, scheduledRunId } from '../records/run-id.js';
+import type { Advice } from '../records/verdict.js';
 
 const MAX_SUGGESTED_PARENTS = 3;
 const MAY_BORROW = 'A run with --preemptible may borrow them.';

@@ -3,9 +3,9 @@
 import { sh } from '../../base/text/shell-word.js';
 import { simplifyFailureMessage } from '../api/messages/plain-cause.js';
 import { canNeverStart, describeWaitReason } from '../api/messages/queue-messages.js';
-import { isRunFinished, type Job, type Run } from '../api/records/jobs.js';
-import type { QueuedRun } from '../api/records/queues.js';
-import { STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../api/verdict.js';
+import { isRunFinished, type Job, type Run } from '../records/jobs.js';
+import type { QueuedRun } from '../records/queues.js';
+import { STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../records/verdict.js';
 import { adviseOnRun } from './run-advice.js';
 
 export type RunFacts = Run & { readonly queued?: QueuedRun | undefined };

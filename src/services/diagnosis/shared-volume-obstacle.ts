@@ -6,8 +6,8 @@
 import { formatMegabytes } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { describeVolumeWait } from '../api/messages/reservation-messages.js';
-import { uuidOf } from '../api/records/instance-id.js';
-import type { ReservationStatus, SharedVolumeStatus } from '../api/records/reservations.js';
+import { uuidOf } from '../records/instance-id.js';
+import type { ReservationStatus, SharedVolumeStatus } from '../records/reservations.js';
 import { splitSharedVolume } from '../spec/shared-volumes.js';
 import { adviseOnBlocker, adviseOnReservation, describeRecovery, listMoveCommands } from './app-advice.js';
 

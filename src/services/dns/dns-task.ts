@@ -1,11 +1,11 @@
 /** Decides which tasks are published in DNS, and with which names, addresses and ports. Pure. */
 
-import { type Instance, type InstancePlacement, taskIdOf } from '../api/records/instances.js';
-import type { Run } from '../api/records/jobs.js';
 import { isServing, toBackend } from '../core/decisions/backends.js';
 import type { ServicesView } from '../core/model/view.js';
 import { routableAddressesOf } from '../placement/task/task-addresses.js';
 import { protocolsOf } from '../placement/task/task-ports.js';
+import { type Instance, type InstancePlacement, taskIdOf } from '../records/instances.js';
+import type { Run } from '../records/jobs.js';
 import { taskNameOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { declaredPortsOf } from '../spec/app-traits.js';

@@ -2,8 +2,8 @@
  * Decides who owns a DNS name that several ids map to, such as "/b/web" and "/web-b". It depends only on stored records,
  * so every scheduler decides the same. Pure.
  */
-import type { App } from '../api/records/apps.js';
-import type { Job } from '../api/records/jobs.js';
+import type { App } from '../records/apps.js';
+import type { Job } from '../records/jobs.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
 
 /**

@@ -6,11 +6,11 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pause } from '../../base/system/pause.js';
-import { appIdFromInstanceId, parseTaskId } from '../api/records/instance-id.js';
-import type { Run } from '../api/records/jobs.js';
-import { formatMemberId, splitMemberId } from '../api/records/run-id.js';
 import type { PublishedEvent } from '../core/protocol/protocol.js';
 import { unitsOf } from '../jobs/run.js';
+import { appIdFromInstanceId, parseTaskId } from '../records/instance-id.js';
+import type { Run } from '../records/jobs.js';
+import { formatMemberId, splitMemberId } from '../records/run-id.js';
 import type { ActiveScheduler } from '../shell/services.js';
 import { type DnsTaskChange, dnsChangeOfInstance, dnsChangeOfRun } from './dns-task.js';
 import { findIdsWithoutDnsName } from './name-owners.js';

@@ -6,7 +6,6 @@ import { decodeText } from '../../base/text/decode-text.js';
 import { formatCount } from '../../base/text/format.js';
 import type { Exchange } from '../../http/exchange.js';
 import { CHANGE_MESSAGE_HEADER, decodeChangeMessage } from '../api/headers.js';
-import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
 import {
   appIdsInChange,
   authorizeAppChanges,
@@ -18,6 +17,7 @@ import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobChange } from '../core/protocol/job-protocol.js';
 import type { PublishedEvent, ServicesChange } from '../core/protocol/protocol.js';
 import { toDefinitionChange } from '../core/read/project-definitions.js';
+import type { ChangeAuthorAndMessage } from '../records/apps.js';
 import type { ActiveScheduler, OnAccepted } from '../shell/services.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { measureDefinition, measureJson } from '../spec/rules/definition-size.js';

@@ -4,7 +4,7 @@ import type { Permissions } from '../auth/permissions.js';
 import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
 import { conditionsOfRetry, unknownParentRunMessage } from '../jobs/run-conditions.js';
 import type { RequestedRunCondition } from '../spec/job-spec.js';
-import { unknownParentMessage } from '../spec/jobs/dependency-graph.js';
+import { unknownParentMessage } from '../spec/rules/dependency-graph.js';
 import { ErrorReply } from './reply.js';
 
 /**

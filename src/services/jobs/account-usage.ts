@@ -3,11 +3,11 @@
  * half-life of one day. A launch is charged at once for its first minute, and later minutes when they end.
  */
 
-import type { Run } from '../api/records/jobs.js';
-import type { TaskSize } from '../api/records/queues.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { UsageRecord } from '../core/protocol/job-protocol.js';
 import { buildTaskSize, SCALAR_NAMES } from '../placement/capacity.js';
+import type { Run } from '../records/jobs.js';
+import type { TaskSize } from '../records/queues.js';
 
 const MINUTE_MS = 60_000;
 const HALF_LIFE_MS = 24 * 60 * MINUTE_MS;

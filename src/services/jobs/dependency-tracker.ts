@@ -3,9 +3,9 @@
  * All of that happens in the step that stores the end, so a crash neither loses nor repeats it. Pure.
  */
 import type { Random } from '../../base/random.js';
-import { isRunBlocked, type Job, type Run } from '../api/records/jobs.js';
-import { manualRunId } from '../api/records/run-id.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
+import { isRunBlocked, type Job, type Run } from '../records/jobs.js';
+import { manualRunId } from '../records/run-id.js';
 import { type JobSpec, MAX_PARENTS } from '../spec/job-spec.js';
 import type { JobTable } from './job-table.js';
 import { newRun } from './run.js';

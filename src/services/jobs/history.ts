@@ -2,7 +2,7 @@
  * History of a job's finished runs, newest first. Each outcome has its own limit, so frequent successes do not evict
  * failures.
  */
-import { isRunFinished, type Run, type RunTotals } from '../api/records/jobs.js';
+import { isRunFinished, type Run, type RunTotals } from '../records/jobs.js';
 
 const MAX_RUNS_BY_OUTCOME = { succeeded: 50, failed: 50, notStarted: 20 } as const;
 /**

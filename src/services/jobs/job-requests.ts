@@ -12,17 +12,22 @@ import {
 } from '../../security/rules/shares.js';
 import { type Teams, teamOf } from '../../security/rules/teams.js';
 import { BACKUP_INIT_VARIABLE, BACKUP_SHRINK_VARIABLE } from '../../wire/backup-task.js';
-import { isRunFinished, type Job, type Run } from '../api/records/jobs.js';
-import { manualRunId } from '../api/records/run-id.js';
 import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobChange, JobChangeResult } from '../core/protocol/job-protocol.js';
 import { isBackupJob } from '../core/state/backup-jobs.js';
+import { isRunFinished, type Job, type Run } from '../records/jobs.js';
+import { manualRunId } from '../records/run-id.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { selectPins } from '../spec/image-digests.js';
 import type { JobSpec, RunSettings, RunSpec, Schedule } from '../spec/job-spec.js';
-import { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from '../spec/jobs/dependency-graph.js';
 import { validateBatchSettings, validateJobDependencies } from '../spec/rules/batch-rules.js';
+import {
+  cycleMessage,
+  hasChildrenMessage,
+  parentsFirst,
+  unknownParentMessage,
+} from '../spec/rules/dependency-graph.js';
 import { validateRunPaths } from '../spec/run-command.js';
 import { type NextDueTimeFn, nextJobDueTime } from '../spec/schedule/job-due-time.js';
 import { readSchedules } from '../spec/schedule/read-schedules.js';

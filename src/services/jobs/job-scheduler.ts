@@ -11,8 +11,6 @@ import type { Random } from '../../base/random.js';
 import type { TimerHandle } from '../../base/timers.js';
 import { Timers } from '../../base/timers.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { Job } from '../api/records/jobs.js';
-import { jobIdFromRunId, runIdFromTaskId, scheduledRunId, unitIdFromTaskId } from '../api/records/run-id.js';
 import { classifyTaskStatus } from '../core/model/statuses.js';
 import { jobIdInChange } from '../core/protocol/job-change.js';
 import type { JobSchedulerContext, JobSchedulerHooks } from '../core/protocol/job-hooks.js';
@@ -20,6 +18,8 @@ import type { JobChange, JobChangeResult, JobEvent, JobRecord, JobsView } from '
 import type { ServicesEvent, TaskToReconcile } from '../core/protocol/protocol.js';
 import { FIRST_ROUND_AT_MAX_BACKOFF, reconcileRetryDelayMs } from '../core/takeover/reconcile-retry.js';
 import type { PlacedTask } from '../placement/placement.js';
+import type { Job } from '../records/jobs.js';
+import { jobIdFromRunId, runIdFromTaskId, scheduledRunId, unitIdFromTaskId } from '../records/run-id.js';
 import type { Schedule } from '../spec/job-spec.js';
 import type { NextDueTimeFn } from '../spec/schedule/job-due-time.js';
 import { maxLatenessMs } from '../spec/schedule/job-due-time.js';

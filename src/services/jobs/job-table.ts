@@ -1,11 +1,11 @@
 /** In-memory state of jobs and runs. Every record change goes through this class, which also stores it. */
 
-import type { Job, Run, RunMember } from '../api/records/jobs.js';
-import { isRunFinished } from '../api/records/jobs.js';
-import { jobIdFromRunId, splitMemberId } from '../api/records/run-id.js';
 import { secretsNamedBy } from '../core/model/secret-catalog.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobRecord, JobsView } from '../core/protocol/job-protocol.js';
+import type { Job, Run, RunMember } from '../records/jobs.js';
+import { isRunFinished } from '../records/jobs.js';
+import { jobIdFromRunId, splitMemberId } from '../records/run-id.js';
 import { addToHistory, removeFromHistory } from './history.js';
 import { MemberTable } from './member-table.js';
 import { RunQueue } from './run-queue.js';

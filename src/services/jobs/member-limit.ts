@@ -4,7 +4,7 @@
  * equal shares as their tasks end.
  */
 import { shareOf } from '../../security/rules/shares.js';
-import type { Run } from '../api/records/jobs.js';
+import type { Run } from '../records/jobs.js';
 
 /** The store keeps 20,000 keys free for running work, and one step can exceed this limit by a placement pass. */
 const MAX_RECORDS = 18_000;

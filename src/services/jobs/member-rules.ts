@@ -1,8 +1,8 @@
 /** Decides which members of an array or gang may start, and derives the run's state from theirs. Pure; times are Unix ms. */
 import { assertPresent } from '../../base/assert.js';
 import { isFailedLaunch } from '../../wire/task-state.js';
-import type { Run } from '../api/records/jobs.js';
-import { formatMemberId, taskNumberOf } from '../api/records/run-id.js';
+import type { Run } from '../records/jobs.js';
+import { formatMemberId, taskNumberOf } from '../records/run-id.js';
 import { formatArrayIndexes } from '../spec/array-indexes.js';
 import type { MemberSet } from './member-set.js';
 import type { MemberTable } from './member-table.js';

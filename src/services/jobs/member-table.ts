@@ -1,10 +1,10 @@
 /** Stores the members and outcomes of all arrays and gangs, and deletes the outcomes of finished runs when they expire. */
 import type { Instant } from '../../base/clock.js';
-import type { Run } from '../api/records/jobs.js';
-import { splitMemberId } from '../api/records/run-id.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobRecord } from '../core/protocol/job-protocol.js';
 import { outcomePageId } from '../core/protocol/job-protocol.js';
+import type { Run } from '../records/jobs.js';
+import { splitMemberId } from '../records/run-id.js';
 import { MemberLimit } from './member-limit.js';
 import { MemberSet } from './member-set.js';
 import { isGang } from './run.js';

@@ -3,9 +3,9 @@
  * parse it and an outcome takes about 25 bytes. The store deflates it.
  */
 
-import type { OutcomeCounts, Run, RunMember, RunState } from '../api/records/jobs.js';
-import { formatMemberId, taskNumberOf } from '../api/records/run-id.js';
 import type { OutcomePage } from '../core/protocol/job-protocol.js';
+import type { OutcomeCounts, Run, RunMember, RunState } from '../records/jobs.js';
+import { formatMemberId, taskNumberOf } from '../records/run-id.js';
 
 export const OUTCOMES_PER_PAGE = 1_000;
 /** Only the first distinct results of a page keep their message, because messages may differ for every task. */

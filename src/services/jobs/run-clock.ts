@@ -1,5 +1,5 @@
 /** Time-based transitions of a run: backoff, start deadline and timeout. Pure; times are Unix ms. */
-import type { Run } from '../api/records/jobs.js';
+import type { Run } from '../records/jobs.js';
 import { effectiveKillGraceSeconds } from '../spec/app-traits.js';
 import { attemptStartOf, finishRun, MAX_RUN_BACKOFF_MS } from './run.js';
 

@@ -1,9 +1,9 @@
 /** Resolves and evaluates the conditions with which a run waits for other runs (`--after`). Pure. */
 
-import { isRunFinished, type Run } from '../api/records/jobs.js';
 import type { JobsView } from '../core/protocol/job-protocol.js';
+import { isRunFinished, type Run } from '../records/jobs.js';
 import type { RequestedRunCondition, RunCondition } from '../spec/job-spec.js';
-import { unknownParentMessage } from '../spec/jobs/dependency-graph.js';
+import { unknownParentMessage } from '../spec/rules/dependency-graph.js';
 import { finishRun } from './run.js';
 
 /** Returns the run that was created last. A due time that was skipped because of an active run does not count. */

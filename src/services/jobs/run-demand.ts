@@ -1,10 +1,10 @@
 /** Presents a run to placement as a task template, with extra environment variables that identify the run. */
 import { BACKUP_PLAN_VARIABLE, BACKUP_SCHEDULED_VARIABLE } from '../../wire/backup-task.js';
 import { ATTACHED_INPUT_LABEL, ATTACHED_OUTPUT_LABEL } from '../../wire/launch-label.js';
-import type { InstancePlacement } from '../api/records/instances.js';
-import type { Run } from '../api/records/jobs.js';
-import { scheduledRunId } from '../api/records/run-id.js';
 import type { PlacementDemand, WaitingTask } from '../placement/placement.js';
+import type { InstancePlacement } from '../records/instances.js';
+import type { Run } from '../records/jobs.js';
+import { scheduledRunId } from '../records/run-id.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import { commandOfRun } from '../spec/run-command.js';

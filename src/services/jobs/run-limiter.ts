@@ -6,11 +6,11 @@
  * A run that could not start even with the whole limit is *blocked*. It is admitted last, from the remaining budget.
  */
 import { toMilli } from '../../offers/resources/resource-value.js';
-import { hasWaitingTask, type Run } from '../api/records/jobs.js';
-import type { RunHold, WaitReason } from '../api/records/queues.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import { type ClusterCapacity, SCALAR_NAMES } from '../placement/capacity.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
+import { hasWaitingTask, type Run } from '../records/jobs.js';
+import type { RunHold, WaitReason } from '../records/queues.js';
 import { priorityOf } from '../spec/priority.js';
 import type { JobTable } from './job-table.js';
 import { countStartableMembers } from './member-rules.js';

@@ -1,9 +1,10 @@
 /** Tracks the placed runs and members of each agent, and when the planner can expect their resources to be free. */
-import type { Run } from '../api/records/jobs.js';
+
 import type { RunFilter } from '../core/protocol/job-hooks.js';
 import { LAUNCH_MS } from '../placement/backfill/planner.js';
 import { UNLIMITED_MS, type Use } from '../placement/backfill/timeline.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
+import type { Run } from '../records/jobs.js';
 import { attemptStartOf } from './run.js';
 import { limitMsOf } from './run-clock.js';
 import { taskTemplateOf } from './run-demand.js';

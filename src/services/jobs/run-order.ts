@@ -4,11 +4,11 @@
  */
 import { assertPresent } from '../../base/assert.js';
 import { groupBy } from '../../base/group-by.js';
-import type { Run } from '../api/records/jobs.js';
 import type { RoleOffers } from '../placement/capacity.js';
 import type { RoleClaim } from '../placement/placement.js';
 import { PriorityQueue } from '../placement/priority-queue.js';
 import type { ResourceProfile } from '../placement/resource-profile.js';
+import type { Run } from '../records/jobs.js';
 
 /** Maximum number of tasks of one role in a placement pass. More could not launch anyway. */
 export const MAX_TASKS_PER_PASS = 1_000;

@@ -5,14 +5,14 @@
 import { assertPresent } from '../../base/assert.js';
 import type { TaskPriority } from '../../wire/gen/mesoctl-claims.js';
 import { describeOfferRejections } from '../api/messages/offer-rejections.js';
-import type { Run } from '../api/records/jobs.js';
-import type { OfferRejectionCount, QueuedRun, WaitReason } from '../api/records/queues.js';
 import type { ClaimCandidate, JobQueueHooks, JobSchedulerContext, RunFilter } from '../core/protocol/job-hooks.js';
 import type { JobRecord, QueueView } from '../core/protocol/job-protocol.js';
 import { buildTaskSize, type OffersByRole } from '../placement/capacity.js';
 import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand, RoleClaim, SchedulingTraits } from '../placement/placement.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
+import type { Run } from '../records/jobs.js';
+import type { OfferRejectionCount, QueuedRun, WaitReason } from '../records/queues.js';
 import { effectiveKillGraceSeconds } from '../spec/app-traits.js';
 import { priorityOf } from '../spec/priority.js';
 import { AccountUsage, dominantShareOf } from './account-usage.js';

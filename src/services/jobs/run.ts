@@ -14,13 +14,13 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../wire/task-notices.js';
 import { isDroppedAtLaunch } from '../../wire/task-state.js';
 import { parseRunUsageLabels, type RunUsage } from '../../wire/usage.js';
-import type { InstancePlacement } from '../api/records/instances.js';
-import { hasWaitingTask, isRunFinished, type Run, type RunState, type TaskEnd } from '../api/records/jobs.js';
-import { taskNumberOf } from '../api/records/run-id.js';
 import { unusedTaskNumber } from '../core/instances/restore.js';
 import { withEndedTasks } from '../core/model/ended-tasks.js';
 import { classifyTaskStatus } from '../core/model/statuses.js';
 import type { JobsView } from '../core/protocol/job-protocol.js';
+import type { InstancePlacement } from '../records/instances.js';
+import { hasWaitingTask, isRunFinished, type Run, type RunState, type TaskEnd } from '../records/jobs.js';
+import { taskNumberOf } from '../records/run-id.js';
 import { memberIndexesOf } from '../spec/array-indexes.js';
 import { type JobSpec, UNLIMITED_RETRIES } from '../spec/job-spec.js';
 

@@ -4,8 +4,8 @@
  * the clock is a week ahead would suppress that week's runs. Pure.
  */
 
-import type { Job, Run, ServedRange } from '../api/records/jobs.js';
-import { scheduledRunId, taskNumberOf } from '../api/records/run-id.js';
+import type { Job, Run, ServedRange } from '../records/jobs.js';
+import { scheduledRunId, taskNumberOf } from '../records/run-id.js';
 import { maxLatenessMs, type NextDueTimeFn, nextJobDueTime } from '../spec/schedule/job-due-time.js';
 
 /**

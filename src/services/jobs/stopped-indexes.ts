@@ -2,7 +2,7 @@
  * Stops individual indexes of an array run. Member records are created in ascending order (member-set.ts), so an index
  * without a record is added to the run's `stoppedIndexes` and skipped when it is reached. Pure.
  */
-import type { Run } from '../api/records/jobs.js';
+import type { Run } from '../records/jobs.js';
 import { ArrayIndexes, formatArrayIndexes, parseArrayIndexes } from '../spec/array-indexes.js';
 import type { MemberSet } from './member-set.js';
 import type { MemberTable } from './member-table.js';

@@ -4,7 +4,7 @@ import { getOrInsert } from '../../base/get-or-insert.js';
 import { groupBy } from '../../base/group-by.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
 import type { AgentFeature } from '../../wire/agent-features.js';
-import type { TaskSize, WaitReason } from '../api/records/queues.js';
+import type { TaskSize, WaitReason } from '../records/queues.js';
 import { type AgentGroup, groupAgents } from './agent-groups.js';
 import { isAgentLeaving, type OpenOffer, openOffer } from './open-offer.js';
 import type { PlacementInput } from './placement.js';

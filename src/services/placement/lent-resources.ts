@@ -8,7 +8,7 @@ import { fromMilli, toMilli } from '../../offers/resources/resource-value.js';
 import { LENT_ATTRIBUTE_PREFIX } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isPlain } from '../../wire/validation/claim-call.js';
-import type { TaskSize } from '../api/records/queues.js';
+import type { TaskSize } from '../records/queues.js';
 
 export function listLentAttributes({ attributes = [] }: mesos.Offer): mesos.Attribute[] {
   return attributes.filter(({ name }) => name.startsWith(LENT_ATTRIBUTE_PREFIX));

@@ -4,7 +4,7 @@ import { type AcceptedReservationKinds, RemainingOffer, scalarToMilli } from '..
 import { type AgentFeatures, NO_FEATURES, UNKNOWN_FEATURES } from '../../wire/agent-features.js';
 import { CLAIM_OFFER_ATTRIBUTE } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { TaskSize } from '../api/records/queues.js';
+import type { TaskSize } from '../records/queues.js';
 import { type AgentProperties, agentConstraintValue, agentPropertiesOf } from './field-value.js';
 import { lentAmountsOf } from './lent-resources.js';
 import { OfferDisks } from './offer-disks.js';

@@ -2,8 +2,8 @@
 
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { InstancePlacement } from '../api/records/instances.js';
-import type { OfferRejectionCount, OfferRejectionReason, TaskSize } from '../api/records/queues.js';
+import type { InstancePlacement } from '../records/instances.js';
+import type { OfferRejectionCount, OfferRejectionReason, TaskSize } from '../records/queues.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
 import type { ImageDigests } from '../spec/image-digests.js';
 import type { ReservingFramework } from './reserved-resources.js';

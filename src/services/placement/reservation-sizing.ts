@@ -3,8 +3,8 @@
 import { RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { InstancePlacement } from '../api/records/instances.js';
-import type { ReservedVolume } from '../api/records/reservations.js';
+import type { InstancePlacement } from '../records/instances.js';
+import type { ReservedVolume } from '../records/reservations.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import { type HostPortRequirement, hostPortRequirements } from './host-ports.js';

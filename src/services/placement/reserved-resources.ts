@@ -6,9 +6,9 @@
 import { assertPresent } from '../../base/assert.js';
 import { FRAMEWORK_LABEL, INSTANCE_LABEL } from '../../wire/app-reservations.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { appIdFromInstanceId, uuidOf } from '../api/records/instance-id.js';
-import type { InstancePlacement } from '../api/records/instances.js';
-import { labelOf } from '../api/records/reservations.js';
+import { appIdFromInstanceId, uuidOf } from '../records/instance-id.js';
+import type { InstancePlacement } from '../records/instances.js';
+import { labelOf } from '../records/reservations.js';
 import { formatPersistenceId } from '../spec/rules/resident-rules.js';
 
 const STEPS = ['reserve', 'create', 'unreserve'] as const;

@@ -9,7 +9,7 @@ import {
 } from '../../client/remaining-offer.js';
 import { fromMilli } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { ResourceShortage } from '../api/records/reservations.js';
+import type { ResourceShortage } from '../records/reservations.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
 import { OfferDisks } from './offer-disks.js';
 import {

@@ -7,7 +7,7 @@ import type { AcceptedReservationKinds } from '../../client/remaining-offer.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
 import type { AgentFeature } from '../../wire/agent-features.js';
 import { scopeKey } from '../../wire/scopes.js';
-import type { OfferRejectionReason } from '../api/records/queues.js';
+import type { OfferRejectionReason } from '../records/queues.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
 import { isResidentApp, persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
 import type { Constraint, PersistentVolume } from '../spec/common-spec.js';

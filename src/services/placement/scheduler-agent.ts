@@ -2,7 +2,7 @@
 
 import type { AgentFeatures } from '../../wire/agent-features.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { TaskSize } from '../api/records/queues.js';
+import type { TaskSize } from '../records/queues.js';
 
 /** What decides whether an agent can run a task, apart from its resources and attributes. */
 export interface AgentSupport {

@@ -1,15 +1,15 @@
 /** Compares the services of a Compose file with those that mesoctl 0.2.0 deployed from the same file. Pure. */
 import { mapValues } from '../../base/map-values.js';
 import { canUpdateWithoutRestart } from '../api/messages/describe-change.js';
-import type { Release } from '../api/records/projects.js';
+import type { AppDocument, ProjectDocument, ServiceDocument } from '../formats/native/document-schema.js';
+import { compact, type Json, valueAt } from '../formats/native/draft-builder.js';
+import { mapPortPrivacy } from '../formats/native/ports.js';
+import { toNativeDocument } from '../formats/native/print-document.js';
+import type { Release } from '../records/projects.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { INSTANCE_PLACEHOLDER } from '../spec/images/image-options.js';
 import type { JobSpec } from '../spec/job-spec.js';
-import type { AppDocument, ProjectDocument, ServiceDocument } from '../spec/native/document-schema.js';
-import { mapPortPrivacy } from '../spec/native/ports.js';
-import { toNativeDocument } from '../spec/native/print-document.js';
-import { compact, type Json, valueAt } from '../spec/native/request-draft.js';
 import { COMPOSE_PROJECT_LABEL, isGitPlaceholder, isImpliedVolume } from '../spec/project-spec.js';
 import type { PlannedObject } from './plan-state.js';
 

@@ -2,8 +2,8 @@
 
 import type { ApplyResponse, PlanResponse } from '../api/changes.js';
 import { diffFiles } from '../api/messages/describe-files.js';
+import { toNativeDocument } from '../formats/native/print-document.js';
 import { isDeepEqual } from '../spec/configuration.js';
-import { toNativeDocument } from '../spec/native/print-document.js';
 import { keepServicePorts } from '../spec/network/service-ports.js';
 import { listFiles } from '../spec/secrets/file-map.js';
 import type { SpecWarning } from '../spec/warnings.js';

@@ -2,14 +2,14 @@
 
 import { BACKUP_COMMAND_LABEL_PREFIX } from '../../wire/backup-task.js';
 import { parseTmpfs } from '../../wire/container-settings.js';
+import type { ServiceDocument } from '../formats/native/document-schema.js';
+import { valueAt } from '../formats/native/draft-builder.js';
 import { hostConstraintsOf, isAgentOnlyConstraint, valueMeetsConstraint } from '../placement/fixed-constraints.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { dataHostPathsOf, persistentVolumesOf, startsNewFirst } from '../spec/app-traits.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import { holdsData, listMounts } from '../spec/mounts.js';
-import type { ServiceDocument } from '../spec/native/document-schema.js';
-import { valueAt } from '../spec/native/request-draft.js';
 import type { PlannedApp, PlannedObject } from './plan-state.js';
 import { nameOf } from './planner.js';
 

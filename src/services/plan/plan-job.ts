@@ -1,13 +1,13 @@
 /** Plans the change of one job, given the job as it is now. Pure. */
 import { fileEncodingWarnings } from '../api/messages/describe-files.js';
 import { dueTimeText } from '../api/messages/due-time.js';
+import { jobWarnings } from '../formats/metronome/job-warnings.js';
+import { normalizeJobDefinition } from '../formats/metronome/normalize-job.js';
+import { isNativeDocument } from '../formats/native/parse-document.js';
+import { readNativeDocument } from '../formats/native/read-document.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { explicitExtensions, RUN_FIELDS } from '../spec/fields.js';
 import type { JobSpec } from '../spec/job-spec.js';
-import { jobWarnings } from '../spec/jobs/job-warnings.js';
-import { normalizeJobDefinition } from '../spec/jobs/normalize-job.js';
-import { isNativeDocument } from '../spec/native/parse-document.js';
-import { readNativeDocument } from '../spec/native/read-document.js';
 import { nextJobDueTime } from '../spec/schedule/job-due-time.js';
 import { nextDue } from '../spec/schedule/next-due.js';
 import { isSpecErrors, type SpecErrors } from '../spec/spec-errors.js';

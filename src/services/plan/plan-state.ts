@@ -1,9 +1,9 @@
 /** The input and output of the planner. */
 import type { PlanResponse } from '../api/changes.js';
-import type { Job } from '../api/records/jobs.js';
 import type { AppReport } from '../api/reports.js';
+import type { ReadAppOptions } from '../formats/marathon/read-app.js';
+import type { Job } from '../records/jobs.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import type { ReadAppOptions } from '../spec/apps/read-app.js';
 import type { ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { Definition } from './read-documents.js';

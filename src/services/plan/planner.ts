@@ -1,8 +1,8 @@
 /** Compares the documents of a request with the cluster. The scheduler and the client for older schedulers both use it. Pure. */
 import { MesoError } from '../../base/error.js';
 import { invalidFieldsError } from '../api/invalid-fields.js';
-import { cycleMessage, parentsFirst, unknownParentMessage } from '../spec/jobs/dependency-graph.js';
 import { measureJson } from '../spec/rules/definition-size.js';
+import { cycleMessage, parentsFirst, unknownParentMessage } from '../spec/rules/dependency-graph.js';
 import { type FieldError, type FieldPath, isSpecErrors } from '../spec/spec-errors.js';
 import type { SpecWarning } from '../spec/warnings.js';
 import { planApp } from './plan-app.js';

@@ -5,12 +5,12 @@
 import { mapValues } from '../../base/map-values.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ProjectChangeResponse } from '../api/changes.js';
+import type { ProjectDocument, ProjectVolumeKeys } from '../formats/native/document-schema.js';
+import { mountsOf, volumesOf } from '../formats/native/read-project.js';
+import { SIZE, wholeAmountOf } from '../formats/native/units.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import type { PersistentVolume } from '../spec/common-spec.js';
 import { listMounts } from '../spec/mounts.js';
-import type { ProjectDocument, ProjectVolumeKeys } from '../spec/native/document-schema.js';
-import { mountsOf, volumesOf } from '../spec/native/read-project.js';
-import { SIZE, wholeAmountOf } from '../spec/native/units.js';
 import type { ProjectSpec } from '../spec/project-spec.js';
 import { keyOfDockerVolume } from '../spec/shared-volumes.js';
 import type { FieldError } from '../spec/spec-errors.js';

@@ -1,8 +1,8 @@
 /** Validates the documents of a request as far as that is possible without the cluster. Pure. */
 
-import { type AppOrJobDefinition, parseDefinitionDocument } from '../spec/files/read-files.js';
-import { scalarTextOf } from '../spec/native/parse-document.js';
-import { valueAt } from '../spec/native/request-draft.js';
+import { valueAt } from '../formats/native/draft-builder.js';
+import { scalarTextOf } from '../formats/native/parse-document.js';
+import { type AppOrJobDefinition, parseDefinitionDocument } from '../formats/read-files.js';
 import type { FieldError, FieldPath } from '../spec/spec-errors.js';
 import { prefixWarningPaths, type SpecWarning } from '../spec/warnings.js';
 

@@ -1,7 +1,8 @@
 /** Decides whether a corrected document may replace an app's deployment without `force`. Pure. */
-import type { VerdictCode } from '../api/verdict.js';
+
 import type { AppAssessment } from '../diagnosis/assess-app.js';
 import { currentStreakOf } from '../diagnosis/failure-streak.js';
+import type { VerdictCode } from '../records/verdict.js';
 
 /** Verdict codes of a pending deployment that is blocked, and will not finish just by waiting. */
 const OBSTACLES: ReadonlySet<VerdictCode> = new Set<VerdictCode>([

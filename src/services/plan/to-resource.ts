@@ -2,10 +2,6 @@
 
 import { exitStatusOf } from '../../client/task-exit.js';
 import { formatFailedCheckCause } from '../api/messages/failed-check.js';
-import { formatContainerTaskId, parseTaskId } from '../api/records/instance-id.js';
-import { type EndedTask, findContainerStatus, type Instance, type InstancePhase } from '../api/records/instances.js';
-import { isRunFinished, type Run, type RunMember, type RunState } from '../api/records/jobs.js';
-import { sharedVolumeIn } from '../api/records/reservations.js';
 import type { AppReport, InstanceReport, JobReport, RunMembersPage, RunReport, VolumeReport } from '../api/reports.js';
 import type {
   AppResource,
@@ -17,7 +13,11 @@ import type {
   TaskResource,
   VolumeResource,
 } from '../api/resources.js';
-import { toNativeDocument } from '../spec/native/print-document.js';
+import { toNativeDocument } from '../formats/native/print-document.js';
+import { formatContainerTaskId, parseTaskId } from '../records/instance-id.js';
+import { type EndedTask, findContainerStatus, type Instance, type InstancePhase } from '../records/instances.js';
+import { isRunFinished, type Run, type RunMember, type RunState } from '../records/jobs.js';
+import { sharedVolumeIn } from '../records/reservations.js';
 import { splitSharedVolume } from '../spec/shared-volumes.js';
 
 type TaskState = TaskResource['state'];

@@ -10,7 +10,6 @@ import { formatBytes } from '../../base/text/format.js';
 import type { BoundRoles } from '../../security/rules/shares.js';
 import { rolesOfTeam, teamsOf } from '../../security/rules/teams.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
-import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
 import type { ServicesView } from '../core/model/view.js';
 import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobChange, JobChangeResult, JobsView } from '../core/protocol/job-protocol.js';
@@ -22,6 +21,7 @@ import type {
   ServicesEvent,
 } from '../core/protocol/protocol.js';
 import { toDefinitionChange } from '../core/read/project-definitions.js';
+import type { ChangeAuthorAndMessage } from '../records/apps.js';
 import { measureDefinition } from '../spec/rules/definition-size.js';
 import type { SpecWithFiles } from '../spec/secrets/file-map.js';
 import { mapFiles, mapJobFiles } from '../spec/secrets/file-map.js';

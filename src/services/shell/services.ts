@@ -2,10 +2,10 @@
 
 import type { ResolvedImage, ResolveImage } from '../../wire/gen/mesoctl-images.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
-import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
 import type { ServicesView } from '../core/model/view.js';
 import type { JobChange, JobChangeResult, JobsView } from '../core/protocol/job-protocol.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange } from '../core/protocol/protocol.js';
+import type { ChangeAuthorAndMessage } from '../records/apps.js';
 import type { IdempotencyReceipt } from '../store/receipts.js';
 
 /**

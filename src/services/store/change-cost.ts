@@ -3,12 +3,12 @@
  * so they are allowed even if the store is full.
  */
 
-import type { Job } from '../api/records/jobs.js';
 import type { ServicesView } from '../core/model/view.js';
 import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
 import type { ServicesChange } from '../core/protocol/protocol.js';
 import { targetSpecOf, workloadOf } from '../core/read/project-definitions.js';
 import { OUTCOMES_PER_PAGE } from '../jobs/outcome-pages.js';
+import type { Job } from '../records/jobs.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { parseArrayIndexes } from '../spec/array-indexes.js';
 import { isDeepEqual } from '../spec/configuration.js';

@@ -6,8 +6,8 @@
  */
 import { createHash } from 'node:crypto';
 import { assertPresent } from '../../base/assert.js';
-import type { App } from '../api/records/apps.js';
 import type { StoredRecord } from '../core/protocol/protocol.js';
+import type { App } from '../records/apps.js';
 import type { FileSpec } from '../spec/common-spec.js';
 import type { ServiceSpec } from '../spec/project-spec.js';
 import { hasFiles, mapFiles, mapJobFiles } from '../spec/secrets/file-map.js';

@@ -5,7 +5,7 @@
  * Invariants: an instance never moves to another page. An empty page is dropped once its deletion has been encoded.
  */
 import { assert } from '../../base/assert.js';
-import type { Instance } from '../api/records/instances.js';
+import type { Instance } from '../records/instances.js';
 import { decodeText, decodeValue, encodeText } from './codec.js';
 import { instancePageKey } from './record-keys.js';
 import { InstanceReader, type StoredInstance, toStoredInstance } from './stored-instance.js';

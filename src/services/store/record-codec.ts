@@ -7,14 +7,14 @@
 
 import { encodeSecretClaim, SECRET_CLAIM_PREFIX, type SecretClaim } from '../../security/secrets/project-claims.js';
 import { formatSecretReference } from '../../security/secrets/secret-rules.js';
-import { findLastHealthyVersion } from '../api/records/app-versions.js';
-import type { ReleasePlan } from '../api/records/projects.js';
-import { outlivesApp } from '../api/records/reservations.js';
 import type { Deployment } from '../core/model/records.js';
 import { secretsNamedBy } from '../core/model/secret-catalog.js';
 import type { ServicesEffect, StoredRecord, StoredRecordId } from '../core/protocol/protocol.js';
 import { storedRecordIdOf } from '../core/protocol/record-name.js';
 import { workloadOf } from '../core/read/project-definitions.js';
+import { findLastHealthyVersion } from '../records/app-versions.js';
+import type { ReleasePlan } from '../records/projects.js';
+import { outlivesApp } from '../records/reservations.js';
 import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
 import { FileContents } from './file-contents.js';
 import { InstanceJournal } from './instance-journal.js';

@@ -2,8 +2,8 @@
  * Converts between instances and their stored form. Fields are copied one by one, which is many times faster than rest
  * destructuring.
  */
-import type { ConfigId } from '../api/records/apps.js';
-import type { Instance, InstancePlacement } from '../api/records/instances.js';
+import type { ConfigId } from '../records/apps.js';
+import type { Instance, InstancePlacement } from '../records/instances.js';
 
 /** Instance fields that are not stored. Status updates and checks restore them after a scheduler failover. */
 type ReportedField = 'isHealthy' | 'readiness' | 'task' | 'containers';

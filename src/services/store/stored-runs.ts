@@ -1,7 +1,7 @@
 /** Stored form of a job's run history. Most runs share a definition, which is stored once and loaded as one object. */
 
-import type { Run } from '../api/records/jobs.js';
 import type { JobRecord } from '../core/protocol/job-protocol.js';
+import type { Run } from '../records/jobs.js';
 import type { JobSpec } from '../spec/job-spec.js';
 
 type RunsRecord = Extract<JobRecord, { readonly kind: 'runs' }>;

@@ -5,10 +5,10 @@
 
 import { findSchedulerConnection, type ServicesLookupOptions } from '../../services/api/connection/find-client.js';
 import type { SchedulerConnectionOptions } from '../../services/api/connection/scheduler-connection.js';
-import type { Run, RunMember } from '../../services/api/records/jobs.js';
-import type { ServiceProblem } from '../../services/api/records/problems.js';
 import type { AppListPage, AppReport, JobReport, ProblemsReport, VolumesReport } from '../../services/api/reports.js';
 import { type RunMemberQuery, ServicesClient } from '../../services/api/services-client.js';
+import type { Run, RunMember } from '../../services/records/jobs.js';
+import type { ServiceProblem } from '../../services/records/problems.js';
 import type { DisplayedHost } from '../fields/services/app-name.js';
 import type { AgentNameLookup } from '../model/agent-display-names.js';
 import type { ClusterModel } from '../model/cluster-model.js';

@@ -1,10 +1,10 @@
 /** Rebuilds a task that the master no longer lists from the records of the services scheduler. */
 
-import { appIdFromInstanceId, formatPodExecutorId, parseTaskId } from '../../services/api/records/instance-id.js';
-import type { EndedTask } from '../../services/api/records/instances.js';
-import type { Run, RunState } from '../../services/api/records/jobs.js';
-import { jobIdFromRunId, splitMemberId, unitIdFromTaskId } from '../../services/api/records/run-id.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
+import { appIdFromInstanceId, formatPodExecutorId, parseTaskId } from '../../services/records/instance-id.js';
+import type { EndedTask } from '../../services/records/instances.js';
+import type { Run, RunState } from '../../services/records/jobs.js';
+import { jobIdFromRunId, splitMemberId, unitIdFromTaskId } from '../../services/records/run-id.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import type { TaskState } from '../../wire/gen/mesos.js';
 import { listEndedTasks } from '../fields/services/log-tasks.js';

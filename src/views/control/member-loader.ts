@@ -1,7 +1,7 @@
 /** Loads the members that a job's page lists: the first ranks of a gang, or the first failed and active indexes of an array. */
 
-import type { Run, RunMember } from '../../services/api/records/jobs.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
+import type { Run, RunMember } from '../../services/records/jobs.js';
 
 const MAX_RANKS = 100;
 const MAX_FAILED = 50;

@@ -6,7 +6,7 @@
 import { stringify } from '../../base/text/yaml.js';
 import type { ProjectResource } from '../../services/api/projects.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
-import { withImageCheckKey } from '../../services/spec/native/image-check.js';
+import { withImageCheckKey } from '../../services/formats/native/image-check.js';
 import { historySection, projectDetails, projectVolumeSection } from '../fields/details/project.js';
 import { taskRowKey } from '../fields/rows.js';
 import { runRow } from '../fields/services/app-rows.js';

@@ -1,8 +1,8 @@
 /** The app and job topics that a screen can subscribe to, and the updates that it receives. */
 
 import type { ProjectSummary } from '../../services/api/projects.js';
-import type { RunMember } from '../../services/api/records/jobs.js';
 import type { AppReport, JobReport } from '../../services/api/reports.js';
+import type { RunMember } from '../../services/records/jobs.js';
 import { toListedProject } from '../fields/services/project-rows.js';
 import { appDetail, jobDetail } from '../fields/services/service-details.js';
 import {

@@ -5,8 +5,8 @@
 
 import { formatAge, formatCountWithNoun, formatLocalDateTime } from '../../base/text/format.js';
 import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
-import { liveTaskIds } from '../../services/api/records/instances.js';
 import type { AppReport } from '../../services/api/reports.js';
+import { liveTaskIds } from '../../services/records/instances.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { targetsText } from '../fields/services/app.js';
 import { withAppWarnings } from './app-warnings.js';

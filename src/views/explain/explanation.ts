@@ -2,7 +2,7 @@
 
 import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import type { Advice, Verdict } from '../../services/api/verdict.js';
+import type { Advice, Verdict } from '../../services/records/verdict.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 
 export type ExplainClient = Pick<OperatorClient, 'accessToAgent' | 'callExtension' | 'find' | 'why'>;

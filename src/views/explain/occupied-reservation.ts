@@ -4,9 +4,9 @@
  */
 import { sh } from '../../base/text/shell-word.js';
 import { AGENT_QUERY_TIMEOUT_MS, createAgentClient } from '../../client/agent-endpoint.js';
-import { isQueued } from '../../services/api/records/instances.js';
-import { labelOf, type Reservation } from '../../services/api/records/reservations.js';
 import type { AppReport } from '../../services/api/reports.js';
+import { isQueued } from '../../services/records/instances.js';
+import { labelOf, type Reservation } from '../../services/records/reservations.js';
 import { INSTANCE_LABEL, isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import type { Response_GetState } from '../../wire/gen/agent.js';
 import type * as mesos from '../../wire/gen/mesos.js';

@@ -12,7 +12,7 @@ import {
   shortId,
 } from '../../base/text/format.js';
 import { hostAndPort } from '../../net/address.js';
-import { parseTaskId } from '../../services/api/records/instance-id.js';
+import { parseTaskId } from '../../services/records/instance-id.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { taskStateLabel } from '../fields/entities/task.js';
 import { taskOwnerName } from '../fields/entities/task-owner.js';

@@ -4,7 +4,7 @@ import { withinTimeout } from '../../client/within-timeout.js';
 import { formatAmounts } from '../../offers/resources/amount-text.js';
 import { Resources } from '../../offers/resources/resources.js';
 import { upgradeResource } from '../../offers/resources/validation.js';
-import { labelOf, reservingFrameworkOf } from '../../services/api/records/reservations.js';
+import { labelOf, reservingFrameworkOf } from '../../services/records/reservations.js';
 import { INSTANCE_LABEL, isAppReservation } from '../../wire/app-reservations.js';
 import type * as master from '../../wire/gen/master.js';
 import type * as mesos from '../../wire/gen/mesos.js';

@@ -4,9 +4,9 @@
  */
 import { MesoError } from '../../base/error.js';
 import type { ChangeResponse, ErrorResponse } from '../../services/api/changes.js';
-import { withoutImageCheckKey } from '../../services/spec/native/image-check.js';
+import { withoutImageCheckKey } from '../../services/formats/native/image-check.js';
+import { MAX_REPORTED_ERRORS, type SourceDocument } from '../../services/formats/parse-definitions.js';
 import type { FieldPath } from '../../services/spec/spec-errors.js';
-import { MAX_REPORTED_ERRORS, type SourceDocument } from './parse-definitions.js';
 
 /** Calls `send` with the values of `sources`, and adds source positions to the resulting errors and warnings. */
 export async function submitDocuments<Response extends Pick<ChangeResponse, 'warnings'>>(

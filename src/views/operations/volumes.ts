@@ -5,9 +5,9 @@ import { MesoError } from '../../base/error.js';
 import { formatMegabytes, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { withinTimeout } from '../../client/within-timeout.js';
-import { outlivesApp, reservingFrameworkOf, sharedVolumeIn } from '../../services/api/records/reservations.js';
 import type { VolumesReport } from '../../services/api/reports.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
+import { outlivesApp, reservingFrameworkOf, sharedVolumeIn } from '../../services/records/reservations.js';
 import type * as master from '../../wire/gen/master.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import {

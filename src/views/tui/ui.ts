@@ -2,10 +2,11 @@
  * The interface between the UI of `top` and its terminal. The UI takes keys and time, and produces frames and commands.
  * It has no access to the terminal, network or clock; the caller draws the frames and executes the commands.
  */
+
+import type { HeaderBarColor } from '../../client/contexts/contexts.js';
 import type { CommandResultListener, IoCommand } from '../control/ui-commands.js';
 import type { TableName } from '../fields/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
-import type { HeaderBarColor } from './bar-colors.js';
 
 export type ScreenName = 'overview' | TableName | 'events' | 'apps' | 'jobs' | 'queue';
 

@@ -1,6 +1,6 @@
 /** Counts tasks where they run, at the agents, so that measuring costs the masters nothing and does not rely on them. */
 import type { EmulatedTask } from '../../../src/daemon/emulator/emulated-agent.js';
-import { unitIdFromTaskId } from '../../../src/services/api/records/run-id.js';
+import { unitIdFromTaskId } from '../../../src/services/records/run-id.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import { COMPETITOR } from './competitor.js';
 

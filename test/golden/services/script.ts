@@ -32,9 +32,6 @@
 import { assertPresent } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { parseDuration } from '../../../src/base/text/duration.js';
-import { previousReleaseOf } from '../../../src/services/api/records/app-versions.js';
-import { parseTaskId } from '../../../src/services/api/records/instance-id.js';
-import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
 import { marathonConditionOf } from '../../../src/services/core/events/condition.js';
 import type {
   AppChange,
@@ -47,9 +44,12 @@ import type {
 import { appStatusOf } from '../../../src/services/core/read/problems.js';
 import { judgeChange } from '../../../src/services/diagnosis/app-verdict.js';
 import { buildAppReport } from '../../../src/services/http/extension/apps.js';
+import { previousReleaseOf } from '../../../src/services/records/app-versions.js';
+import { parseTaskId } from '../../../src/services/records/instance-id.js';
+import { type Instance, liveTaskIds } from '../../../src/services/records/instances.js';
 import type { AppSpec, RolloutSpec } from '../../../src/services/spec/app-spec.js';
-import { toRollbackSpec } from '../../../src/services/spec/apps/rollback-spec.js';
 import type { Constraint } from '../../../src/services/spec/common-spec.js';
+import { toRollbackSpec } from '../../../src/services/spec/completion/rollback-spec.js';
 import { UNLIMITED_GRACE_SECONDS } from '../../../src/wire/health-grace.js';
 import { ServicesSimulation } from '../../sim/services/services-simulation.js';
 import { appSpec, httpCheck, podKeys } from '../../sim/services/specs.js';

@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { MesoError } from '../../../src/base/error.js';
-import { chooseInstance, translateTaskNotFoundError } from '../../../src/cli/app/exec-app.js';
-import { type Instance, taskIdOf } from '../../../src/services/api/records/instances.js';
+import { chooseInstance, translateTaskNotFoundError } from '../../../src/cli/workloads/app/exec-app.js';
 import { dnsChangeOfInstance } from '../../../src/services/dns/dns-task.js';
 import { buildAppReport, buildInstanceReports } from '../../../src/services/http/extension/apps.js';
+import { type Instance, taskIdOf } from '../../../src/services/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { listHostsNotReregistered } from '../../../src/views/fields/services/log-tasks.js';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { formatDetails } from '../../../src/cli/show/format-details.js';
-import { taskIdOf } from '../../../src/services/api/records/instances.js';
+import { formatDetails } from '../../../src/cli/shared/output/format-details.js';
+import { taskIdOf } from '../../../src/services/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { eventSection } from '../../../src/views/fields/services/app-events.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { isRunFinished } from '../../../src/services/api/records/jobs.js';
 import type { JobChange } from '../../../src/services/core/protocol/job-protocol.js';
 import { newMember } from '../../../src/services/jobs/member-rules.js';
 import { placeRun } from '../../../src/services/jobs/run.js';
 import { measureOffers } from '../../../src/services/placement/capacity.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/matching/match-offers.js';
+import { isRunFinished } from '../../../src/services/records/jobs.js';
 import { ArrayIndexes } from '../../../src/services/spec/array-indexes.js';
 import { costOfJobChange } from '../../../src/services/store/change-cost.js';
 import { RecordCodec } from '../../../src/services/store/record-codec.js';

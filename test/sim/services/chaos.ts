@@ -5,12 +5,12 @@
 
 import type { Random } from '../../../src/base/random.js';
 import { seededRandom } from '../../../src/base/random.js';
-import { parseTaskId } from '../../../src/services/api/records/instance-id.js';
-import type { Instance } from '../../../src/services/api/records/instances.js';
-import { liveTaskIds } from '../../../src/services/api/records/instances.js';
 import { minReadyInstances } from '../../../src/services/core/decisions/phases.js';
 import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol/protocol.js';
 import { isPodTerminating } from '../../../src/services/core/status/pod-status.js';
+import { parseTaskId } from '../../../src/services/records/instance-id.js';
+import type { Instance } from '../../../src/services/records/instances.js';
+import { liveTaskIds } from '../../../src/services/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import type { FakeTask } from './cluster.js';

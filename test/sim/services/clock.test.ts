@@ -1,6 +1,6 @@
 /** The wall clock is adjusted while services run. Timers must keep working, and nothing may start twice. */
 import { describe, expect, it } from 'vitest';
-import { taskIdOf } from '../../../src/services/api/records/instances.js';
+import { taskIdOf } from '../../../src/services/records/instances.js';
 import { JobSimulation, jobSpec, schedule } from './job-simulation.js';
 import { ServicesSimulation } from './services-simulation.js';
 import { appSpec, httpCheck } from './specs.js';

@@ -1,7 +1,7 @@
 /** Constraints and single-instance apps while tasks stop and agents come and go, with the real placement. */
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { readApp } from '../../../src/services/spec/apps/read-app.js';
+import { readApp } from '../../../src/services/formats/marathon/read-app.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { LiveCluster, type Task } from './operator/live-cluster.js';
 

@@ -1,8 +1,8 @@
 /** Defining an app reads no other app, and the indexes that allow this equal a recount. */
 import { expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import type { App } from '../../../src/services/api/records/apps.js';
 import { AppTable } from '../../../src/services/core/model/app-table.js';
+import type { App } from '../../../src/services/records/apps.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { createContext } from '../../unit/services/bare-context.js';
 import { JobSimulation } from './job-simulation.js';

@@ -1,8 +1,8 @@
 /** A takeover from a release that did not store which versions had been healthy. */
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { previousReleaseOf } from '../../../src/services/api/records/app-versions.js';
-import { taskIdOf } from '../../../src/services/api/records/instances.js';
+import { previousReleaseOf } from '../../../src/services/records/app-versions.js';
+import { taskIdOf } from '../../../src/services/records/instances.js';
 import { ServicesSimulation } from './services-simulation.js';
 import { appSpec } from './specs.js';
 

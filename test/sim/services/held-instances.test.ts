@@ -1,8 +1,8 @@
 /** Tests that no update or health check stops a task whose replacement could not start. */
 import { expect, it } from 'vitest';
+import { readApp } from '../../../src/services/formats/marathon/read-app.js';
 import type { SchedulerAgent } from '../../../src/services/placement/scheduler-agent.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { ROLE } from './reserving-cluster.js';
 import { ResidentSimulation, residentSpec } from './resident-simulation.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { taskIdOf } from '../../../src/services/api/records/instances.js';
+import { taskIdOf } from '../../../src/services/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { assignServicePorts } from '../../../src/services/spec/network/service-ports.js';
 import { ServicesSimulation } from './services-simulation.js';

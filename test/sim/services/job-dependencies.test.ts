@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { isRunBlocked } from '../../../src/services/api/records/jobs.js';
+import { isRunBlocked } from '../../../src/services/records/jobs.js';
 import type { JobSpec, RequestedRunCondition } from '../../../src/services/spec/job-spec.js';
-import { parentsFirst } from '../../../src/services/spec/jobs/dependency-graph.js';
+import { parentsFirst } from '../../../src/services/spec/rules/dependency-graph.js';
 import type { TaskState } from '../../../src/wire/gen/mesos.js';
 import { JobSimulation, jobSpec, schedule } from './job-simulation.js';
 

@@ -2,11 +2,11 @@
 
 import { ClockStepDetector } from '../../../src/base/clock-steps.js';
 import { seededRandom } from '../../../src/base/random.js';
-import type { Run } from '../../../src/services/api/records/jobs.js';
-import { runIdFromTaskId } from '../../../src/services/api/records/run-id.js';
 import type { JobChange, JobChangeResult } from '../../../src/services/core/protocol/job-protocol.js';
 import { JobScheduler } from '../../../src/services/jobs/job-scheduler.js';
 import { RUN_DEADLINE_SETTLE_MS } from '../../../src/services/jobs/run-clock.js';
+import type { Run } from '../../../src/services/records/jobs.js';
+import { runIdFromTaskId } from '../../../src/services/records/run-id.js';
 import type { JobSpec, RunSpec, Schedule } from '../../../src/services/spec/job-spec.js';
 import { nextDue } from '../../../src/services/spec/schedule/next-due.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

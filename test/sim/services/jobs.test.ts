@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import type { Run } from '../../../src/services/api/records/jobs.js';
 import { adviseOnRun } from '../../../src/services/diagnosis/run-advice.js';
+import type { Run } from '../../../src/services/records/jobs.js';
 import { JobSimulation, jobSpec, type runSpec, schedule } from './job-simulation.js';
 
 const MINUTE = 60_000;

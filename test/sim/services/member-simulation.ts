@@ -1,7 +1,7 @@
 /** Simulates the runs of one job, and addresses their tasks by array index or rank. A single run has index 0. */
 import { assertPresent } from '../../../src/base/assert.js';
-import type { Run, RunMember } from '../../../src/services/api/records/jobs.js';
-import { splitMemberId, unitIdFromTaskId } from '../../../src/services/api/records/run-id.js';
+import type { Run, RunMember } from '../../../src/services/records/jobs.js';
+import { splitMemberId, unitIdFromTaskId } from '../../../src/services/records/run-id.js';
 import type { RunSpec } from '../../../src/services/spec/job-spec.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';

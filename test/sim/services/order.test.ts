@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Random, seededRandom, shuffle } from '../../../src/base/random.js';
-import { type Instance, taskIdOf } from '../../../src/services/api/records/instances.js';
 import type { ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
+import { type Instance, taskIdOf } from '../../../src/services/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { ServicesSimulation, type ServicesSimulationOptions } from './services-simulation.js';
 import { appSpec } from './specs.js';

@@ -1,12 +1,12 @@
 /** Plans examine a bounded part of a large cluster, and the loads that they read equal a recount. */
 import { expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import type { App } from '../../../src/services/api/records/apps.js';
-import type { Instance } from '../../../src/services/api/records/instances.js';
 import { OfferManager } from '../../../src/services/core/offers/offer-manager.js';
 import { planWork, type Slot } from '../../../src/services/placement/backfill/planner.js';
 import { RoleLimits } from '../../../src/services/placement/backfill/role-limits.js';
 import { Timeline } from '../../../src/services/placement/backfill/timeline.js';
+import type { App } from '../../../src/services/records/apps.js';
+import type { Instance } from '../../../src/services/records/instances.js';
 import { createContext } from '../../unit/services/bare-context.js';
 import { MasterSimulation } from './master-simulation.js';
 import { appSpec } from './specs.js';

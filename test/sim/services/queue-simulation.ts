@@ -1,6 +1,5 @@
 /** Simulates jobs with real placement. The test decides how the leader responds to claims and which offers it marks. */
 
-import type { WaitReason } from '../../../src/services/api/records/queues.js';
 import type {
   ClaimRequest,
   ClaimResult,
@@ -10,6 +9,7 @@ import type {
 import { measureOffers } from '../../../src/services/placement/capacity.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/matching/match-offers.js';
 import type { PlacementInput } from '../../../src/services/placement/placement.js';
+import type { WaitReason } from '../../../src/services/records/queues.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import type { RunSpec } from '../../../src/services/spec/job-spec.js';
 import { CLAIM_OFFER_ATTRIBUTE } from '../../../src/wire/claims.js';

@@ -5,10 +5,10 @@
 
 import { assertPresent } from '../../../src/base/assert.js';
 import type { Resources } from '../../../src/offers/resources/resources.js';
+import { readPod } from '../../../src/services/formats/marathon/read-pod.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/matching/match-offers.js';
 import type { SchedulerAgent } from '../../../src/services/placement/scheduler-agent.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { readPod } from '../../../src/services/spec/apps/read-pod.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { ReservingCluster, ROLE } from './reserving-cluster.js';
 import { ServicesSimulation, type ServicesSimulationOptions } from './services-simulation.js';

@@ -1,10 +1,10 @@
 /** The route table and the ownership of routes, with the real core and placement. */
 import { describe, expect, it, vi } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { taskIdOf } from '../../../src/services/api/records/instances.js';
 import type { ServicesChange } from '../../../src/services/core/protocol/protocol.js';
 import { RouteTable } from '../../../src/services/core/read/route-table.js';
 import type { SchedulerAgent } from '../../../src/services/placement/scheduler-agent.js';
+import { taskIdOf } from '../../../src/services/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import type { TaskStatus } from '../../../src/wire/gen/mesos.js';
 import { ROLE } from './reserving-cluster.js';

@@ -4,7 +4,6 @@
  * starts from the stored records.
  */
 import { seededRandom } from '../../../src/base/random.js';
-import type { Instance } from '../../../src/services/api/records/instances.js';
 import type { JobSchedulerHooks } from '../../../src/services/core/protocol/job-hooks.js';
 import type { JobChange, JobChangeResult } from '../../../src/services/core/protocol/job-protocol.js';
 import type {
@@ -16,6 +15,7 @@ import type {
 } from '../../../src/services/core/protocol/protocol.js';
 import { storedRecordIdOf } from '../../../src/services/core/protocol/record-name.js';
 import { ServicesCore, type ServicesCoreOptions } from '../../../src/services/core/services-core.js';
+import type { Instance } from '../../../src/services/records/instances.js';
 import { FakeCluster } from './cluster.js';
 import { FakeSecrets } from './fake-secrets.js';
 import { measureNothing, simpleMatch } from './simple-match.js';

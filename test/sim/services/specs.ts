@@ -1,6 +1,7 @@
 /** Builds app definitions for tests, with the defaults that `src/services/spec` would fill in. */
+
+import { readPod } from '../../../src/services/formats/marathon/read-pod.js';
 import type { AppSpec, HealthCheck } from '../../../src/services/spec/app-spec.js';
-import { readPod } from '../../../src/services/spec/apps/read-pod.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 
 export function appSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {

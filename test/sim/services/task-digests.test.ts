@@ -1,8 +1,8 @@
 /** Reconciliation with digests, compared with reconciliation task by task. */
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { liveTaskIds } from '../../../src/services/api/records/instances.js';
 import type { ServicesEffect } from '../../../src/services/core/protocol/protocol.js';
+import { liveTaskIds } from '../../../src/services/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { buildTaskDigest } from '../../../src/wire/task-digests.js';
 import { ServicesSimulation } from './services-simulation.js';

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { describeApp } from '../../../src/cli/app/show-app.js';
+import { describeApp } from '../../../src/cli/workloads/app/show-app.js';
 import { withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
 import { buildAppReport, buildInstanceReports } from '../../../src/services/http/extension/apps.js';
 import { applyRunStatus, newRun, placeRun } from '../../../src/services/jobs/run.js';

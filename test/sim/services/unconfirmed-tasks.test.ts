@@ -1,10 +1,10 @@
 /** A takeover during which one agent does not re-register. */
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { taskIdOf } from '../../../src/services/api/records/instances.js';
 import { appStatusOf } from '../../../src/services/core/read/problems.js';
 import { dnsChangeOfInstance } from '../../../src/services/dns/dns-task.js';
 import { TaskIndex } from '../../../src/services/dns/task-index.js';
+import { taskIdOf } from '../../../src/services/records/instances.js';
 import { ServicesSimulation } from './services-simulation.js';
 import { appSpec, httpCheck } from './specs.js';
 

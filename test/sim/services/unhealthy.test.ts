@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { taskIdOf } from '../../../src/services/api/records/instances.js';
+import { readApp } from '../../../src/services/formats/marathon/read-app.js';
+import { taskIdOf } from '../../../src/services/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { ServicesSimulation } from './services-simulation.js';
 
 it("a task killed for failing its health check is recorded as the app's last failure", () => {

@@ -1,8 +1,8 @@
 /** A seeded chaos simulation of apps with persistent volumes: random requests and faults, checked by `VolumeRules`. */
 
 import { type Random, seededRandom } from '../../../src/base/random.js';
-import type { App } from '../../../src/services/api/records/apps.js';
 import type { ServicesChange } from '../../../src/services/core/protocol/protocol.js';
+import type { App } from '../../../src/services/records/apps.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
 import { Violation } from './chaos.js';
 import { resourcesOf } from './reserving-cluster.js';

@@ -3,10 +3,10 @@
  * of the scheduler against that record and against the resources that the agents have confirmed.
  */
 import { Resources } from '../../../src/offers/resources/resources.js';
-import { appIdFromInstanceId, parseTaskId } from '../../../src/services/api/records/instance-id.js';
-import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
-import { outlivesApp, type Reservation } from '../../../src/services/api/records/reservations.js';
 import type { ServicesChange, ServicesEffect, StoredRecord } from '../../../src/services/core/protocol/protocol.js';
+import { appIdFromInstanceId, parseTaskId } from '../../../src/services/records/instance-id.js';
+import { type Instance, liveTaskIds } from '../../../src/services/records/instances.js';
+import { outlivesApp, type Reservation } from '../../../src/services/records/reservations.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { isResidentApp, persistentVolumesOf, volumeKindOf } from '../../../src/services/spec/app-traits.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

@@ -3,7 +3,7 @@
  * (test/e2e/frameworks).
  */
 import { describe, expect, it } from 'vitest';
-import { checkTaskSupport, findTaskRefusal } from '../../../src/cli/migrate/task-support.js';
+import { checkTaskSupport, findTaskRefusal } from '../../../src/cli/tools/migrate/task-support.js';
 import { validateContainerInfo } from '../../../src/wire/validation/container.js';
 import * as aurora from '../../e2e/frameworks/aurora.js';
 import * as chronos from '../../e2e/frameworks/chronos.js';

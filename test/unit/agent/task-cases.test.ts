@@ -4,9 +4,9 @@
  */
 import { describe, expect, test } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { FrameworkFeatureCollector } from '../../../src/cli/migrate/framework-features.js';
-import { formatFeatureUses } from '../../../src/cli/migrate/framework-text.js';
-import { findTaskRefusal } from '../../../src/cli/migrate/task-support.js';
+import { FrameworkFeatureCollector } from '../../../src/cli/tools/migrate/framework-features.js';
+import { formatFeatureUses } from '../../../src/cli/tools/migrate/framework-text.js';
+import { findTaskRefusal } from '../../../src/cli/tools/migrate/task-support.js';
 import { containerSpec } from '../../../src/daemon/agent/shell/container-spec.js';
 import { commandEnvironment } from '../../../src/daemon/agent/shell/task-environment.js';
 import { DEFAULT_ISOLATION } from '../../../src/runtime/isolators/names.js';

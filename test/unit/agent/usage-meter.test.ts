@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { UsageMeter } from '../../../src/daemon/agent/usage/usage-meter.js';
 import { UsageReportSchedule } from '../../../src/daemon/link/usage-schedule.js';
-import { formatContainerTaskId, formatInstanceId } from '../../../src/services/api/records/instance-id.js';
-import { formatMemberId, scheduledRunId } from '../../../src/services/api/records/run-id.js';
+import { formatContainerTaskId, formatInstanceId } from '../../../src/services/records/instance-id.js';
+import { formatMemberId, scheduledRunId } from '../../../src/services/records/run-id.js';
 import { emptyAmounts, parseRunUsageLabels, parseUsageKey } from '../../../src/wire/usage.js';
 import { CoreHarness } from './core-harness.js';
 

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { appToJson } from '../../../src/cli/app/app-json.js';
-import { appDetailsToJson, describeApp } from '../../../src/cli/app/show-app.js';
-import { selectLogStreams } from '../../../src/cli/task/task-logs.js';
+import { selectLogStreams } from '../../../src/cli/shared/logs/task-logs.js';
+import { appToJson } from '../../../src/cli/workloads/app/app-json.js';
+import { appDetailsToJson, describeApp } from '../../../src/cli/workloads/app/show-app.js';
 import { compareApps } from '../../../src/services/api/app-order.js';
 import { describeChange } from '../../../src/services/api/messages/describe-change.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { withAppVerdict } from '../../../src/services/compat/add-verdicts.js';
-import { readApp } from '../../../src/services/spec/apps/read-app.js';
+import { readApp } from '../../../src/services/formats/marathon/read-app.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { plainCellFormatContext } from '../../../src/views/fields/field.js';
 import { findApp, findAppAndInstance, findApps } from '../../../src/views/fields/services/app-name.js';

@@ -1,7 +1,7 @@
 /** Tests how the commands report an app with problems. */
 import { describe, expect, test } from 'vitest';
-import { appToJson } from '../../../src/cli/app/app-json.js';
-import { describeApp } from '../../../src/cli/app/show-app.js';
+import { appToJson } from '../../../src/cli/workloads/app/app-json.js';
+import { describeApp } from '../../../src/cli/workloads/app/show-app.js';
 import { describeChange } from '../../../src/services/api/messages/describe-change.js';
 import { dueTimeText } from '../../../src/services/api/messages/due-time.js';
 import type { AppReport } from '../../../src/services/api/reports.js';

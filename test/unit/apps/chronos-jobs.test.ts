@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
-import { orderJobs, planImport } from '../../../src/cli/import/import-plan.js';
-import { normalizeJobDefinition } from '../../../src/services/spec/jobs/normalize-job.js';
+import { extractDefinitions } from '../../../src/cli/tools/import/extract-definitions.js';
+import { orderJobs, planImport } from '../../../src/cli/tools/import/import-plan.js';
+import { normalizeJobDefinition } from '../../../src/services/formats/metronome/normalize-job.js';
+import { parseDefinitions } from '../../../src/services/formats/parse-definitions.js';
 import { nextJobDueTime } from '../../../src/services/spec/schedule/job-due-time.js';
 import { nextDue } from '../../../src/services/spec/schedule/next-due.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
-import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
 
 const NOW = Date.UTC(2026, 0, 1);
 const JOB = { name: 'tidy', command: './tidy', schedule: 'R/2020-01-01T03:00:00Z/P1D' };

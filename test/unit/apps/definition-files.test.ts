@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { readApp } from '../../../src/services/spec/apps/read-app.js';
-import { readPod } from '../../../src/services/spec/apps/read-pod.js';
-import { readJob } from '../../../src/services/spec/jobs/read-job.js';
-import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
+import { readApp } from '../../../src/services/formats/marathon/read-app.js';
+import { readPod } from '../../../src/services/formats/marathon/read-pod.js';
+import { readJob } from '../../../src/services/formats/metronome/read-job.js';
+import { parseDefinitions } from '../../../src/services/formats/parse-definitions.js';
 
 const sample = (name: string): string => readFileSync(new URL(`../../fixtures/apps/${name}`, import.meta.url), 'utf8');
 

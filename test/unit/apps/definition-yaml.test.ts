@@ -2,10 +2,10 @@
 
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { readAppOrPod } from '../../../src/services/spec/apps/read-pod.js';
-import { normalizeJobDefinition } from '../../../src/services/spec/jobs/normalize-job.js';
-import { toNativeDocument } from '../../../src/services/spec/native/print-document.js';
-import { readNativeDocument } from '../../../src/services/spec/native/read-document.js';
+import { readAppOrPod } from '../../../src/services/formats/marathon/read-pod.js';
+import { normalizeJobDefinition } from '../../../src/services/formats/metronome/normalize-job.js';
+import { toNativeDocument } from '../../../src/services/formats/native/print-document.js';
+import { readNativeDocument } from '../../../src/services/formats/native/read-document.js';
 import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { workloadPlacementFields } from '../../../src/views/fields/details/workload.js';
 import { formatDefinition } from '../../../src/views/fields/services/definition.js';

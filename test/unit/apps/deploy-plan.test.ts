@@ -1,9 +1,9 @@
 /** What `app deploy` reports and sends for a definition that was deployed before. */
 
 import { expect, test } from 'vitest';
+import { normalizeJobDefinition } from '../../../src/services/formats/metronome/normalize-job.js';
+import { parseDefinitions } from '../../../src/services/formats/parse-definitions.js';
 import type { JobSpec } from '../../../src/services/spec/job-spec.js';
-import { normalizeJobDefinition } from '../../../src/services/spec/jobs/normalize-job.js';
-import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
 import { reportOf } from './fixtures.js';
 import { planOf } from './plan-fixture.js';
 

@@ -1,8 +1,8 @@
 /** The ways to define an app all reach the scheduler as documents, through the real HTTP layer. */
 import { expect, test } from 'vitest';
-import { buildAppDocument } from '../../../src/cli/app/app-request.js';
+import { buildAppDocument } from '../../../src/cli/workloads/app/app-request.js';
 import { ServicesClient } from '../../../src/services/api/services-client.js';
-import { parseDefinitions, type SourceDocument } from '../../../src/views/operations/parse-definitions.js';
+import { parseDefinitions, type SourceDocument } from '../../../src/services/formats/parse-definitions.js';
 import { submitDocuments } from '../../../src/views/operations/submit-documents.js';
 import { convertFile, writeProject } from '../compose/compose-directory.js';
 import { startNativePort } from '../services/http/native-fixture.js';

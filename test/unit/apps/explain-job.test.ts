@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { describeJob } from '../../../src/cli/job/show-job.js';
+import { describeJob } from '../../../src/cli/workloads/job/show-job.js';
 import { describeWaitReason } from '../../../src/services/api/messages/queue-messages.js';
 import { withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
 import { explainJob, explainJobState } from '../../../src/views/explain/explain-job.js';

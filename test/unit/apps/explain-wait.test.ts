@@ -1,7 +1,7 @@
 /** Tests how the master's figures complete the verdict of an app that waits for an agent. */
 import { expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import type { OfferRejectionReason } from '../../../src/services/api/records/queues.js';
+import type { OfferRejectionReason } from '../../../src/services/records/queues.js';
 import { explainApp } from '../../../src/views/explain/explain-app.js';
 import { explainAppPlacement } from '../../../src/views/explain/explain-placement.js';
 import { reportOf } from './fixtures.js';

@@ -1,7 +1,7 @@
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { withAppVerdict } from '../../../src/services/compat/add-verdicts.js';
+import { readApp } from '../../../src/services/formats/marathon/read-app.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 
 export const VERSION = '2026-12-24T10:00:00.000Z';

@@ -1,12 +1,12 @@
 /** The definitions that the scheduler stores for the flags of `app run`, `app set`, `job run` and `job schedule`. */
-import { type AppEditInput, parseAppEdit } from '../../../src/cli/app/app-edit.js';
-import { type AppDefinitionInput, buildAppDocument } from '../../../src/cli/app/app-request.js';
-import { type JobInput, newJobDocument, withJobFlags } from '../../../src/cli/job/job-request.js';
+import { type AppEditInput, parseAppEdit } from '../../../src/cli/workloads/app/app-edit.js';
+import { type AppDefinitionInput, buildAppDocument } from '../../../src/cli/workloads/app/app-request.js';
+import { type JobInput, newJobDocument, withJobFlags } from '../../../src/cli/workloads/job/job-request.js';
+import type { AppDocument, JobDocument } from '../../../src/services/formats/native/document-schema.js';
+import { toNativeDocument } from '../../../src/services/formats/native/print-document.js';
+import { type ReadDocumentOptions, readNativeDocument } from '../../../src/services/formats/native/read-document.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import type { JobSpec } from '../../../src/services/spec/job-spec.js';
-import type { AppDocument, JobDocument } from '../../../src/services/spec/native/document-schema.js';
-import { toNativeDocument } from '../../../src/services/spec/native/print-document.js';
-import { type ReadDocumentOptions, readNativeDocument } from '../../../src/services/spec/native/read-document.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 
 const OWN_ENV = { OWN: 'mine' };

@@ -1,14 +1,14 @@
 /** Tests `--user`, `--only` and `--await-data` of `app import`, and what it reports about overwriting. */
 import { expect, test } from 'vitest';
-import { describeCopySteps } from '../../../src/cli/import/copy-steps.js';
-import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
+import { describeCopySteps } from '../../../src/cli/tools/import/copy-steps.js';
+import { extractDefinitions } from '../../../src/cli/tools/import/extract-definitions.js';
 import {
   type ImportOptions,
   planImport,
   selectItems,
   splitIntoDeployments,
-} from '../../../src/cli/import/import-plan.js';
-import { withMarathonLbRoutes } from '../../../src/cli/import/marathon-lb.js';
+} from '../../../src/cli/tools/import/import-plan.js';
+import { withMarathonLbRoutes } from '../../../src/cli/tools/import/marathon-lb.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { reportOf, specOf } from './fixtures.js';
 

@@ -1,8 +1,8 @@
 /** Tests how `app import` converts the labels of marathon-lb. */
 import { expect, it } from 'vitest';
-import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
-import { planImport } from '../../../src/cli/import/import-plan.js';
-import { withMarathonLbRoutes } from '../../../src/cli/import/marathon-lb.js';
+import { extractDefinitions } from '../../../src/cli/tools/import/extract-definitions.js';
+import { planImport } from '../../../src/cli/tools/import/import-plan.js';
+import { withMarathonLbRoutes } from '../../../src/cli/tools/import/marathon-lb.js';
 import { routesOf } from '../../../src/services/spec/network/routes.js';
 import { reportOf, specOf } from './fixtures.js';
 

@@ -2,8 +2,8 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
-import { readMarathonSource } from '../../../src/cli/import/marathon-source.js';
+import { extractDefinitions } from '../../../src/cli/tools/import/extract-definitions.js';
+import { readMarathonSource } from '../../../src/cli/tools/import/marathon-source.js';
 
 const APP = { id: '/web', cmd: './serve' };
 const GROUPS = { id: '/', apps: [APP] };

@@ -1,11 +1,11 @@
 /** Job commands distinguish a job whose name has a slash from JOB/RUN. */
 import { expect, test, vi } from 'vitest';
-import { resolveRunConditions } from '../../../src/cli/job/batch-request.js';
-import { showJob } from '../../../src/cli/job/show-job.js';
-import { withServicesSession } from '../../../src/cli/services/services-session.js';
+import { withServicesSession } from '../../../src/cli/shared/sessions/services-session.js';
+import { resolveRunConditions } from '../../../src/cli/workloads/job/batch-request.js';
+import { showJob } from '../../../src/cli/workloads/job/show-job.js';
 import { jobSpec } from '../../sim/services/job-simulation.js';
 
-vi.mock('../../../src/cli/services/services-session.js', () => ({ withServicesSession: vi.fn() }));
+vi.mock('../../../src/cli/shared/sessions/services-session.js', () => ({ withServicesSession: vi.fn() }));
 
 const verdict = { state: 'ok', code: 'completed', message: '' };
 const specWith = (cmd: string) => ({ ...jobSpec([], { cmd }), id: 'shop.migrate' });

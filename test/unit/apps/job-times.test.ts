@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { describeJob } from '../../../src/cli/job/show-job.js';
+import { describeJob } from '../../../src/cli/workloads/job/show-job.js';
 import { judgeJob } from '../../../src/services/diagnosis/run-verdict.js';
 import { jobSpec, schedule } from '../../sim/services/job-simulation.js';
 import { VERSION } from './fixtures.js';

@@ -1,8 +1,8 @@
 /** Which tasks `app logs` and `job logs` read. */
 import { expect, it } from 'vitest';
-import { appTaskSearch, jobTaskSearch } from '../../../src/cli/app/task-history.js';
-import { MAX_RECENT_AGENTS } from '../../../src/services/api/records/instances.js';
+import { appTaskSearch, jobTaskSearch } from '../../../src/cli/shared/logs/task-history.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
+import { MAX_RECENT_AGENTS } from '../../../src/services/records/instances.js';
 import { findNewlyFailedTask, listTasksWithLogs } from '../../../src/views/fields/services/log-tasks.js';
 import { reportOf } from './fixtures.js';
 

@@ -1,9 +1,9 @@
 /** People see names, short digests and native keys, while scripts keep the stored IDs. */
 import { expect, test } from 'vitest';
 import { withJobName } from '../../../src/base/text/format.js';
-import { describeApp } from '../../../src/cli/app/show-app.js';
-import { describeJob } from '../../../src/cli/job/show-job.js';
-import { createListPrinter } from '../../../src/cli/services/print-list.js';
+import { createListPrinter } from '../../../src/cli/shared/list/print-services-list.js';
+import { describeApp } from '../../../src/cli/workloads/app/show-app.js';
+import { describeJob } from '../../../src/cli/workloads/job/show-job.js';
 import { judgeJob } from '../../../src/services/diagnosis/run-verdict.js';
 import { toProblem } from '../../../src/views/fields/health/problems.js';
 import { JOB_COLUMNS, toListedJob } from '../../../src/views/fields/services/service-fields.js';

@@ -1,12 +1,12 @@
 /** Tests how the app commands handle pods. */
 import { expect, test } from 'vitest';
-import { describeApp } from '../../../src/cli/app/show-app.js';
-import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
-import { planImport } from '../../../src/cli/import/import-plan.js';
+import { extractDefinitions } from '../../../src/cli/tools/import/extract-definitions.js';
+import { planImport } from '../../../src/cli/tools/import/import-plan.js';
+import { describeApp } from '../../../src/cli/workloads/app/show-app.js';
 import { describeChange } from '../../../src/services/api/messages/describe-change.js';
 import type { InstanceReport } from '../../../src/services/api/reports.js';
+import { readPod } from '../../../src/services/formats/marathon/read-pod.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { readPod } from '../../../src/services/spec/apps/read-pod.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { instanceTaskId, refuseUnknownContainer } from '../../../src/views/fields/services/pod-containers.js';
 import { reportOf, VERSION } from './fixtures.js';

@@ -1,12 +1,12 @@
 /** What project actions and `job stop` send and print, for scripted responses of the scheduler. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { withChangeSession } from '../../../src/cli/app/change-session.js';
-import { InterruptSignalListener } from '../../../src/cli/input/interrupts.js';
-import { stopJob } from '../../../src/cli/job/stop-job.js';
-import { actOnProject, deleteProject } from '../../../src/cli/project/change-project.js';
+import { InterruptSignalListener } from '../../../src/cli/shared/input/interrupts.js';
+import { withChangeSession } from '../../../src/cli/shared/sessions/change-session.js';
+import { stopJob } from '../../../src/cli/workloads/job/stop-job.js';
+import { actOnProject, deleteProject } from '../../../src/cli/workloads/project/change-project.js';
 import { reportOf } from './fixtures.js';
 
-vi.mock('../../../src/cli/app/change-session.js', () => ({ withChangeSession: vi.fn() }));
+vi.mock('../../../src/cli/shared/sessions/change-session.js', () => ({ withChangeSession: vi.fn() }));
 
 const JOB = { name: 'report', id: 'shop.report', kind: 'job', change: 'update', state: 'applied' };
 const APP = { ...JOB, id: 'shop/report', kind: 'app' };

@@ -1,6 +1,6 @@
 /** The role and the secret versions that `project deploy` chooses before it sends a project. */
 import { expect, test, vi } from 'vitest';
-import { pendingSecretsOf, planSecrets, setSecrets } from '../../../src/cli/project/project-secrets.js';
+import { pendingSecretsOf, planSecrets, setSecrets } from '../../../src/cli/workloads/project/project-secrets.js';
 
 interface Scenario {
   readonly role?: string;

@@ -1,6 +1,6 @@
 /** Tests the description of a rollout in progress. */
 import { expect, it } from 'vitest';
-import type { Rollout } from '../../../src/services/api/records/apps.js';
+import type { Rollout } from '../../../src/services/records/apps.js';
 import { rolloutText } from '../../../src/views/fields/services/app.js';
 
 it.each([

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { ServicesWatch } from '../../../src/cli/services/services-watch.js';
+import { ServicesWatch } from '../../../src/cli/shared/sessions/services-watch.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import type { ServicesStreamEvent } from '../../../src/services/api/services-client.js';
 import { until } from '../http/fixture.js';

@@ -2,9 +2,9 @@
 import { onTestFinished, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { seededRandom } from '../../../src/base/random.js';
-import type { ChangeSession } from '../../../src/cli/app/change-session.js';
-import { type AwaitedChange, waitForChanges } from '../../../src/cli/app/rollout/wait-for-changes.js';
-import { InterruptSignalListener } from '../../../src/cli/input/interrupts.js';
+import { InterruptSignalListener } from '../../../src/cli/shared/input/interrupts.js';
+import type { ChangeSession } from '../../../src/cli/shared/sessions/change-session.js';
+import { type AwaitedChange, waitForChanges } from '../../../src/cli/shared/waiting/wait-for-changes.js';
 import type { AppReadRequest } from '../../../src/services/api/native-client.js';
 import { ServicesClient } from '../../../src/services/api/services-client.js';
 import { JobScheduler } from '../../../src/services/jobs/job-scheduler.js';

@@ -1,10 +1,10 @@
 /** What a project command prints and how it exits, for scripted responses of the scheduler (docs/verdicts.md). */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { MesoError } from '../../../src/base/error.js';
-import type { ChangeSession } from '../../../src/cli/app/change-session.js';
-import { InterruptSignalListener } from '../../../src/cli/input/interrupts.js';
-import { awaitRelease } from '../../../src/cli/project/wait-for-release.js';
-import { STATE_OF_VERDICT_CODE, type VerdictCode } from '../../../src/services/api/verdict.js';
+import { InterruptSignalListener } from '../../../src/cli/shared/input/interrupts.js';
+import type { ChangeSession } from '../../../src/cli/shared/sessions/change-session.js';
+import { awaitRelease } from '../../../src/cli/workloads/project/wait-for-release.js';
+import { STATE_OF_VERDICT_CODE, type VerdictCode } from '../../../src/services/records/verdict.js';
 
 const TIMEOUT_MS = 500;
 

@@ -1,7 +1,7 @@
 // Browser sign-in, against fake accounts.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
-import { printWebUiUrl } from '../../../src/cli/show/print-web-ui.js';
+import { printWebUiUrl } from '../../../src/cli/inspect/show/print-web-ui.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { RequestAuthenticator } from '../../../src/daemon/auth/requests/request-authenticator.js';
 import type { Accounts } from '../../../src/daemon/master/accounts/accounts.js';

@@ -1,15 +1,14 @@
 /** Tests the requests, output and errors of `user`, `token`, `whoami` and `security`. */
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import type { AccountSession } from '../../../src/cli/account/account-calls.js';
-import { setSso } from '../../../src/cli/account/sso.js';
+import { setSso } from '../../../src/cli/access/account/sso.js';
 import {
   type CreateTokenOptions,
   createToken,
   deleteTokens,
   listTokens,
   parseTokenId,
-} from '../../../src/cli/account/tokens.js';
+} from '../../../src/cli/access/account/tokens.js';
 import {
   changeUser,
   createUser,
@@ -17,9 +16,10 @@ import {
   listUsers,
   showUser,
   type UserSettings,
-} from '../../../src/cli/account/users.js';
-import { whoAmI } from '../../../src/cli/account/whoami.js';
-import { revokeNode, rotateClusterCa, showSecurity } from '../../../src/cli/security/cluster-nodes.js';
+} from '../../../src/cli/access/account/users.js';
+import { whoAmI } from '../../../src/cli/access/account/whoami.js';
+import { revokeNode, rotateClusterCa, showSecurity } from '../../../src/cli/access/security/cluster-nodes.js';
+import type { AccountSession } from '../../../src/cli/shared/sessions/account-calls.js';
 import type { Call, Response } from '../../../src/wire/gen/mesoctl-api.js';
 import type { Token, User } from '../../../src/wire/gen/mesoctl-security.js';
 import { schemaErrors } from '../../harness/schemas.js';

@@ -5,7 +5,7 @@ import {
   type AgentStateChange,
   type ChangeAgentOptions,
   changeAgentState,
-} from '../../../src/cli/agent/change-agent.js';
+} from '../../../src/cli/cluster/agent/change-agent.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { agentOf, FakeCluster, type FakeClusterState, frameworkOf, PREFIX, taskOf } from './support/fake-cluster.js';
 import { FakeConsole, type FakeConsoleOptions } from './support/fake-console.js';

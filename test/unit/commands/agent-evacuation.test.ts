@@ -1,8 +1,8 @@
 /** How `agent drain` waits for apps, with a scripted scheduler. Each progress report takes ten seconds of a fake clock. */
 import { expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { type ChangeAgentOptions, changeAgentState } from '../../../src/cli/agent/change-agent.js';
-import type { EvacuationOptions } from '../../../src/cli/agent/evacuation.js';
+import { type ChangeAgentOptions, changeAgentState } from '../../../src/cli/cluster/agent/change-agent.js';
+import type { EvacuationOptions } from '../../../src/cli/cluster/agent/evacuation.js';
 import type { EvacuatedTask } from '../../../src/services/api/reports.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { agentOf, FakeCluster } from './support/fake-cluster.js';

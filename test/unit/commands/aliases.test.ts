@@ -1,6 +1,6 @@
 /** Tests the aliases for users of docker, kubectl and nomad. */
 import { describe, expect, it } from 'vitest';
-import { expandAliases, expandCommandAlias, suggestEquivalentCommands } from '../../../src/cli/args/aliases.js';
+import { expandAliases, expandCommandAlias, suggestEquivalentCommands } from '../../../src/cli/shared/args/aliases.js';
 
 describe('command aliases', () => {
   it.each([

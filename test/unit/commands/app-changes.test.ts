@@ -1,12 +1,12 @@
 /** Tests what `app set` sends, which instance `app exec` selects, and the notes of `app import` about Unix users. */
 import { describe, expect, test } from 'vitest';
-import type { AppEditInput } from '../../../src/cli/app/app-edit.js';
-import { chooseInstance } from '../../../src/cli/app/exec-app.js';
-import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
-import { planImport } from '../../../src/cli/import/import-plan.js';
+import { extractDefinitions } from '../../../src/cli/tools/import/extract-definitions.js';
+import { planImport } from '../../../src/cli/tools/import/import-plan.js';
+import type { AppEditInput } from '../../../src/cli/workloads/app/app-edit.js';
+import { chooseInstance } from '../../../src/cli/workloads/app/exec-app.js';
 import { formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
+import { readApp } from '../../../src/services/formats/marathon/read-app.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { instanceOf } from '../../harness/fake-services.js';
 import { specOfAppSet } from '../apps/flag-specs.js';

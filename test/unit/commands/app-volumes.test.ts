@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { describeApp, nextOf } from '../../../src/cli/app/show-app.js';
+import { describeApp, nextOf } from '../../../src/cli/workloads/app/show-app.js';
 import { formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
-import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { withAppVerdict } from '../../../src/services/compat/add-verdicts.js';
 import { adviseOnReservation } from '../../../src/services/diagnosis/app-advice.js';
 import { describeObject } from '../../../src/services/plan/describe-plan.js';
 import { compareApp } from '../../../src/services/plan/plan-app.js';
+import type { ReservationStatus } from '../../../src/services/records/reservations.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { appRow } from '../../../src/views/fields/services/app-rows.js';

@@ -2,19 +2,19 @@ import { Errors } from '@oclif/core';
 import { describe, expect, it } from 'vitest';
 import { AssertionError } from '../../../src/base/assert.js';
 import { MesoError } from '../../../src/base/error.js';
+import { createTerminalLogger } from '../../../src/cli/cluster/daemon/terminal-logger.js';
 import {
   moveLeadingFlags,
   normalizeDashes,
   normalizeFlagSpelling,
   wantsDebug,
   wantsJson,
-} from '../../../src/cli/args/arguments.js';
-import { parseTimeoutFlag } from '../../../src/cli/args/client-flags.js';
-import { resolveMasterAddresses } from '../../../src/cli/context/choose-cluster.js';
-import { createTerminalLogger } from '../../../src/cli/daemon/terminal-logger.js';
-import { CommandFailure } from '../../../src/cli/errors/command-failure.js';
-import { formatFailure, formatFailureJson, toFailureReport } from '../../../src/cli/errors/failure.js';
-import { formatTable } from '../../../src/cli/output/table.js';
+} from '../../../src/cli/shared/args/arguments.js';
+import { parseTimeoutFlag } from '../../../src/cli/shared/args/client-flags.js';
+import { CommandFailure } from '../../../src/cli/shared/errors/command-failure.js';
+import { formatFailure, formatFailureJson, toFailureReport } from '../../../src/cli/shared/errors/failure.js';
+import { formatTable } from '../../../src/cli/shared/output/table.js';
+import { resolveMasterAddresses } from '../../../src/client/contexts/choose-cluster.js';
 
 describe('argument parsing', () => {
   it('moves only leading global flags behind the command', () => {

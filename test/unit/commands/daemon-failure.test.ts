@@ -1,8 +1,8 @@
 /** Tests the exit status that a service manager sees when a daemon cannot start. */
 import { describe, expect, it } from 'vitest';
 import { MesoError, type MesoErrorCode } from '../../../src/base/error.js';
-import { withDaemonExitStatus } from '../../../src/cli/daemon/daemon-failure.js';
-import { toFailureReport } from '../../../src/cli/errors/failure.js';
+import { withDaemonExitStatus } from '../../../src/cli/cluster/daemon/daemon-failure.js';
+import { toFailureReport } from '../../../src/cli/shared/errors/failure.js';
 
 describe('exit status of a daemon', () => {
   it.each<[MesoErrorCode, number]>([

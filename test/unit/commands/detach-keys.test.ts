@@ -1,7 +1,7 @@
 // Ctrl-p Ctrl-q detaches, and all other input goes to the program. A lone Ctrl-p (shell history) is forwarded when the
 // next key arrives.
 import { expect, it } from 'vitest';
-import { DetachKeyDetector } from '../../../src/cli/task/detach-keys.js';
+import { DetachKeyDetector } from '../../../src/cli/workloads/task/detach-keys.js';
 
 it.each([
   [['ls\r'], 'ls\r', false],

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { createDaemonLogger } from '../../../src/cli/daemon/terminal-logger.js';
+import { createDaemonLogger } from '../../../src/cli/cluster/daemon/terminal-logger.js';
 import { startDevCluster } from '../../../src/daemon/dev/dev-cluster.js';
 import { DevAgent, DevMaster } from '../../../src/daemon/dev/dev-daemons.js';
 

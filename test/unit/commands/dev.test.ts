@@ -1,8 +1,8 @@
 /** Tests the input validation and progress messages of `mesoctl dev --local --fault`. */
 import { describe, expect, it } from 'vitest';
-import { parseFaults } from '../../../src/cli/dev/fault-plan.js';
-import { startFaultInjection } from '../../../src/cli/dev/run-faults.js';
-import { validateLocalCommand } from '../../../src/cli/dev/run-local.js';
+import { parseFaults } from '../../../src/cli/tools/dev/fault-plan.js';
+import { startFaultInjection } from '../../../src/cli/tools/dev/run-faults.js';
+import { validateLocalCommand } from '../../../src/cli/tools/dev/run-local.js';
 import type { DevFaultInjector } from '../../../src/daemon/dev/dev-faults.js';
 
 const TASK = { words: ['true'], cpus: '0.1', mem: '256', disk: '0', env: ['A=b'], role: '*' };

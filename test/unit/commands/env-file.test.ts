@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { parseEnvFile } from '../../../src/base/text/env-file.js';
-import { loadTaskInputFromFlags } from '../../../src/cli/launch/request/task-flags.js';
+import { loadTaskInputFromFlags } from '../../../src/cli/workloads/launch/request/task-flags.js';
 
 describe('--env-file', () => {
   it.each<[string, readonly string[]]>([

@@ -2,7 +2,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import { execInTask } from '../../../src/cli/task/exec-task.js';
+import { execInTask } from '../../../src/cli/workloads/task/exec-task.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { agentOf, FakeCluster, taskOf } from './support/fake-cluster.js';
 import { FakeConsole } from './support/fake-console.js';

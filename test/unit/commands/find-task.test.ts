@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findTask, type TaskLookupClients } from '../../../src/cli/cluster/find-task.js';
+import { findTask, type TaskLookupClients } from '../../../src/cli/shared/sessions/find-task.js';
 import { JobSimulation, jobSpec } from '../../sim/services/job-simulation.js';
 
 test("finds the task of a finished run in the scheduler's history after the master has evicted it", async () => {

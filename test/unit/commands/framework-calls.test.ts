@@ -1,6 +1,6 @@
 /** Tests `framework show --calls`: the text layout, the JSON schema and the error for older masters. */
 import { describe, expect, it } from 'vitest';
-import { describeFrameworkCalls, fetchFrameworkCalls } from '../../../src/cli/show/framework-calls.js';
+import { describeFrameworkCalls, fetchFrameworkCalls } from '../../../src/cli/inspect/show/framework-calls.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { FakeCluster, frameworkOf, PREFIX } from './support/fake-cluster.js';

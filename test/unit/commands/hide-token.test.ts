@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { redactSecretArgs } from '../../../src/cli/daemon/hide-token.js';
+import { redactSecretArgs } from '../../../src/cli/cluster/daemon/hide-token.js';
 
 it('redacts a join token in both flag forms and keeps the other arguments', () => {
   const args = ['node', 'run.js', 'agent', 'join', 'm1:5050', '--port', '0'];

@@ -1,12 +1,12 @@
 /** The next steps that `app import` suggests for each kind of definition. */
 import { expect, test, vi } from 'vitest';
-import { type ImportFlags, importApps } from '../../../src/cli/import/import-apps.js';
-import { readMarathonSource } from '../../../src/cli/import/marathon-source.js';
-import { type ServicesSession, withServicesSession } from '../../../src/cli/services/services-session.js';
+import { type ServicesSession, withServicesSession } from '../../../src/cli/shared/sessions/services-session.js';
+import { type ImportFlags, importApps } from '../../../src/cli/tools/import/import-apps.js';
+import { readMarathonSource } from '../../../src/cli/tools/import/marathon-source.js';
 import { FakeConsole } from './support/fake-console.js';
 
-vi.mock('../../../src/cli/import/marathon-source.js', () => ({ readMarathonSource: vi.fn() }));
-vi.mock('../../../src/cli/services/services-session.js', () => ({ withServicesSession: vi.fn() }));
+vi.mock('../../../src/cli/tools/import/marathon-source.js', () => ({ readMarathonSource: vi.fn() }));
+vi.mock('../../../src/cli/shared/sessions/services-session.js', () => ({ withServicesSession: vi.fn() }));
 
 const JOB = { name: 'tidy', command: 'echo tidy', schedule: 'R/2027-01-01T03:00:00Z/P1D' };
 const APPS = { apps: [{ id: '/web', cmd: './serve' }] };

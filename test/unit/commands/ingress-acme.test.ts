@@ -3,9 +3,9 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, wri
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { repairAcmeStorage } from '../../../src/cli/ingress/acme-storage.js';
-import { parseIngressFlags } from '../../../src/cli/ingress/ingress-flags.js';
-import { traefikArgsOf } from '../../../src/cli/ingress/traefik-process.js';
+import { parseIngressFlags } from '../../../src/cli/cluster/daemon/ingress-flags.js';
+import { repairAcmeStorage } from '../../../src/daemon/ingress/acme-storage.js';
+import { traefikArgsOf } from '../../../src/daemon/ingress/traefik-process.js';
 
 const NOW_MS = 1_000;
 

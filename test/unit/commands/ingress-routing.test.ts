@@ -1,8 +1,8 @@
 /** What a request gets from the Traefik configuration of the ingress, and from `matchRequest`, which must agree. */
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { parseIngressFlags } from '../../../src/cli/ingress/ingress-flags.js';
-import { buildTraefikConfig } from '../../../src/cli/ingress/traefik-config.js';
+import { parseIngressFlags } from '../../../src/cli/cluster/daemon/ingress-flags.js';
+import { buildTraefikConfig } from '../../../src/daemon/ingress/traefik-config.js';
 import { matchRequest } from '../../../src/services/spec/network/match-request.js';
 import { forwardRequest } from '../../harness/traefik-model.js';
 

@@ -5,10 +5,10 @@ import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { systemClock } from '../../../src/base/system/clock.js';
-import { createTerminalLogger } from '../../../src/cli/daemon/terminal-logger.js';
-import { CertificateDirectory } from '../../../src/cli/ingress/certificate-directory.js';
-import { type IngressFlags, parseIngressFlags } from '../../../src/cli/ingress/ingress-flags.js';
-import { buildTraefikConfig } from '../../../src/cli/ingress/traefik-config.js';
+import { type IngressFlags, parseIngressFlags } from '../../../src/cli/cluster/daemon/ingress-flags.js';
+import { createTerminalLogger } from '../../../src/cli/cluster/daemon/terminal-logger.js';
+import { CertificateDirectory } from '../../../src/daemon/ingress/certificate-directory.js';
+import { buildTraefikConfig } from '../../../src/daemon/ingress/traefik-config.js';
 import { identityOf, newAuthority } from '../../harness/identities.js';
 
 const optionsOf = (flags: Partial<IngressFlags> = {}, args: readonly string[] = []) =>

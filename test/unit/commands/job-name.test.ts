@@ -1,6 +1,6 @@
 /** Tests how references to job runs are resolved. */
 import { expect, test } from 'vitest';
-import { findRun, parseJobName, parseJobRunReference } from '../../../src/cli/job/job-name.js';
+import { findRun, parseJobName, parseJobRunReference } from '../../../src/cli/workloads/job/job-name.js';
 import type { JobReport } from '../../../src/services/api/reports.js';
 
 const IDS = ['report.20260103T020000Z-k3x9ab', 'report.20260103T020000Z', 'report.20260102T020000Z'];

@@ -1,8 +1,8 @@
 /** Tests how `job schedule` updates an existing job. */
 import { expect, test } from 'vitest';
-import type { JobInput } from '../../../src/cli/job/job-request.js';
+import type { JobInput } from '../../../src/cli/workloads/job/job-request.js';
+import { readJob } from '../../../src/services/formats/metronome/read-job.js';
 import type { JobSpec } from '../../../src/services/spec/job-spec.js';
-import { readJob } from '../../../src/services/spec/jobs/read-job.js';
 import { specOfJobFlags } from '../apps/flag-specs.js';
 
 const before = readJob({

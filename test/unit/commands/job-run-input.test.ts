@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runJob } from '../../../src/cli/job/run-job.js';
+import { runJob } from '../../../src/cli/workloads/job/run-job.js';
 import JobRun from '../../../src/commands/job/run.js';
 import JobSchedule from '../../../src/commands/job/schedule.js';
 

@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { pause } from '../../../src/base/system/pause.js';
-import { withinTimeout } from '../../../src/cli/cluster/session.js';
-import { teardownFramework } from '../../../src/cli/framework/teardown-framework.js';
-import { confirm } from '../../../src/cli/input/confirm.js';
-import { killTasks } from '../../../src/cli/task/kill-tasks.js';
-import { TaskTerminationTracker } from '../../../src/cli/task/termination-tracker.js';
+import { teardownFramework } from '../../../src/cli/cluster/framework/teardown-framework.js';
+import { confirm } from '../../../src/cli/shared/input/confirm.js';
+import { withinTimeout } from '../../../src/cli/shared/sessions/session.js';
+import { TaskTerminationTracker } from '../../../src/cli/shared/tasks/termination-tracker.js';
+import { killTasks } from '../../../src/cli/workloads/task/kill-tasks.js';
 import { agentOf, FakeCluster, frameworkOf, INFO, PREFIX, taskOf } from './support/fake-cluster.js';
 import { FakeConsole, type FakeConsoleOptions } from './support/fake-console.js';
 

@@ -1,7 +1,7 @@
 /** Tests `task launch --file` with Mesos task files, including error messages and their positions. */
 import { describe, expect, it } from 'vitest';
-import { parseLaunchFile } from '../../../src/cli/launch/launch-file.js';
-import { placeTaskOrGroup } from '../../../src/cli/launch/launch-part.js';
+import { parseLaunchFile } from '../../../src/cli/workloads/launch/launch-file.js';
+import { placeTaskOrGroup } from '../../../src/cli/workloads/launch/launch-part.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 

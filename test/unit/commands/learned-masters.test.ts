@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { refreshContext, resolveClusterAccess } from '../../../src/cli/context/resolve-cluster.js';
+import { refreshContext, resolveClusterAccess } from '../../../src/client/contexts/resolve-cluster.js';
 import { formatAddress } from '../../../src/net/address.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import { Response } from '../../../src/wire/gen/mesoctl-api.js';

@@ -1,14 +1,18 @@
 /** Tests the list commands: column layout, truncation, options and the lines printed for changes. */
 import { describe, expect, it } from 'vitest';
-import { AGENT_ENTITY_TYPE, OFFER_ENTITY_TYPE, TASK_ENTITY_TYPE } from '../../../src/cli/cluster/entity-types.js';
-import { loadModel } from '../../../src/cli/cluster/load-model.js';
-import { parseListOptions } from '../../../src/cli/list/list-options.js';
-import { LiveListRenderer } from '../../../src/cli/list/list-renderer.js';
-import { ListTable } from '../../../src/cli/list/list-table.js';
-import { printList } from '../../../src/cli/list/print-list.js';
-import { emptyListMessage, formatOmittedRowsFooter, listRowContext } from '../../../src/cli/list/rows.js';
-import { ListChangeFormatter } from '../../../src/cli/list/watch-lines.js';
-import { resolveOutputFormat } from '../../../src/cli/output/output-format.js';
+import { parseListOptions } from '../../../src/cli/shared/list/list-options.js';
+import { LiveListRenderer } from '../../../src/cli/shared/list/list-renderer.js';
+import { ListTable } from '../../../src/cli/shared/list/list-table.js';
+import { printList } from '../../../src/cli/shared/list/print-list.js';
+import { emptyListMessage, formatOmittedRowsFooter, listRowContext } from '../../../src/cli/shared/list/rows.js';
+import { ListChangeFormatter } from '../../../src/cli/shared/list/watch-lines.js';
+import { resolveOutputFormat } from '../../../src/cli/shared/output/output-format.js';
+import {
+  AGENT_ENTITY_TYPE,
+  OFFER_ENTITY_TYPE,
+  TASK_ENTITY_TYPE,
+} from '../../../src/cli/shared/sessions/entity-types.js';
+import { loadModel } from '../../../src/cli/shared/sessions/load-model.js';
 import { getTableColumns } from '../../../src/views/fields/index.js';
 import type { TaskRow } from '../../../src/views/fields/rows.js';
 import { createClusterModel } from '../../../src/views/model/stream-model.js';

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { deferred } from '../../../src/base/system/deferred.js';
-import { LogRelay } from '../../../src/cli/task/log-relay.js';
+import { LogRelay } from '../../../src/cli/shared/logs/log-relay.js';
 import type { AgentFileClient } from '../../../src/client/relocating-agent-client.js';
 
 it('reports that the agent keeps denying access, instead of retrying in silence', async () => {

@@ -4,10 +4,13 @@
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
-import { parseTimeExpression } from '../../../src/cli/args/parse-time.js';
-import { type ChangeMaintenanceOptions, changeMaintenance } from '../../../src/cli/maintenance/change-maintenance.js';
-import { parseScheduleFlags } from '../../../src/cli/maintenance/run-maintenance.js';
-import { printMaintenance } from '../../../src/cli/maintenance/show-maintenance.js';
+import {
+  type ChangeMaintenanceOptions,
+  changeMaintenance,
+} from '../../../src/cli/cluster/maintenance/change-maintenance.js';
+import { parseScheduleFlags } from '../../../src/cli/cluster/maintenance/run-maintenance.js';
+import { printMaintenance } from '../../../src/cli/cluster/maintenance/show-maintenance.js';
+import { parseTimeExpression } from '../../../src/cli/shared/args/parse-time.js';
 import type * as allocator from '../../../src/wire/gen/allocator.js';
 import type * as maintenance from '../../../src/wire/gen/maintenance.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

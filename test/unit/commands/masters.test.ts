@@ -12,12 +12,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { addMember, parseNewMember } from '../../../src/cli/master/add-member.js';
-import { type MemberListFlags, printMembers } from '../../../src/cli/master/list-members.js';
-import { removeMember } from '../../../src/cli/master/remove-member.js';
-import { restoreRegistry } from '../../../src/cli/master/restore-snapshot.js';
-import { saveSnapshot } from '../../../src/cli/master/save-snapshot.js';
-import { transferLeadership } from '../../../src/cli/master/transfer-leadership.js';
+import { addMember, parseNewMember } from '../../../src/cli/cluster/master/add-member.js';
+import { type MemberListFlags, printMembers } from '../../../src/cli/cluster/master/list-members.js';
+import { removeMember } from '../../../src/cli/cluster/master/remove-member.js';
+import { restoreRegistry } from '../../../src/cli/cluster/master/restore-snapshot.js';
+import { saveSnapshot } from '../../../src/cli/cluster/master/save-snapshot.js';
+import { transferLeadership } from '../../../src/cli/cluster/master/transfer-leadership.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { KV_MIGRATIONS } from '../raft/kv-machine.js';

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { callAccountApi } from '../../../src/cli/account/account-calls.js';
+import { callAccountApi } from '../../../src/cli/shared/sessions/account-calls.js';
 import { bufferedResponseToError } from '../../../src/client/response-error.js';
 
 test('an account command that finds no master names the admin socket of a custom work directory', async () => {

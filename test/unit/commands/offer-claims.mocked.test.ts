@@ -1,11 +1,11 @@
 /** The table of `offer claims`, for scripted responses of the masters. */
 import { expect, test, vi } from 'vitest';
-import { withSession } from '../../../src/cli/cluster/session.js';
-import { listClaims } from '../../../src/cli/offer/list-claims.js';
+import { listClaims } from '../../../src/cli/cluster/offer/list-claims.js';
+import { withSession } from '../../../src/cli/shared/sessions/session.js';
 import { FakeCluster, frameworkOf } from './support/fake-cluster.js';
 import { FakeConsole } from './support/fake-console.js';
 
-vi.mock('../../../src/cli/cluster/session.js', { spy: true });
+vi.mock('../../../src/cli/shared/sessions/session.js', { spy: true });
 
 test.each([
   ['marathon', 'services'],

@@ -1,6 +1,6 @@
 // Keys typed after `e` in top belong to the shell, which takes a moment to start.
 import { expect, it } from 'vitest';
-import { openShell } from '../../../src/cli/top/open-shell.js';
+import { openShell } from '../../../src/cli/inspect/top/open-shell.js';
 import type { OperatorClient } from '../../../src/client/operator-client.js';
 
 it('openShell holds keyboard input during the task lookup and releases it if the lookup fails', async () => {

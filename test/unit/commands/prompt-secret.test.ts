@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { promptSecret } from '../../../src/cli/account/prompt-secret.js';
+import { promptSecret } from '../../../src/cli/shared/input/prompt-secret.js';
 import { FakeConsole } from './support/fake-console.js';
 
 it('disables terminal echo before it prompts for a secret', async () => {

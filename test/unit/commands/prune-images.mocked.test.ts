@@ -1,19 +1,19 @@
 /** What `image prune --cluster` and the leader's handler tell the image store to keep. */
 import { expect, it, vi } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { pruneClusterImages } from '../../../src/cli/image/cluster-images.js';
-import { findServicesSession } from '../../../src/cli/services/services-session.js';
+import { findServicesSession } from '../../../src/cli/shared/sessions/services-session.js';
+import { pruneClusterImages } from '../../../src/cli/workloads/image/cluster-images.js';
 import { handleImageCall } from '../../../src/daemon/master/http/extension/image-calls.js';
 import type { ClusterImageUse } from '../../../src/services/api/reports.js';
 import type { Call } from '../../../src/wire/gen/mesoctl-api.js';
 import type { PruneImages } from '../../../src/wire/gen/mesoctl-images.js';
 import { SERVICES_NAMESPACE } from '../../../src/wire/validation/store-call.js';
 
-vi.mock('../../../src/cli/services/services-session.js', () => ({
+vi.mock('../../../src/cli/shared/sessions/services-session.js', () => ({
   findServicesSession: vi.fn(),
   send: (_: unknown, request: () => unknown) => request(),
 }));
-vi.mock('../../../src/cli/image/list-images.js', () => ({ printImageRows: vi.fn() }));
+vi.mock('../../../src/cli/workloads/image/list-images.js', () => ({ printImageRows: vi.fn() }));
 vi.mock('../../../src/daemon/master/http/leader-only.js', () => ({ requireLeader: () => true }));
 
 const digestOf = (build: number) => `sha256:${String(build).repeat(64)}`;

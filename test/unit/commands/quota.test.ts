@@ -1,9 +1,9 @@
 /** Tests `quota list`, `set` and `remove`: their output, their calls and the explanation of a rejection. */
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { removeQuotas, type SetQuotaOptions, setQuota } from '../../../src/cli/quota/change-quota.js';
-import { printQuotas } from '../../../src/cli/quota/list-quotas.js';
-import { parseAmountChanges } from '../../../src/cli/quota/quota-amounts.js';
+import { removeQuotas, type SetQuotaOptions, setQuota } from '../../../src/cli/cluster/quota/change-quota.js';
+import { printQuotas } from '../../../src/cli/cluster/quota/list-quotas.js';
+import { parseAmountChanges } from '../../../src/cli/cluster/quota/quota-amounts.js';
 import type * as master from '../../../src/wire/gen/master.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as quota from '../../../src/wire/gen/quota.js';

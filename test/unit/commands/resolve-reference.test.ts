@@ -7,7 +7,7 @@ import {
   type ReferenceKind,
   resolveReference,
   TASK_REFERENCE_KIND,
-} from '../../../src/cli/cluster/resolve-reference.js';
+} from '../../../src/cli/shared/sessions/resolve-reference.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { agentOf, FakeCluster, frameworkOf, PREFIX, taskOf } from './support/fake-cluster.js';
 

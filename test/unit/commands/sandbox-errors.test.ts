@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { translateSandboxReadError } from '../../../src/cli/sandbox/open-sandbox.js';
+import { translateSandboxReadError } from '../../../src/cli/shared/tasks/open-sandbox.js';
 import { bufferedResponseToError } from '../../../src/client/response-error.js';
 
 it.each([

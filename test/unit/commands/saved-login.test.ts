@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { saveLogin } from '../../../src/cli/account/saved-login.js';
+import { saveLogin } from '../../../src/cli/access/account/saved-login.js';
 
 it('a login that cannot be saved reports the directory and suggests XDG_CONFIG_HOME', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-login-'));

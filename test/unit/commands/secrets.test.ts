@@ -1,19 +1,19 @@
 /** The value of `secret set`, the flags that give secrets to apps, jobs and tasks, and the check before a deployment. */
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import type { AppEditInput } from '../../../src/cli/app/app-edit.js';
-import { withTaskSecrets } from '../../../src/cli/launch/request/secret-request.js';
-import { parseTaskRequest } from '../../../src/cli/launch/request/task-request.js';
-import { buildLaunchSpec } from '../../../src/cli/launch/requested-launch.js';
-import { loadSecretInput, type TaskSecretFlags } from '../../../src/cli/secret/secret-input.js';
-import { readSecretValue, type SecretValueFlags } from '../../../src/cli/secret-store/secret-value.js';
+import type { AppEditInput } from '../../../src/cli/workloads/app/app-edit.js';
+import { withTaskSecrets } from '../../../src/cli/workloads/launch/request/secret-request.js';
+import { parseTaskRequest } from '../../../src/cli/workloads/launch/request/task-request.js';
+import { buildLaunchSpec } from '../../../src/cli/workloads/launch/requested-launch.js';
+import { loadSecretInput, type TaskSecretFlags } from '../../../src/cli/workloads/secret/secret-input.js';
+import { readSecretValue, type SecretValueFlags } from '../../../src/cli/workloads/secret/secret-value.js';
+import { readApp } from '../../../src/services/formats/marathon/read-app.js';
+import { parseDefinitions } from '../../../src/services/formats/parse-definitions.js';
 import type { PlannedApp } from '../../../src/services/plan/plan-state.js';
 import { requireUsableSecrets } from '../../../src/services/plan/require-secrets.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { secretReferencesOf } from '../../../src/services/spec/secrets/secret-references.js';
 import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
-import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
 import { specOfAppRun, specOfAppSet, specOfJobFlags } from '../apps/flag-specs.js';
 import { planOf } from '../apps/plan-fixture.js';
 import { FakeConsole } from './support/fake-console.js';

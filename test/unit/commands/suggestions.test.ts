@@ -3,11 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { adminCliCommandPrefix } from '../../../src/base/system/work-dir.js';
 import { sh } from '../../../src/base/text/shell-word.js';
-import { expandAliases } from '../../../src/cli/args/aliases.js';
 import type { Interfaces } from '../../../src/cli/oclif.js';
+import { expandAliases } from '../../../src/cli/shared/args/aliases.js';
 import { unknownCommandError } from '../../../src/cli/unknown-command.js';
-import { adminCliCommandPrefix } from '../../../src/daemon/config/work-dir.js';
 import { projectRoot } from '../../harness/process.mjs';
 import { findUnquotedCommands } from '../../harness/suggested-commands.js';
 
@@ -42,7 +42,7 @@ describe('quoting', () => {
       return findUnquotedCommands(text, name, firstWords).map(({ value }) => `${name}: ${value}`);
     });
     // This one is the name of a framework, not a suggestion.
-    expect(found).toEqual(['cli/launch/task-run.ts: launch.name']);
+    expect(found).toEqual(['cli/workloads/launch/task-run.ts: launch.name']);
   });
 });
 

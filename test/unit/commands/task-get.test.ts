@@ -17,10 +17,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { downloadFileWithRetry } from '../../../src/cli/sandbox/copy-file.js';
-import { planCopies, safeLocalName } from '../../../src/cli/sandbox/plan-copies.js';
-import { listOrStat, parseSandboxPath } from '../../../src/cli/sandbox/sandbox-entry.js';
-import { saveFile } from '../../../src/cli/sandbox/save-file.js';
+import { downloadFileWithRetry } from '../../../src/cli/workloads/sandbox/copy-file.js';
+import { planCopies, safeLocalName } from '../../../src/cli/workloads/sandbox/plan-copies.js';
+import { listOrStat, parseSandboxPath } from '../../../src/cli/workloads/sandbox/sandbox-entry.js';
+import { saveFile } from '../../../src/cli/workloads/sandbox/save-file.js';
 import { AgentClient } from '../../../src/client/agent-client.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 

@@ -3,9 +3,9 @@
 import { Readable } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import type { ClusterSession } from '../../../src/cli/cluster/session.js';
-import { type EntityReferenceArg, expandStdinReferences } from '../../../src/cli/input/references.js';
-import { type KillOptions, killTasks } from '../../../src/cli/task/kill-tasks.js';
+import { type EntityReferenceArg, expandStdinReferences } from '../../../src/cli/shared/input/references.js';
+import type { ClusterSession } from '../../../src/cli/shared/sessions/session.js';
+import { type KillOptions, killTasks } from '../../../src/cli/workloads/task/kill-tasks.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as api from '../../../src/wire/gen/mesoctl-api.js';

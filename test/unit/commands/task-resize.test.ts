@@ -1,7 +1,7 @@
 /** Tests the calls and output of `task resize` against a minimal fake master. */
 import { afterEach, describe, expect, it } from 'vitest';
-import type { ClusterSession } from '../../../src/cli/cluster/session.js';
-import { type ResizeOptions, resizeTask, runResize } from '../../../src/cli/task/resize-task.js';
+import type { ClusterSession } from '../../../src/cli/shared/sessions/session.js';
+import { type ResizeOptions, resizeTask, runResize } from '../../../src/cli/workloads/task/resize-task.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as api from '../../../src/wire/gen/mesoctl-api.js';

@@ -1,11 +1,11 @@
 /** Tests `task launch --resources` and how those resources are taken from an offer. */
 import { describe, expect, it } from 'vitest';
-import { takeResources } from '../../../src/cli/launch/take-resources.js';
 import {
   buildRequestedResources,
   parseTaskResources,
   type ResourceInput,
-} from '../../../src/cli/launch/task-resources.js';
+} from '../../../src/cli/shared/args/task-resources.js';
+import { takeResources } from '../../../src/cli/workloads/launch/take-resources.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 
 /** Returns `value`, or throws if it is undefined. */

@@ -1,13 +1,13 @@
 /** Tests the placement, queueing, output and exit status of a launch with several tasks. */
 import { describe, expect, it } from 'vitest';
-import { packTasksIntoOffers } from '../../../src/cli/launch/fill-offers.js';
-import { PrefixedLineWriter } from '../../../src/cli/launch/labelled-lines.js';
-import { parseLaunchFile } from '../../../src/cli/launch/launch-file.js';
-import type { LaunchSpec } from '../../../src/cli/launch/launch-part.js';
-import { combineTaskExitStatuses } from '../../../src/cli/launch/report-result.js';
-import { parseTaskRequest, type TaskRequestInput } from '../../../src/cli/launch/request/task-request.js';
-import { buildLaunchSpec } from '../../../src/cli/launch/requested-launch.js';
-import { TaskRun, type TaskRunOptions, type TaskRunResult } from '../../../src/cli/launch/task-run.js';
+import { PrefixedLineWriter } from '../../../src/cli/shared/logs/labelled-lines.js';
+import { packTasksIntoOffers } from '../../../src/cli/workloads/launch/fill-offers.js';
+import { parseLaunchFile } from '../../../src/cli/workloads/launch/launch-file.js';
+import type { LaunchSpec } from '../../../src/cli/workloads/launch/launch-part.js';
+import { combineTaskExitStatuses } from '../../../src/cli/workloads/launch/report-result.js';
+import { parseTaskRequest, type TaskRequestInput } from '../../../src/cli/workloads/launch/request/task-request.js';
+import { buildLaunchSpec } from '../../../src/cli/workloads/launch/requested-launch.js';
+import { TaskRun, type TaskRunOptions, type TaskRunResult } from '../../../src/cli/workloads/launch/task-run.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type * as scheduler from '../../../src/wire/gen/scheduler.js';
 import type { FakeMaster } from '../client/fake-master.js';

@@ -1,9 +1,9 @@
 /** The framework of `task launch` against a master that misbehaves on purpose. */
 import { describe, expect, it } from 'vitest';
-import { parseTaskRequest } from '../../../src/cli/launch/request/task-request.js';
-import { parseAgentFilter } from '../../../src/cli/launch/request/where-request.js';
-import { buildLaunchSpec } from '../../../src/cli/launch/requested-launch.js';
-import { TaskRun, type TaskRunOptions } from '../../../src/cli/launch/task-run.js';
+import { parseTaskRequest } from '../../../src/cli/workloads/launch/request/task-request.js';
+import { parseAgentFilter } from '../../../src/cli/workloads/launch/request/where-request.js';
+import { buildLaunchSpec } from '../../../src/cli/workloads/launch/requested-launch.js';
+import { TaskRun, type TaskRunOptions } from '../../../src/cli/workloads/launch/task-run.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import { Response as OperatorResponse } from '../../../src/wire/gen/master.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

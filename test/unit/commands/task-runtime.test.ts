@@ -3,9 +3,12 @@ import { describe, expect, it } from 'vitest';
 import {
   chooseOfferFromCapableAgent,
   getRequiredAgentCapabilities,
-} from '../../../src/cli/launch/agent-capabilities.js';
-import { buildTaskContainerInfo, getPublishedPortMappings } from '../../../src/cli/launch/request/container-request.js';
-import { parseTaskRequest, type TaskRequestInput } from '../../../src/cli/launch/request/task-request.js';
+} from '../../../src/cli/workloads/launch/agent-capabilities.js';
+import {
+  buildTaskContainerInfo,
+  getPublishedPortMappings,
+} from '../../../src/cli/workloads/launch/request/container-request.js';
+import { parseTaskRequest, type TaskRequestInput } from '../../../src/cli/workloads/launch/request/task-request.js';
 
 const DEFAULTS = { words: [], cpus: '0.1', mem: '256', disk: '0', env: [], role: '*', image: 'shop/web:1.9' };
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseTaskVolume } from '../../../src/cli/launch/request/task-volume.js';
+import { parseTaskVolume } from '../../../src/cli/workloads/launch/request/task-volume.js';
 
 describe('--volume', () => {
   it.each([

@@ -1,14 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { describeClosestAgent, explainUnavailablePorts, summarizeWhyResponse } from '../../../src/cli/launch/no-fit.js';
-import { combineTaskExitStatuses, describePlacements } from '../../../src/cli/launch/report-result.js';
-import { buildTaskContainerInfo } from '../../../src/cli/launch/request/container-request.js';
+import { taskOutcomeFromStatus } from '../../../src/cli/shared/tasks/task-outcome.js';
+import {
+  describeClosestAgent,
+  explainUnavailablePorts,
+  summarizeWhyResponse,
+} from '../../../src/cli/workloads/launch/no-fit.js';
+import { combineTaskExitStatuses, describePlacements } from '../../../src/cli/workloads/launch/report-result.js';
+import { buildTaskContainerInfo } from '../../../src/cli/workloads/launch/request/container-request.js';
 import {
   parseTaskRequest,
   type TaskRequestInput,
   toSafeTaskIdPrefix,
-} from '../../../src/cli/launch/request/task-request.js';
-import type { TaskRunResult } from '../../../src/cli/launch/task-run.js';
-import { taskOutcomeFromStatus } from '../../../src/cli/task/task-outcome.js';
+} from '../../../src/cli/workloads/launch/request/task-request.js';
+import type { TaskRunResult } from '../../../src/cli/workloads/launch/task-run.js';
 import { formatAgentResourceShare } from '../../../src/daemon/dev/divide-machine.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 

@@ -1,16 +1,16 @@
 /** The checks and requests of the team commands, for scripted responses of the masters. */
 import { expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { withSession } from '../../../src/cli/cluster/session.js';
-import { applyTeams, createTeam, deleteTeam, diffTeams } from '../../../src/cli/team/change-teams.js';
-import { printTeam } from '../../../src/cli/team/read-teams.js';
-import { readTeamFiles } from '../../../src/cli/team/team-file.js';
-import { readWorkloads } from '../../../src/cli/team/team-workloads.js';
+import { applyTeams, createTeam, deleteTeam, diffTeams } from '../../../src/cli/access/team/change-teams.js';
+import { printTeam } from '../../../src/cli/access/team/read-teams.js';
+import { readTeamFiles } from '../../../src/cli/access/team/team-file.js';
+import { readWorkloads } from '../../../src/cli/access/team/team-workloads.js';
+import { withSession } from '../../../src/cli/shared/sessions/session.js';
 import type { Team } from '../../../src/wire/gen/mesoctl-teams.js';
 
-vi.mock('../../../src/cli/cluster/session.js', { spy: true });
-vi.mock('../../../src/cli/team/team-file.js', { spy: true });
-vi.mock('../../../src/cli/team/team-workloads.js', { spy: true });
+vi.mock('../../../src/cli/shared/sessions/session.js', { spy: true });
+vi.mock('../../../src/cli/access/team/team-file.js', { spy: true });
+vi.mock('../../../src/cli/access/team/team-workloads.js', { spy: true });
 
 const quota = { guarantees: { cpus: { value: 1 } }, limits: { cpus: { value: 2 } } };
 const SHOP: Team = { name: 'shop', quota, policy: { networks: ['bridge', 'host'] } };

@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { MesoError } from '../../../src/base/error.js';
-import { createTerminalLogger } from '../../../src/cli/daemon/terminal-logger.js';
-import { formatFailure, formatFailureJson, toFailureReport } from '../../../src/cli/errors/failure.js';
-import { openConsole } from '../../../src/cli/output/console.js';
-import { formatJsonOrYaml } from '../../../src/cli/output/output-format.js';
-import { colorText, mapTextKeepingColorCodes } from '../../../src/cli/output/severity-color.js';
+import { createTerminalLogger } from '../../../src/cli/cluster/daemon/terminal-logger.js';
+import { formatFailure, formatFailureJson, toFailureReport } from '../../../src/cli/shared/errors/failure.js';
+import { openConsole } from '../../../src/cli/shared/output/console.js';
+import { formatJsonOrYaml } from '../../../src/cli/shared/output/output-format.js';
+import { colorText, mapTextKeepingColorCodes } from '../../../src/cli/shared/output/severity-color.js';
 
 const HOSTILE = 'a\u009b2J\u202eb\u001b]0;x\u0007\r';
 const PRINTABLE = /^[ -~\n]+$/;

@@ -1,6 +1,6 @@
 // Detaching from a full-screen program such as an editor must restore the terminal modes.
 import { expect, it } from 'vitest';
-import { TerminalModeTracker } from '../../../src/cli/task/terminal-modes.js';
+import { TerminalModeTracker } from '../../../src/cli/workloads/task/terminal-modes.js';
 
 it.each([
   [['ls\r\n\u001b[1mbold\u001b[0m'], ''],

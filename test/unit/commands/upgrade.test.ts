@@ -4,10 +4,10 @@ import type {
   ClusterReleases,
   SameVersionAgents,
   SelectedMasterOrAgent,
-} from '../../../src/cli/upgrade/cluster-releases.js';
-import { evaluateUpgrade, type UpgradeQuery } from '../../../src/cli/upgrade/evaluate-upgrade.js';
-import { CURRENT_STORAGE_FORMATS } from '../../../src/cli/upgrade/formats.js';
-import { formatUpgradeReport, upgradeReportToJson } from '../../../src/cli/upgrade/upgrade-report.js';
+} from '../../../src/cli/cluster/upgrade/cluster-releases.js';
+import { evaluateUpgrade, type UpgradeQuery } from '../../../src/cli/cluster/upgrade/evaluate-upgrade.js';
+import { CURRENT_STORAGE_FORMATS } from '../../../src/cli/cluster/upgrade/formats.js';
+import { formatUpgradeReport, upgradeReportToJson } from '../../../src/cli/cluster/upgrade/upgrade-report.js';
 import { CHECKPOINT_FORMAT } from '../../../src/daemon/agent/checkpoint/checkpoint-file.js';
 import { MIGRATIONS } from '../../../src/daemon/master/registry/sqlite/registry-schema.js';
 import { memberRows } from '../../../src/views/fields/cluster/member-rows.js';

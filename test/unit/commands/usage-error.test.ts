@@ -1,8 +1,8 @@
 /** Errors of the parser as users see them. */
 import { Args, Errors, Flags, Parser } from '@oclif/core';
 import { describe, expect, it } from 'vitest';
-import { toFailureReport } from '../../../src/cli/errors/failure.js';
-import { rewriteUsageError } from '../../../src/cli/errors/usage-error.js';
+import { toFailureReport } from '../../../src/cli/shared/errors/failure.js';
+import { rewriteUsageError } from '../../../src/cli/shared/errors/usage-error.js';
 import JobPriority from '../../../src/commands/job/priority.js';
 import SecretRollback from '../../../src/commands/secret/rollback.js';
 

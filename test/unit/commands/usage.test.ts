@@ -1,7 +1,7 @@
 /** The flags and the CSV of `usage`. */
 import { expect, test } from 'vitest';
 import { parseCsv } from '../../../src/base/text/csv.js';
-import { parseUsageFlags } from '../../../src/cli/quota/print-usage.js';
+import { parseUsageFlags } from '../../../src/cli/cluster/quota/print-usage.js';
 import { formatUsageCsv, toUsageRows } from '../../../src/views/fields/cluster/usage.js';
 import { emptyAmounts } from '../../../src/wire/usage.js';
 

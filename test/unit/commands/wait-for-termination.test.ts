@@ -1,6 +1,6 @@
 /** Tests waiting for a task to terminate across leader changes. */
 import { describe, expect, it } from 'vitest';
-import { waitForTermination } from '../../../src/cli/task/wait-for-termination.js';
+import { waitForTermination } from '../../../src/cli/shared/tasks/wait-for-termination.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { taskOf } from './support/fake-cluster.js';
 import { FakeConsole } from './support/fake-console.js';

@@ -1,6 +1,6 @@
 /** Commands that wait for events print a notice, but only on a terminal. */
 import { describe, expect, it } from 'vitest';
-import { printEvents } from '../../../src/cli/events/print-events.js';
+import { printEvents } from '../../../src/cli/inspect/events/print-events.js';
 import { FakeCluster, taskOf } from './support/fake-cluster.js';
 import { FakeConsole, type FakeConsoleOptions } from './support/fake-console.js';
 

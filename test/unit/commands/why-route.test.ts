@@ -1,10 +1,10 @@
 /** The precedence of routes, and the explanations and warnings about them. */
 import { expect, it } from 'vitest';
-import { explainRoute, parseRequest } from '../../../src/cli/route/explain-route.js';
-import { formatAppUrls, formatRouteWarnings } from '../../../src/cli/route/route-messages.js';
-import type { IngressInfo, Route } from '../../../src/services/api/records/routes.js';
+import { explainRoute, parseRequest } from '../../../src/cli/workloads/route/explain-route.js';
+import { formatAppUrls, formatRouteWarnings } from '../../../src/cli/workloads/route/route-messages.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { evaluateServing } from '../../../src/services/core/read/route-serving.js';
+import type { IngressInfo, Route } from '../../../src/services/records/routes.js';
 import { matchRequest } from '../../../src/services/spec/network/match-request.js';
 
 const EDGE = {

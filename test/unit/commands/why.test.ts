@@ -1,15 +1,15 @@
 /** Tests the request, text output, JSON schema and errors of `mesoctl why`. */
 
 import { describe, expect, it } from 'vitest';
-import { requestExplanation, type WhyRequest } from '../../../src/cli/why/run-why.js';
-import { formatWhyExplanation, whyExplanationToJson } from '../../../src/cli/why/why-output.js';
+import { requestExplanation, type WhyRequest } from '../../../src/cli/inspect/why/run-why.js';
+import { explainTask } from '../../../src/cli/inspect/why/why-task.js';
+import { formatWhyExplanation, whyExplanationToJson } from '../../../src/cli/shared/output/why-output.js';
 import {
   buildWhyCall,
   missingSubjectError,
   parseWhySubject,
   rejectInapplicableTaskFlags,
-} from '../../../src/cli/why/why-request.js';
-import { explainTask } from '../../../src/cli/why/why-task.js';
+} from '../../../src/cli/shared/sessions/why-request.js';
 import { compileConstraintGroups } from '../../../src/offers/allocator/offer-constraints.js';
 import { describeFailedConstraint } from '../../../src/offers/explain/constraint-text.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseBashLine, quoteForBash } from '../../../src/cli/completion/bash-line.js';
+import { parseBashLine, quoteForBash } from '../../../src/cli/tools/completion/bash-line.js';
 
 const BREAKS = ' \t\n"\'><=;|&(:';
 

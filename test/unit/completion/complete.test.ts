@@ -1,6 +1,6 @@
 /** Completion candidates for a command line, using a small command tree. */
 import { describe, expect, it } from 'vitest';
-import { type CommandMetadata, type CommandTree, complete } from '../../../src/cli/completion/complete.js';
+import { type CommandMetadata, type CommandTree, complete } from '../../../src/cli/tools/completion/complete.js';
 
 const flag = (name: string, more: Partial<CommandMetadata['flags'][string]> = {}) => ({
   [name]: { name, type: 'option' as const, summary: `what ${name} is`, ...more },

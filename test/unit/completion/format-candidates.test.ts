@@ -1,6 +1,6 @@
 /** The output format that the shell completion scripts parse. */
 import { describe, expect, it } from 'vitest';
-import { formatBashCompletions, formatCompletions } from '../../../src/cli/completion/format-candidates.js';
+import { formatBashCompletions, formatCompletions } from '../../../src/cli/tools/completion/format-candidates.js';
 
 const named = (...values: readonly string[]) => ({
   candidates: values.map((value) => ({ value, description: `about ${value.slice(0, 3)}` })),

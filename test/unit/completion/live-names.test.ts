@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { completeEntityNames, type EntityCompletionQuery } from '../../../src/cli/completion/cluster-names.js';
+import { completeEntityNames, type EntityCompletionQuery } from '../../../src/cli/tools/completion/cluster-names.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as extension from '../../../src/wire/gen/mesoctl-api.js';
 import { FakeMaster } from '../client/fake-master.js';

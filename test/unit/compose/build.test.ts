@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { toBuilderOptions, withAbsolutePaths } from '../../../src/cli/image/build-arguments.js';
-import { withBuilder } from '../../../src/cli/image/builder.js';
-import { inspectDockerfile } from '../../../src/cli/image/dockerfile.js';
+import { toBuilderOptions, withAbsolutePaths } from '../../../src/cli/workloads/image/build-arguments.js';
+import { withBuilder } from '../../../src/cli/workloads/image/builder.js';
+import { inspectDockerfile } from '../../../src/cli/workloads/image/dockerfile.js';
 import { ownPlatform } from '../../../src/runtime/provision/platform.js';
-import { findBuilds, readBuildKeys, withBuiltImage } from '../../../src/services/spec/native/builds.js';
-import { parseDefinitionFile } from '../../../src/views/operations/parse-definitions.js';
+import { findBuilds, readBuildKeys, withBuiltImage } from '../../../src/services/formats/native/builds.js';
+import { parseDefinitionFile } from '../../../src/services/formats/parse-definitions.js';
 import { type ConvertOptions, convertFile, errorsOf, writeProject } from './compose-directory.js';
 
 const web = (keys: string, options?: ConvertOptions) =>

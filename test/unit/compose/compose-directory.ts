@@ -4,10 +4,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { readDefinitionSources } from '../../../src/cli/app/definition-files.js';
-import type { Json } from '../../../src/cli/compose/compose-schema.js';
-import { type ComposeFlags, convertCompose } from '../../../src/cli/compose/convert-compose.js';
-import { diskFiles } from '../../../src/cli/project/disk-files.js';
+import { readDefinitionSources } from '../../../src/cli/shared/files/definition-files.js';
+import { diskFiles } from '../../../src/cli/shared/files/disk-files.js';
+import type { Json } from '../../../src/compose/compose-schema.js';
+import { type ComposeFlags, convertCompose } from '../../../src/compose/convert-compose.js';
 
 export type Files = Readonly<Record<string, string | Uint8Array>>;
 

@@ -1,16 +1,16 @@
 /** What the commands of scripts that were written for 0.2.0 do to the real scheduler, with a simulated agent. */
 
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { setApp } from '../../../src/cli/app/set-app.js';
-import { deployFiles } from '../../../src/cli/deploy/deploy-files.js';
-import { actOnProject } from '../../../src/cli/project/change-project.js';
-import { deployProjectFiles } from '../../../src/cli/project/deploy-project.js';
-import { runWhyProject } from '../../../src/cli/project/show-project.js';
-import { withServicesSession } from '../../../src/cli/services/services-session.js';
-import { AgentVolumes } from '../../../src/cli/volume/agent-volumes.js';
-import { withImportTarget } from '../../../src/cli/volume/import-target.js';
-import { VolumeCatalog } from '../../../src/cli/volume/volume-catalog.js';
-import { chooseVolume, matchVolumes } from '../../../src/cli/volume/volume-reference.js';
+import { withServicesSession } from '../../../src/cli/shared/sessions/services-session.js';
+import { setApp } from '../../../src/cli/workloads/app/set-app.js';
+import { deployFiles } from '../../../src/cli/workloads/deploy/deploy-files.js';
+import { actOnProject } from '../../../src/cli/workloads/project/change-project.js';
+import { deployProjectFiles } from '../../../src/cli/workloads/project/deploy-project.js';
+import { runWhyProject } from '../../../src/cli/workloads/project/show-project.js';
+import { AgentVolumes } from '../../../src/cli/workloads/volume/agent-volumes.js';
+import { withImportTarget } from '../../../src/cli/workloads/volume/import-target.js';
+import { VolumeCatalog } from '../../../src/cli/workloads/volume/volume-catalog.js';
+import { chooseVolume, matchVolumes } from '../../../src/cli/workloads/volume/volume-reference.js';
 import { ServicesClient } from '../../../src/services/api/services-client.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
 import { toVolumeRows, volumeToJson } from '../../../src/views/fields/services/volume-rows.js';
@@ -19,7 +19,7 @@ import { ROLE, resourcesOf } from '../../sim/services/reserving-cluster.js';
 import { startNativePort } from '../services/http/native-fixture.js';
 import { convertFile, writeProject } from './compose-directory.js';
 
-vi.mock('../../../src/cli/services/services-session.js', async (original) => ({
+vi.mock('../../../src/cli/shared/sessions/services-session.js', async (original) => ({
   ...(await original<object>()),
   withServicesSession: vi.fn(),
 }));

@@ -1,6 +1,6 @@
 // `project convert` prints a `healthcheck` with native keys, and the printed document restarts nothing.
 import { expect, test } from 'vitest';
-import { withImageCheckKey, withoutImageCheckKey } from '../../../src/services/spec/native/image-check.js';
+import { withImageCheckKey, withoutImageCheckKey } from '../../../src/services/formats/native/image-check.js';
 import { submitDocuments } from '../../../src/views/operations/submit-documents.js';
 import { errorsOf, read } from '../services/spec/native/documents.js';
 import { convertFile, writeProject } from './compose-directory.js';

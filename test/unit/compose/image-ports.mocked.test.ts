@@ -1,14 +1,14 @@
 import { expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { readDefinitionSources } from '../../../src/cli/app/definition-files.js';
-import { callAgents } from '../../../src/cli/image/call-agents.js';
-import { findImagePorts } from '../../../src/cli/project/fallback/image-ports.js';
-import { splitServices } from '../../../src/cli/project/fallback/inspect-cluster.js';
-import { readProject } from '../../../src/cli/project/read-project.js';
-import type { ServicesSession } from '../../../src/cli/services/services-session.js';
+import { readDefinitionSources } from '../../../src/cli/shared/files/definition-files.js';
+import type { ServicesSession } from '../../../src/cli/shared/sessions/services-session.js';
+import { callAgents } from '../../../src/cli/workloads/image/call-agents.js';
+import { findImagePorts } from '../../../src/cli/workloads/project/fallback/image-ports.js';
+import { splitServices } from '../../../src/cli/workloads/project/fallback/inspect-cluster.js';
+import { readProject } from '../../../src/cli/workloads/project/read-project.js';
 import { writeProject } from './compose-directory.js';
 
-vi.mock('../../../src/cli/image/call-agents.js', () => ({
+vi.mock('../../../src/cli/workloads/image/call-agents.js', () => ({
   findAgents: async () => ['down', 'up'].map((hostname) => ({ hostname, state: 'ACTIVE' })),
   callAgents: vi.fn(),
 }));

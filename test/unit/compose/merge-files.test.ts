@@ -2,9 +2,9 @@
 
 import { dirname, join, relative, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { convertCompose, findComposeFiles } from '../../../src/cli/compose/convert-compose.js';
-import { diskFiles } from '../../../src/cli/project/disk-files.js';
-import { readProjectSources } from '../../../src/cli/project/read-project.js';
+import { diskFiles } from '../../../src/cli/shared/files/disk-files.js';
+import { readProjectSources } from '../../../src/cli/workloads/project/read-project.js';
+import { convertCompose, findComposeFiles } from '../../../src/compose/convert-compose.js';
 import { convertFile, errorsOf, writeProject } from './compose-directory.js';
 
 test('an error names the file and line of the value that the merge has kept', async () => {

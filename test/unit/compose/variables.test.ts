@@ -1,6 +1,6 @@
 /** Variable interpolation. The operators follow the Compose specification, which takes them from the POSIX shell. */
 import { expect, it } from 'vitest';
-import { interpolate } from '../../../src/cli/compose/variables.js';
+import { interpolate } from '../../../src/compose/variables.js';
 
 const FAILS = Symbol('fails');
 const WARNS = Symbol('warns');

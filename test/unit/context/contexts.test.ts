@@ -3,17 +3,17 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, syml
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { changeConfig } from '../../../src/cli/context/change-config.js';
+import { changeConfig } from '../../../src/cli/access/context/change-config.js';
 import {
   type AddContextOptions,
   addContext,
   removeContext,
   switchContext,
-} from '../../../src/cli/context/change-contexts.js';
-import { chooseCluster } from '../../../src/cli/context/choose-cluster.js';
-import { requireWritableContext } from '../../../src/cli/context/guard-context.js';
-import { listContexts } from '../../../src/cli/context/list-contexts.js';
-import { showContext } from '../../../src/cli/context/show-context.js';
+} from '../../../src/cli/access/context/change-contexts.js';
+import { listContexts } from '../../../src/cli/access/context/list-contexts.js';
+import { showContext } from '../../../src/cli/access/context/show-context.js';
+import { chooseCluster } from '../../../src/client/contexts/choose-cluster.js';
+import { requireWritableContext } from '../../../src/client/contexts/guard-context.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { FakeConsole } from '../commands/support/fake-console.js';
 

@@ -3,7 +3,7 @@ import { chownSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { rewriteFile } from '../../../src/cli/context/rewrite-file.js';
+import { rewriteFile } from '../../../src/client/contexts/rewrite-file.js';
 
 const LONG_MS = 100_000;
 

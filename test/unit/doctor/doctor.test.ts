@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { formatDoctorReport } from '../../../src/cli/output/doctor-text.js';
+import { formatDoctorReport } from '../../../src/cli/shared/output/doctor-text.js';
 import { diagnose } from '../../../src/runtime/doctor/diagnose.js';
 import type { DoctorReport, DoctorRow } from '../../../src/runtime/doctor/doctor-report.js';
 import { evaluateHost } from '../../../src/runtime/doctor/evaluate-host.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { type EmulateFlags, planEmulation, planScaleSweep } from '../../../src/cli/emulate/emulation-plan.js';
+import { type EmulateFlags, planEmulation, planScaleSweep } from '../../../src/cli/tools/emulate/emulation-plan.js';
 import { DurationHistogram } from '../../../src/daemon/emulator/durations.js';
 import { Workload } from '../../../src/daemon/emulator/workload.js';
 

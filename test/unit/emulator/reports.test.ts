@@ -1,9 +1,9 @@
 /** Emulation reports, and the caveats that they add to incomplete measurements. */
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
-import { emulationToJson, formatEmulationReport } from '../../../src/cli/emulate/emulation-report.js';
-import { formatScaleSweep, sweepStepToJson } from '../../../src/cli/emulate/sweep-report.js';
+import { planEmulation } from '../../../src/cli/tools/emulate/emulation-plan.js';
+import { emulationToJson, formatEmulationReport } from '../../../src/cli/tools/emulate/emulation-report.js';
+import { formatScaleSweep, sweepStepToJson } from '../../../src/cli/tools/emulate/sweep-report.js';
 import type { EmulationResult } from '../../../src/daemon/emulator/emulation.js';
 import { maxPauses, scrapeLeaderPauses } from '../../../src/daemon/emulator/pauses.js';
 import type { WorkloadTally } from '../../../src/daemon/emulator/workload.js';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { createLogger } from '../../../src/base/system/logger.js';
-import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
+import { planEmulation } from '../../../src/cli/tools/emulate/emulation-plan.js';
 import { ScaleStep } from '../../../src/daemon/emulator/scale-step.js';
 
 it('a sweep step waits as long as the heap measurement took before it samples usage', async () => {

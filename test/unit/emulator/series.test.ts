@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { TimeSeriesWriter } from '../../../src/cli/emulate/series.js';
+import { TimeSeriesWriter } from '../../../src/cli/tools/emulate/series.js';
 
 function runFor(seconds: number) {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));

@@ -1,7 +1,7 @@
 /** The emulator accounts for every task, whichever updates the masters send. */
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
+import { planEmulation } from '../../../src/cli/tools/emulate/emulation-plan.js';
 import { EmulatedTaskTracker } from '../../../src/daemon/emulator/task-tracker.js';
 import { Workload } from '../../../src/daemon/emulator/workload.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

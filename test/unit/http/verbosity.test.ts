@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { createLogger, type Logger } from '../../../src/base/system/logger.js';
-import { createTerminalLogger } from '../../../src/cli/daemon/terminal-logger.js';
+import { createTerminalLogger } from '../../../src/cli/cluster/daemon/terminal-logger.js';
 import { LogVerbosityController } from '../../../src/daemon/http/verbosity.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'mesoctl-verbosity-'));

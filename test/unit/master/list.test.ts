@@ -3,14 +3,14 @@ import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { assert } from '../../../src/base/assert.js';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
+import { type ListFlags, parseListOptions } from '../../../src/cli/shared/list/list-options.js';
+import { printList } from '../../../src/cli/shared/list/print-list.js';
 import {
   AGENT_ENTITY_TYPE,
   type EntityType,
   OFFER_ENTITY_TYPE,
   TASK_ENTITY_TYPE,
-} from '../../../src/cli/cluster/entity-types.js';
-import { type ListFlags, parseListOptions } from '../../../src/cli/list/list-options.js';
-import { printList } from '../../../src/cli/list/print-list.js';
+} from '../../../src/cli/shared/sessions/entity-types.js';
 import { EncodedTask } from '../../../src/daemon/master/core/model/encoded-task.js';
 import type { FrameworkRecord } from '../../../src/daemon/master/core/model/framework.js';
 import { TaskRecord } from '../../../src/daemon/master/core/model/task.js';

@@ -1,6 +1,6 @@
 /** The history and the notifier, with a stepped clock and a mock receiver on loopback. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { parsePastTime } from '../../../src/cli/args/parse-time.js';
+import { parsePastTime } from '../../../src/cli/shared/args/parse-time.js';
 import type { GetHistory } from '../../../src/wire/gen/mesoctl-history.js';
 import type { Problem } from '../../../src/wire/gen/mesoctl-problems.js';
 import { validateExtensionCall } from '../../../src/wire/validation/extension-call.js';

@@ -1,7 +1,7 @@
 // The leader's list of problems, on the state of a real master core.
 
 import { describe, expect, it } from 'vitest';
-import { requestExplanation } from '../../../src/cli/why/run-why.js';
+import { requestExplanation } from '../../../src/cli/inspect/why/run-why.js';
 import { findEntities } from '../../../src/daemon/master/core/read/find.js';
 import { createWhyHandler } from '../../../src/daemon/master/http/extension/why.js';
 import { findIncidents } from '../../../src/daemon/master/notifications/incidents.js';

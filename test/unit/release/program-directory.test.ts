@@ -19,7 +19,7 @@ import {
   protectFromCleanup,
   removeUnusedBuilds,
   unpackProgramFiles,
-} from '../../../src/cli/single-executable/program-directory.js';
+} from '../../../src/cli/tools/single-executable/program-directory.js';
 
 const DAY_MS = 86_400_000;
 const CONTENTS = {

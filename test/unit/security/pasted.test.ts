@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
-import { formatFailure, formatFailureJson, toFailureReport } from '../../../src/cli/errors/failure.js';
+import { formatFailure, formatFailureJson, toFailureReport } from '../../../src/cli/shared/errors/failure.js';
 import { loadJoinToken } from '../../../src/daemon/auth/nodes/join-token.js';
 import { parseAddress } from '../../../src/net/address.js';
 import { normalizePastedToken, redactSecrets } from '../../../src/security/tokens/pasted.js';

@@ -4,8 +4,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { Ajv } from 'ajv';
 import { describe, expect, it } from 'vitest';
 import { type Document, isScalar, parseAllDocuments, parseDocument } from 'yaml';
-import { parseDefinitionDocument } from '../../../src/services/spec/files/read-files.js';
-import { documentSchemas } from '../../../src/services/spec/native/document-schema.js';
+import { documentSchemas } from '../../../src/services/formats/native/document-schema.js';
+import { parseDefinitionDocument } from '../../../src/services/formats/read-files.js';
 
 const readDoc = (name: string) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), 'utf8');
 const matchesSchema = new Ajv({ strictTypes: false }).compile(JSON.parse(readDoc('definition.schema.json')));

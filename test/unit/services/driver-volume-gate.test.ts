@@ -7,8 +7,8 @@ import { ownDriverVolumes } from '../../../src/daemon/master/http/extension/driv
 import { DriverVolumeRecords } from '../../../src/daemon/master/registry/driver-volume-records.js';
 import { SERVICES_CALLER } from '../../../src/security/caller.js';
 import { ALLOW_ALL_APPROVER } from '../../../src/security/rules/approver.js';
-import type { App } from '../../../src/services/api/records/apps.js';
 import { AppTable } from '../../../src/services/core/model/app-table.js';
+import type { App } from '../../../src/services/records/apps.js';
 import { DriverVolumeGate } from '../../../src/services/shell/driver-volume-gate.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { MemoryRecordStore } from '../../harness/memory-record-store.js';

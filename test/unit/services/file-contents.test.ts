@@ -2,10 +2,10 @@
 
 import { randomBytes } from 'node:crypto';
 import { expect, it } from 'vitest';
-import type { App } from '../../../src/services/api/records/apps.js';
 import { AppTable } from '../../../src/services/core/model/app-table.js';
 import type { StoredRecord } from '../../../src/services/core/protocol/protocol.js';
 import { storedRecordIdOf } from '../../../src/services/core/protocol/record-name.js';
+import type { App } from '../../../src/services/records/apps.js';
 import { costOfChange } from '../../../src/services/store/change-cost.js';
 import { MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
 import { type RecordChange, RecordCodec } from '../../../src/services/store/record-codec.js';

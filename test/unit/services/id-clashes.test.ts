@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { App } from '../../../src/services/api/records/apps.js';
 import { AppTable } from '../../../src/services/core/model/app-table.js';
 import { findIdClash } from '../../../src/services/core/validation/id-clashes.js';
+import type { App } from '../../../src/services/records/apps.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 
 const specOf = (id: string) => ({ id }) as AppSpec;

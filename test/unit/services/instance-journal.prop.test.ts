@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../src/base/system/clock.js';
 import type { StoreChange, StoreEntry } from '../../../src/client/store.js';
-import type { Instance } from '../../../src/services/api/records/instances.js';
+import type { Instance } from '../../../src/services/records/instances.js';
 import { FeatureGate, type FeatureGateOptions } from '../../../src/services/shell/feature-gate.js';
 import { maintainJournal } from '../../../src/services/shell/journal-maintenance.js';
 import { TermStore } from '../../../src/services/shell/term-store.js';

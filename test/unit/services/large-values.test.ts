@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import type { App } from '../../../src/services/api/records/apps.js';
-import type { Instance } from '../../../src/services/api/records/instances.js';
 import type { StoredRecord } from '../../../src/services/core/protocol/protocol.js';
+import type { App } from '../../../src/services/records/apps.js';
+import type { Instance } from '../../../src/services/records/instances.js';
 import { MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
 import { RecordCodec } from '../../../src/services/store/record-codec.js';
 import type { KeyChanges } from '../../../src/services/store/value-parts.js';

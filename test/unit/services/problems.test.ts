@@ -1,17 +1,17 @@
 /** The state and the problem that are derived for an app or a job, and the metrics that are made from them. */
 
 import { describe, expect, test } from 'vitest';
-import type { App, Rollout } from '../../../src/services/api/records/apps.js';
-import type { Instance, TaskFailure } from '../../../src/services/api/records/instances.js';
-import type { Job, Run } from '../../../src/services/api/records/jobs.js';
-import type { LaunchQueueStatus, QueuedRun } from '../../../src/services/api/records/queues.js';
-import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import { SecretCatalog } from '../../../src/services/core/model/secret-catalog.js';
 import type { ServicesView } from '../../../src/services/core/model/view.js';
 import type { JobsView } from '../../../src/services/core/protocol/job-protocol.js';
 import { appStatusOf, findJobProblem, findProjectProblem } from '../../../src/services/core/read/problems.js';
 import { generateSymptoms } from '../../../src/services/core/read/symptoms.js';
 import { formatProblemMetrics } from '../../../src/services/http/metrics/problem-metrics.js';
+import type { App, Rollout } from '../../../src/services/records/apps.js';
+import type { Instance, TaskFailure } from '../../../src/services/records/instances.js';
+import type { Job, Run } from '../../../src/services/records/jobs.js';
+import type { LaunchQueueStatus, QueuedRun } from '../../../src/services/records/queues.js';
+import type { ReservationStatus } from '../../../src/services/records/reservations.js';
 import { BACKUP_PLAN_VARIABLE } from '../../../src/wire/backup-task.js';
 import { specOf, VERSION } from '../apps/fixtures.js';
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { App } from '../../../src/services/api/records/apps.js';
-import type { Instance } from '../../../src/services/api/records/instances.js';
-import type { Job, Run } from '../../../src/services/api/records/jobs.js';
 import type { Deployment, Group } from '../../../src/services/core/model/records.js';
 import type { StoredRecord, StoredRecordId } from '../../../src/services/core/protocol/protocol.js';
+import type { App } from '../../../src/services/records/apps.js';
+import type { Instance } from '../../../src/services/records/instances.js';
+import type { Job, Run } from '../../../src/services/records/jobs.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { decodeValue, MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
 import { type DecodedRecords, type RecordChange, RecordCodec } from '../../../src/services/store/record-codec.js';

@@ -1,7 +1,7 @@
 /** The user name in the environment of a run. */
 import { expect, it } from 'vitest';
-import type { Run } from '../../../src/services/api/records/jobs.js';
 import { buildRunPlacementDemand } from '../../../src/services/jobs/run-demand.js';
+import type { Run } from '../../../src/services/records/jobs.js';
 import { jobSpec } from '../../sim/services/job-simulation.js';
 
 it.each([

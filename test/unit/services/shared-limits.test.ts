@@ -1,10 +1,10 @@
 /** A change may reach a limit exactly, and may keep an excess or a conflict that already exists. */
 
 import { expect, it } from 'vitest';
-import type { App } from '../../../src/services/api/records/apps.js';
 import { AppTable } from '../../../src/services/core/model/app-table.js';
 import { findScopeConflict } from '../../../src/services/core/validation/scope-conflicts.js';
 import { checkSharedLimits, checkTeamServicePorts } from '../../../src/services/core/validation/shared-limits.js';
+import type { App } from '../../../src/services/records/apps.js';
 import { findTeamRouteViolation } from '../../../src/services/spec/network/team-routes.js';
 import { appSpec } from '../../sim/services/specs.js';
 

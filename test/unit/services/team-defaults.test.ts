@@ -4,9 +4,9 @@ import type { Caller } from '../../../src/security/caller.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
 import { rightsToOperate } from '../../../src/security/rules/teams.js';
 import { Permissions } from '../../../src/services/auth/permissions.js';
-import { readAppOrPod } from '../../../src/services/spec/apps/read-pod.js';
-import { readJob } from '../../../src/services/spec/jobs/read-job.js';
-import { readNativeDocument } from '../../../src/services/spec/native/read-document.js';
+import { readAppOrPod } from '../../../src/services/formats/marathon/read-pod.js';
+import { readJob } from '../../../src/services/formats/metronome/read-job.js';
+import { readNativeDocument } from '../../../src/services/formats/native/read-document.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { FULL_APPS, FULL_JOBS } from '../../upgrade/full-definitions.js';
 

@@ -1,8 +1,8 @@
 /** The experiments of examples/simulate/README.md. The scenarios are seeded, so their outcome is exact. */
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { loadScenario, readScenarioFile } from '../../../src/cli/simulate/read-scenario.js';
-import { setFields } from '../../../src/cli/simulate/set-field.js';
+import { loadScenario, readScenarioFile } from '../../../src/cli/tools/simulate/read-scenario.js';
+import { setFields } from '../../../src/cli/tools/simulate/set-field.js';
 import { compareWithPartitions, partitionScenarios } from '../../../src/simulator/partitions.js';
 import { projectRoot } from '../../harness/process.mjs';
 import { simulate } from '../../harness/simulate.js';

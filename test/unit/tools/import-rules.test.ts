@@ -17,24 +17,29 @@ const STATEMENTS = {
 type Import = readonly [from: string, kind: keyof typeof STATEMENTS, to: string];
 
 const ALLOWED: readonly Import[] = [
-  ['cli/app/list', 'value', 'services/api/reports'],
-  ['cli/services/run-services', 'value', 'services/main'],
-  ['services/api/facade', 'value', 'services/spec/app'],
+  ['cli/workloads/app/list', 'value', 'services/api/reports'],
+  ['cli/cluster/daemon/run-services', 'value', 'services/main'],
+  ['views/fields/app', 'value', 'services/spec/app'],
   ['services/api/client', 'lazy', 'services/compat/earlier'],
-  ['cli/job/flags', 'value', 'cli/oclif'],
+  ['cli/workloads/job/flags', 'value', 'cli/oclif'],
   ['daemon/master/start', 'value', 'daemon/auth/keys'],
 ];
 
 const FORBIDDEN: readonly (readonly [rule: string, ...Import])[] = [
-  ['clients-use-the-api', 'cli/app/show', 'value', 'services/core/model'],
-  ['clients-use-the-api', 'cli/app/typed', 'type', 'services/core/model'],
+  ['clients-use-the-api', 'cli/workloads/app/show', 'value', 'services/core/model'],
+  ['clients-use-the-api', 'cli/workloads/app/typed', 'type', 'services/core/model'],
   ['clients-use-the-api', 'commands/app/show', 'lazy', 'services/core/model'],
-  ['clients-use-the-api', 'views/fields/app', 'value', 'services/spec/app'],
+  ['clients-use-the-api', 'views/fields/app', 'value', 'services/plan/app'],
   ['layer-services/api', 'services/api/hidden', 'type', 'services/core/model'],
   ['api-loads-compat-lazily', 'services/api/eager', 'value', 'services/compat/earlier'],
   ['layer-daemon/auth', 'daemon/auth/accounts', 'value', 'daemon/master/registry'],
   ['layer-daemon/master', 'daemon/master/new', 'value', 'daemon/unlisted/file'],
-  ['layer-cli/app', 'cli/app/deploy', 'lazy', 'cli/compose/project'],
+  ['layer-cli/workloads/app', 'cli/workloads/app/deploy', 'lazy', 'cli/workloads/project/read'],
+  ['layer-cli/shared', 'cli/shared/args/flags', 'value', 'cli/workloads/project/read'],
+  ['layer-services/spec', 'services/spec/app', 'type', 'services/formats/native/schema'],
+  ['direction-sdk', 'sdk/client', 'value', 'cli/oclif'],
+  ['only-ingress-knows-services', 'daemon/master/apps', 'value', 'services/api/reports'],
+  ['compose-does-no-io', 'compose/project', 'value', 'base/system/read-text'],
 ];
 
 function checkImports(imports: readonly Import[]) {

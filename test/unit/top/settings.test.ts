@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { resolveTopSettings, type TopFlags } from '../../../src/cli/top/settings.js';
+import { resolveTopSettings, type TopFlags } from '../../../src/cli/inspect/top/settings.js';
 
 const flags: TopFlags = {
   once: false,

@@ -2,9 +2,9 @@
 
 import { vi } from 'vitest';
 import { compareApps } from '../../../src/services/api/app-order.js';
-import type { App } from '../../../src/services/api/records/apps.js';
 import type { AppReport, JobReport } from '../../../src/services/api/reports.js';
 import { withAppVerdict, withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
+import type { App } from '../../../src/services/records/apps.js';
 import {
   appDetailUpdate,
   appListUpdate,

@@ -1,7 +1,7 @@
 /** What the backup commands request and print, with a scripted scheduler, repository and import. */
 import { beforeEach, expect, it, vi } from 'vitest';
-import { backUpVolumes, listBackups } from '../../../src/cli/volume/backup-volume.js';
-import { restoreVolumes } from '../../../src/cli/volume/restore-volume.js';
+import { backUpVolumes, listBackups } from '../../../src/cli/workloads/volume/backup-volume.js';
+import { restoreVolumes } from '../../../src/cli/workloads/volume/restore-volume.js';
 import { toVolumeRows } from '../../../src/views/fields/services/volume-rows.js';
 
 type Work = (context: object) => Promise<{ messages: string[] }>;
@@ -58,15 +58,15 @@ const services = {
   },
 };
 
-vi.mock('../../../src/cli/services/services-session.js', () => ({
+vi.mock('../../../src/cli/shared/sessions/services-session.js', () => ({
   withServicesSession: (_: object, work: Work) => work({ services, console: { printMessage: record } }),
   send: (_: object, work: Work) => work({}),
 }));
-vi.mock('../../../src/cli/job/run-job.js', () => ({ followNewRun: async () => record('run') && 0 }));
-vi.mock('../../../src/cli/volume/volume-catalog.js', () => ({
+vi.mock('../../../src/cli/workloads/job/run-job.js', () => ({ followNewRun: async () => record('run') && 0 }));
+vi.mock('../../../src/cli/workloads/volume/volume-catalog.js', () => ({
   withVolumeCatalog: (_: object, work: Work) => work({ callServices: (call: Work) => call(services), ofApp: rowsOf }),
 }));
-vi.mock('../../../src/cli/services/print-list.js', () => ({
+vi.mock('../../../src/cli/shared/list/print-services-list.js', () => ({
   createListPrinter:
     ({ columns }: { columns: ((row: object) => string)[] }) =>
     (rows: object[]) =>
@@ -76,15 +76,15 @@ vi.mock('../../../src/views/fields/field.js', async (original) => ({
   ...(await original<object>()),
   textColumn: (_name: string, _priority: number, textOf: unknown) => textOf,
 }));
-vi.mock('../../../src/cli/volume/backup-scope.js', async (original) => ({
+vi.mock('../../../src/cli/workloads/volume/backup-scope.js', async (original) => ({
   ...(await original<object>()),
   openWithSecret: () => ({ snapshots: () => world.snapshots, stream: () => [] }),
 }));
-vi.mock('../../../src/cli/volume/run-transfer.js', () => ({
+vi.mock('../../../src/cli/workloads/volume/run-transfer.js', () => ({
   runTransfer: async (_title: string, _cluster: object, work: Work) =>
     record(...(await work({ report: record, count: () => [] })).messages),
 }));
-vi.mock('../../../src/cli/volume/import-volume.js', () => ({
+vi.mock('../../../src/cli/workloads/volume/import-volume.js', () => ({
   importArchive(volume: string) {
     if (volume === world.interruptedAt) throw new Error('interrupted');
     return { messages: [], summary: [`import ${volume}`], row: rowsOf(volume.replace('/a0000000', ''))[0] };

@@ -1,11 +1,11 @@
 /** What `volume list` prints, with a scripted catalog. */
 import { expect, it, vi } from 'vitest';
-import { listVolumes } from '../../../src/cli/volume/list-volumes.js';
-import { matchVolumes } from '../../../src/cli/volume/volume-reference.js';
+import { listVolumes } from '../../../src/cli/workloads/volume/list-volumes.js';
+import { matchVolumes } from '../../../src/cli/workloads/volume/volume-reference.js';
 import { toVolumeRows, type VolumeRow } from '../../../src/views/fields/services/volume-rows.js';
 
 const catalog = vi.hoisted(() => ({ current: {} }));
-vi.mock('../../../src/cli/volume/volume-catalog.js', () => ({
+vi.mock('../../../src/cli/workloads/volume/volume-catalog.js', () => ({
   withVolumeCatalog: (_: object, work: (catalog: object) => Promise<void>) => work(catalog.current),
 }));
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, test } from 'vitest';
-import { copyArchive } from '../../../src/cli/volume/copy-archive.js';
+import { copyArchive } from '../../../src/cli/workloads/volume/copy-archive.js';
 import { encodeTarHeader } from '../../../src/runtime/archive/tar-writer.js';
 import { subordinateUserMap, toHostIds } from '../../../src/runtime/users/user-map.js';
 import { exportMapping, importMapping } from '../../../src/runtime/volumes/transfer/owner-mapping.js';

@@ -1,6 +1,6 @@
-import { irreversibleFlags } from '../../../cli/args/client-flags.js';
 import { BaseCommand, globalFlags } from '../../../cli/base-command.js';
 import { Args, Flags } from '../../../cli/oclif.js';
+import { irreversibleFlags } from '../../../cli/shared/args/client-flags.js';
 
 export default class MasterSnapshotRestore extends BaseCommand {
   static override summary = "Restore a snapshot into a new cluster's work directory after quorum loss.";
@@ -43,8 +43,8 @@ export default class MasterSnapshotRestore extends BaseCommand {
     const { args, flags } = await this.parse(MasterSnapshotRestore);
     const { requireSqlite } = await import('../../../cli/machine-needs.js');
     await requireSqlite('master snapshot restore');
-    const { openConsole } = await import('../../../cli/output/console.js');
-    const { restoreRegistry } = await import('../../../cli/master/restore-snapshot.js');
+    const { openConsole } = await import('../../../cli/shared/output/console.js');
+    const { restoreRegistry } = await import('../../../cli/cluster/master/restore-snapshot.js');
     const options = {
       file: args.file,
       workDir: flags['work-dir'],

@@ -1,6 +1,6 @@
-import { longTimeoutFlags } from '../../../cli/args/client-flags.js';
 import { BaseCommand } from '../../../cli/base-command.js';
 import { Args, Flags } from '../../../cli/oclif.js';
+import { longTimeoutFlags } from '../../../cli/shared/args/client-flags.js';
 
 export default class MasterSnapshotSave extends BaseCommand {
   static override summary = 'Save a registry snapshot to a local file while the masters keep running.';
@@ -22,8 +22,8 @@ export default class MasterSnapshotSave extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MasterSnapshotSave);
-    const { withSession } = await import('../../../cli/cluster/session.js');
-    const { saveSnapshot } = await import('../../../cli/master/save-snapshot.js');
+    const { withSession } = await import('../../../cli/shared/sessions/session.js');
+    const { saveSnapshot } = await import('../../../cli/cluster/master/save-snapshot.js');
     const { force, json } = flags;
     process.exitCode = await withSession(flags, (session) => saveSnapshot(args.file, { force, json }, session));
   }

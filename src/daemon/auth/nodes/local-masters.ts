@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { readdir, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { defaultWorkDir } from '../../config/work-dir.js';
+import { defaultWorkDir } from '../../../base/system/work-dir.js';
 import { securityDirectory } from './key-files.js';
 
 const LINKS_DIR = '/run/mesoctl-masters';

@@ -7,6 +7,7 @@ import type { Clock } from '../../../base/clock.js';
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
+import { adminCliCommandPrefix } from '../../../base/system/work-dir.js';
 import { formatAddress, hostAndPort, parseAddress } from '../../../net/address.js';
 import { isWildcard } from '../../../net/ip.js';
 import { sourceAddressFor } from '../../../net/route.js';
@@ -18,7 +19,6 @@ import { chooseSecurityMode } from '../../auth/nodes/security-mode.js';
 import { RAFT_PORT_OFFSET } from '../../config/load-config.js';
 import type { MasterConfig } from '../../config/master-config.js';
 import type { SecurityMode } from '../../config/security-modes.js';
-import { adminCliCommandPrefix } from '../../config/work-dir.js';
 
 export interface MasterSecurity {
   readonly mode: Exclude<SecurityMode, 'off'>;

@@ -1,9 +1,9 @@
 /** Opens the components that a master has only in a secured cluster. */
 import { join } from 'node:path';
 import { systemClock } from '../../../base/system/clock.js';
+import { ADMIN_SOCKET_RELATIVE_PATH } from '../../../base/system/work-dir.js';
 import { type Endpoint, hostAndPort } from '../../../net/address.js';
 import { isWildcard, loopbackForWildcard } from '../../../net/ip.js';
-import { ADMIN_SOCKET_RELATIVE_PATH } from '../../config/work-dir.js';
 import { allowedHostHeaderNames } from '../../lifecycle/own-address.js';
 import { openAdminSocket } from '../auth/admin-socket.js';
 import { createTokenVerifiers } from '../auth/token-readers.js';

@@ -10,7 +10,13 @@ import { deferred } from '../../../base/system/deferred.js';
 import { pause } from '../../../base/system/pause.js';
 import type { Access } from '../../../client/access.js';
 import type { Address } from '../../../net/address.js';
-import { compareRoutes, type IngressInfo, type Route, type RouteFeedLine, STREAM_LEASE_MS } from '../records/routes.js';
+import {
+  compareRoutes,
+  type IngressInfo,
+  type Route,
+  type RouteFeedLine,
+  STREAM_LEASE_MS,
+} from '../../records/routes.js';
 import { type FeedRequest, readFeed, sendFeedRequest } from './read-feed.js';
 
 export interface FollowRoutesOptions {

@@ -2,12 +2,12 @@
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { replaceControlChars } from '../../../base/text/sanitize.js';
+import type { AppDocument, PodDocument } from '../../formats/native/document-schema.js';
+import { printNetwork } from '../../formats/native/ports.js';
+import { toNativeDocument } from '../../formats/native/print-document.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { persistentVolumesOf, startsNewFirst } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
-import type { AppDocument, PodDocument } from '../../spec/native/document-schema.js';
-import { printNetwork } from '../../spec/native/ports.js';
-import { toNativeDocument } from '../../spec/native/print-document.js';
 import { formatRoute } from '../../spec/network/routes.js';
 import { keepServicePorts } from '../../spec/network/service-ports.js';
 import { formatAutoscale } from '../../spec/rules/autoscale-rules.js';

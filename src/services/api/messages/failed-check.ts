@@ -2,7 +2,7 @@
  * Finds the check that keeps a running instance from being ready. Shared by the problem list, `why` and the app pages.
  * Pure.
  */
-import type { Instance } from '../records/instances.js';
+import type { Instance } from '../../records/instances.js';
 
 export interface FailedCheck {
   readonly kind: 'health' | 'readiness';

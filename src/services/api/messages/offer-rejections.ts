@@ -1,10 +1,10 @@
 /** Selects and describes the reasons for which offers did not fit. Pure. */
 
 import { type AgentFeature, describeFeature } from '../../../wire/agent-features.js';
+import type { FullAgents, OfferRejectionCount, OfferRejectionReason } from '../../records/queues.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import { usesSecretsOrFiles } from '../../spec/secrets/secret-references.js';
-import type { FullAgents, OfferRejectionCount, OfferRejectionReason } from '../records/queues.js';
 
 /**
  * Returns the reasons for which at least one offer was declined. `UnfulfilledRole` is left out if there is another

@@ -9,9 +9,9 @@ import {
 } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { describeFeature } from '../../../wire/agent-features.js';
-import type { ClaimProgress, QueuedRun, TaskSize, WaitReason } from '../records/queues.js';
-import { jobIdFromRunId, runIdFromTaskId } from '../records/run-id.js';
-import type { Advice } from '../verdict.js';
+import type { ClaimProgress, QueuedRun, TaskSize, WaitReason } from '../../records/queues.js';
+import { jobIdFromRunId, runIdFromTaskId } from '../../records/run-id.js';
+import type { Advice } from '../../records/verdict.js';
 
 const MAX_NAMED = 3;
 const RESOURCES = ['gpus', 'cpus', 'mem', 'disk'] as const;

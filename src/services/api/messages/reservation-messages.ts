@@ -1,7 +1,7 @@
 /** Describes why a reservation cannot be used or resized. The problem list and `why app` share these texts. Pure. */
 import { formatCountWithNoun, formatMegabytes } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import { uuidOf } from '../records/instance-id.js';
+import { uuidOf } from '../../records/instance-id.js';
 import {
   dataHoldOf,
   type ReservationStatus,
@@ -9,7 +9,7 @@ import {
   type ResourceShortage,
   type RestartBlocker,
   sharedVolumeIn,
-} from '../records/reservations.js';
+} from '../../records/reservations.js';
 
 const AGENT_OBSTACLES: Readonly<Record<RestartBlocker['obstacle'], string>> = {
   absent: 'is not in the cluster',

@@ -1,8 +1,8 @@
 /** Formats the state of secrets for histories, problems and commands. Each description is a clause without a final period. */
 import { sh } from '../../../base/text/shell-word.js';
+import type { SecretStatus, UnavailableSecret } from '../../records/secrets.js';
+import type { Advice } from '../../records/verdict.js';
 import { type SecretVersions, secretVersionIn } from '../../spec/secrets/secret-references.js';
-import type { SecretStatus, UnavailableSecret } from '../records/secrets.js';
-import type { Advice } from '../verdict.js';
 
 /** Keeps a history message within its limit of 1,000 characters, also with the longest names. */
 const MAX_LISTED_CHANGES = 4;

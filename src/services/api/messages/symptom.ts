@@ -2,7 +2,7 @@
 
 import { sh } from '../../../base/text/shell-word.js';
 import type { Problem, ProblemAdvice, Symptom } from '../../../wire/gen/mesoctl-problems.js';
-import type { ServiceProblem } from '../records/problems.js';
+import type { ServiceProblem } from '../../records/problems.js';
 
 export const HOST_PATH_REMEDY =
   'To return, pin the service to that host with "node.hostname == HOST" in deploy.placement.constraints, or with "where", and deploy. If all agents share the path, the next release that restarts the service clears this problem.';

@@ -1,6 +1,6 @@
 /** Passes changes of agents to the `instances: all` apps. It costs nothing if there are no such apps. */
 
-import { liveTaskIds } from '../../api/records/instances.js';
+import { liveTaskIds } from '../../records/instances.js';
 import type { TaskToReconcile } from '../protocol/protocol.js';
 import type { ServicesContext } from '../step/context.js';
 

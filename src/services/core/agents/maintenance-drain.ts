@@ -11,11 +11,11 @@
  */
 
 import { listFeatures } from '../../../wire/agent-features.js';
-import type { Instance } from '../../api/records/instances.js';
 import type { EvacuationAction } from '../../api/reports.js';
 import { isSameForPlacement } from '../../placement/agent-groups.js';
 import { featuresForLaunch } from '../../placement/open-offer.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { Instance } from '../../records/instances.js';
 import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
 import { RECONNECT_GRACE_MS } from '../decisions/absent-agents.js';
 import { appsOnAgent, findStayReason } from '../decisions/evacuation-plan.js';

@@ -6,7 +6,7 @@
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import type { Load } from '../../../wire/gen/mesoctl-usage.js';
 import { MIN_USAGE_INTERVAL_MS, STEADY_AFTER_SECS } from '../../../wire/usage.js';
-import { isRolloutActive } from '../../api/records/apps.js';
+import { isRolloutActive } from '../../records/apps.js';
 import type { Autoscale } from '../../spec/app-spec.js';
 import { recordAppEvent, recordInHistory } from '../events/record-events.js';
 import { isBeingReleased } from '../model/releases.js';

@@ -1,8 +1,8 @@
 /** Version history of apps: the 50 newest previous versions, plus any that tasks still use. */
 
-import { findLastHealthyVersion, withVersionNumbers } from '../../api/records/app-versions.js';
-import type { App, ChangeFailure } from '../../api/records/apps.js';
 import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
+import { findLastHealthyVersion, withVersionNumbers } from '../../records/app-versions.js';
+import type { App, ChangeFailure } from '../../records/apps.js';
 import { recordNewVersion } from '../events/record-events.js';
 import { storeBackendAddresses } from '../instances/instances.js';
 import type { AppEntry } from '../state/app-entry.js';

@@ -4,7 +4,7 @@
  */
 
 import { isRejection } from '../../../base/rejection.js';
-import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
+import type { App, ChangeAuthorAndMessage, Rollout } from '../../records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isDeepEqual, withBackupOf } from '../../spec/configuration.js';
 import { withAutoscaledCount } from '../../spec/rules/autoscale-rules.js';

@@ -3,11 +3,11 @@
 import { assertPresent, unreachable } from '../../../base/assert.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { adviseToStop } from '../../api/messages/reservation-messages.js';
-import { findLastHealthyVersion } from '../../api/records/app-versions.js';
-import type { ChangeAuthorAndMessage } from '../../api/records/apps.js';
-import type { Instance } from '../../api/records/instances.js';
-import type { Reservation } from '../../api/records/reservations.js';
-import { toRollbackSpec } from '../../spec/apps/rollback-spec.js';
+import { findLastHealthyVersion } from '../../records/app-versions.js';
+import type { ChangeAuthorAndMessage } from '../../records/apps.js';
+import type { Instance } from '../../records/instances.js';
+import type { Reservation } from '../../records/reservations.js';
+import { toRollbackSpec } from '../../spec/completion/rollback-spec.js';
 import { evacuateAgent } from '../agents/maintenance-drain.js';
 import { recordInstanceEvent } from '../events/record-events.js';
 import { routeDrainMsOf, stopInstance } from '../instances/instances.js';

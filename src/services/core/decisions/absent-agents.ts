@@ -3,7 +3,7 @@
  * update for them until it marks the agent unreachable, ten minutes after a leader change. The reconciler waits for
  * that, but reports must not show them as ready.
  */
-import type { Instance } from '../../api/records/instances.js';
+import type { Instance } from '../../records/instances.js';
 import type { ServicesView } from '../model/view.js';
 
 /** Time allowed for an agent to reconnect after a leader change or an agent restart. */

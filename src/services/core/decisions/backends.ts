@@ -1,8 +1,8 @@
 /** Decides which instances get traffic, and at which address. DNS, routes and scopes share these rules. Pure. */
 
-import type { Instance, InstancePlacement } from '../../api/records/instances.js';
-import type { TaskEndpoint } from '../../api/records/routes.js';
 import { preferredAddressOf, routableAddressesOf } from '../../placement/task/task-addresses.js';
+import type { Instance, InstancePlacement } from '../../records/instances.js';
+import type { TaskEndpoint } from '../../records/routes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { scopeClaimsOf } from '../model/scope-claims.js';
 import type { ServicesView } from '../model/view.js';

@@ -1,5 +1,5 @@
 /** Launches and stops instances until each configuration has its target count. It knows nothing about rollouts. Pure. */
-import type { Instance } from '../../api/records/instances.js';
+import type { Instance } from '../../records/instances.js';
 import type { KillReason, ReconcileDecision } from '../model/records.js';
 import { countLive, type InstanceIndex, type InstancesByStatus, instanceStatusOf } from '../state/instance-index.js';
 import { type ByConfiguration, sum } from './targets.js';

@@ -1,12 +1,12 @@
 /** Decides which instances can be replaced before their agent is drained. The core and the progress report share it. Pure. */
 
-import type { App } from '../../api/records/apps.js';
-import type { Instance } from '../../api/records/instances.js';
 import type { StayReason } from '../../api/reports.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { isAgentLeaving } from '../../placement/open-offer.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
+import type { App } from '../../records/apps.js';
+import type { Instance } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isResidentApp } from '../../spec/app-traits.js';
 import type { ServicesView } from '../model/view.js';

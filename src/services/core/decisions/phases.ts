@@ -3,7 +3,7 @@
  * reconciler that reads rollout states. Pure.
  */
 
-import type { App, Rollout } from '../../api/records/apps.js';
+import type { App, Rollout } from '../../records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isResidentApp } from '../../spec/app-traits.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';

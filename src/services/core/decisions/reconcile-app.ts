@@ -3,9 +3,9 @@
  * and `converge` meets the counts. Pure and stateless. `test/sim/services/reconciler` checks the invariants.
  */
 
-import type { App } from '../../api/records/apps.js';
-import type { Instance } from '../../api/records/instances.js';
-import type { Reservation } from '../../api/records/reservations.js';
+import type { App } from '../../records/apps.js';
+import type { Instance } from '../../records/instances.js';
+import type { Reservation } from '../../records/reservations.js';
 import { isSingleInstance } from '../../spec/app-traits.js';
 import type { KillReason, ReconcileDecision } from '../model/records.js';
 import type { InstanceIndex, InstancesByStatus } from '../state/instance-index.js';

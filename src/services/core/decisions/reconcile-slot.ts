@@ -4,7 +4,7 @@
  * Invariants: an instance is queued only on an agent that has none, not even a stopping or unreachable one. A task that
  * has been ready is stopped only while its agent is the one being updated.
  */
-import { type Instance, isCompleted, isQueued } from '../../api/records/instances.js';
+import { type Instance, isCompleted, isQueued } from '../../records/instances.js';
 import type { SlotState } from '../state/agent-slots.js';
 import { createAgeComparator } from './victims.js';
 

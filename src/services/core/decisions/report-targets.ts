@@ -1,6 +1,6 @@
 /** Reports the reconciler's targets, for `app show` and `why app`. Pure. */
-import { withVersionNumbers } from '../../api/records/app-versions.js';
-import type { App, VersionTarget } from '../../api/records/apps.js';
+import { withVersionNumbers } from '../../records/app-versions.js';
+import type { App, VersionTarget } from '../../records/apps.js';
 import type { ServicesView } from '../model/view.js';
 import { InstanceIndex } from '../state/instance-index.js';
 import { phaseOf } from './phases.js';

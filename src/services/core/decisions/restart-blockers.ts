@@ -1,9 +1,9 @@
 /** Decides whether a task could start again if it were stopped now. The core and the reports share it. Pure. */
 
-import type { App } from '../../api/records/apps.js';
-import type { Instance } from '../../api/records/instances.js';
-import type { RestartBlocker } from '../../api/records/reservations.js';
 import { findMissingFeature, resourceProfileOf } from '../../placement/resource-profile.js';
+import type { App } from '../../records/apps.js';
+import type { Instance } from '../../records/instances.js';
+import type { RestartBlocker } from '../../records/reservations.js';
 import { isResidentApp } from '../../spec/app-traits.js';
 import type { ServicesView } from '../model/view.js';
 import { agentBlockingReason } from '../state/reservation-index.js';

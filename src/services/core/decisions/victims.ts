@@ -4,7 +4,7 @@
  * by `killSelection`. Ties are broken by id, so the result does not depend on event order.
  */
 
-import type { Instance } from '../../api/records/instances.js';
+import type { Instance } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { type InstanceStatus, type InstancesByStatus, instanceStatusOf } from '../state/instance-index.js';
 

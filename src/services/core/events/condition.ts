@@ -1,5 +1,5 @@
 /** Maps the phase of an instance to the `condition` in Marathon's events and responses. */
-import type { Instance } from '../../api/records/instances.js';
+import type { Instance } from '../../records/instances.js';
 
 export type MarathonCondition =
   | 'Scheduled'

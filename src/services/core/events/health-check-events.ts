@@ -1,8 +1,8 @@
 /** Marathon's events about individual health checks. Marathon publishes none of them for pods. */
 
-import type { App } from '../../api/records/apps.js';
+import { serializeHealthCheck } from '../../formats/marathon/write-app.js';
+import type { App } from '../../records/apps.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
-import { serializeHealthCheck } from '../../spec/apps/write-app.js';
 import type { ServicesContext } from '../step/context.js';
 import { publishEvent } from './publish.js';
 

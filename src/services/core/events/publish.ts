@@ -1,7 +1,7 @@
 /** Publishes events to the event streams, with Marathon's names and fields. Rollout events are a mesoctl extension. */
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { Rollout } from '../../api/records/apps.js';
-import type { Instance } from '../../api/records/instances.js';
+import type { Rollout } from '../../records/apps.js';
+import type { Instance } from '../../records/instances.js';
 import type { Deployment } from '../model/records.js';
 import type { PublishedEvent } from '../protocol/protocol.js';
 import type { ServicesContext } from '../step/context.js';

@@ -1,9 +1,9 @@
 /** Records what happens to an app in its recent events. They are stored with the app, so they survive a takeover. */
 
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { App, AppEvent, AppEventType, ChangeFailure, Rollout } from '../../api/records/apps.js';
-import { type Instance, taskIdOf } from '../../api/records/instances.js';
-import type { Reservation } from '../../api/records/reservations.js';
+import type { App, AppEvent, AppEventType, ChangeFailure, Rollout } from '../../records/apps.js';
+import { type Instance, taskIdOf } from '../../records/instances.js';
+import type { Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { instanceCountOf } from '../../spec/rules/instance-count.js';

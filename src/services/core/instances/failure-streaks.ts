@@ -1,7 +1,7 @@
 /** Counts the consecutive task failures of each instance, from which the verdict recognizes a crash loop. */
 
-import type { Instance } from '../../api/records/instances.js';
 import { extendStreak, type FailedTask } from '../../diagnosis/failure-streak.js';
+import type { Instance } from '../../records/instances.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 

@@ -8,16 +8,16 @@
 
 import { shallowMerge } from '../../../base/merged.js';
 import { launchTimeoutMessage } from '../../api/messages/launch-timeout.js';
-import { formatInstanceId } from '../../api/records/instance-id.js';
+import { findCheckDelegatedToAgent } from '../../placement/task/check-targets.js';
+import { formatInstanceId } from '../../records/instance-id.js';
 import {
   type Instance,
   type InstancePhase,
   type InstancePlacement,
   liveTaskIds,
   taskIdOf,
-} from '../../api/records/instances.js';
-import type { Reservation } from '../../api/records/reservations.js';
-import { findCheckDelegatedToAgent } from '../../placement/task/check-targets.js';
+} from '../../records/instances.js';
+import type { Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
 import { publishesBackends, withLastAddresses } from '../decisions/backends.js';

@@ -3,9 +3,9 @@
  * check until that passes.
  */
 
-import type { Instance } from '../../api/records/instances.js';
 import { agentCheckIndexOf, resolveCheckTarget } from '../../placement/task/check-targets.js';
 import { preferredAddressOf, routableAddressesOf } from '../../placement/task/task-addresses.js';
+import type { Instance } from '../../records/instances.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
 import { declaredPortsOf, isSchedulerCheck } from '../../spec/app-traits.js';
 import type { ProbeTarget } from '../protocol/protocol.js';

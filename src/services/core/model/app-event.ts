@@ -1,6 +1,6 @@
 /** The bounded list of an app's recent events, which `app show` prints. Pure. */
 
-import type { AppEvent, AppEventType } from '../../api/records/apps.js';
+import type { AppEvent, AppEventType } from '../../records/apps.js';
 
 /** Together, these limits keep the list at a few kilobytes in the store. */
 const MAX_EVENTS = 30;

@@ -1,6 +1,6 @@
 /** The apps by id, with indexes of their definitions, so that a change of one app need not read all the others. */
 import { getOrInsert } from '../../../base/get-or-insert.js';
-import type { App } from '../../api/records/apps.js';
+import type { App } from '../../records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 
 type KeysOf = (spec: AppSpec) => readonly string[];

@@ -4,8 +4,8 @@
  */
 import type { TaskStatus } from '../../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../../wire/task-notices.js';
-import { formatContainerTaskId } from '../../api/records/instance-id.js';
-import type { EndedTask, Instance } from '../../api/records/instances.js';
+import { formatContainerTaskId } from '../../records/instance-id.js';
+import type { EndedTask, Instance } from '../../records/instances.js';
 
 /** Together, these limits keep the list at a few kilobytes in the store. */
 const MAX_ENDED_TASKS = 20;

@@ -4,7 +4,7 @@
  */
 import type { TaskStatus } from '../../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../../wire/task-notices.js';
-import type { InstancePlacement } from '../../api/records/instances.js';
+import type { InstancePlacement } from '../../records/instances.js';
 
 /** Limits on the image volumes stored per instance, since an image can declare any number of them. */
 const MAX_VOLUMES = 5;

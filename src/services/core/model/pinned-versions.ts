@@ -1,7 +1,7 @@
 /** Decides which secret versions a configuration runs with, and whether a newer version is due to replace it. Pure. */
 
-import { findLastHealthyVersion } from '../../api/records/app-versions.js';
-import type { App, Rollout } from '../../api/records/apps.js';
+import { findLastHealthyVersion } from '../../records/app-versions.js';
+import type { App, Rollout } from '../../records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';

@@ -1,5 +1,5 @@
 /**
- * The core's internal record types. Those of API reports are in `api/records`. HTTP handlers read both kinds
+ * The core's internal record types. Those of API reports are in `services/records`. HTTP handlers read both kinds
  * (`view.ts`), and the store persists the durable ones. Records are immutable, so a reader may keep one and compare it
  * with `===`.
  *
@@ -7,8 +7,8 @@
  * 2026-01-02T10:00:00.000Z.
  */
 
-import type { App, ConfigId, HostPathHomes } from '../../api/records/apps.js';
-import type { Instance } from '../../api/records/instances.js';
+import type { App, ConfigId, HostPathHomes } from '../../records/apps.js';
+import type { Instance } from '../../records/instances.js';
 
 /**
  * Settings for all apps below a group: start order and role enforcement. A group without a record is only an id prefix.

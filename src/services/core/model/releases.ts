@@ -1,14 +1,14 @@
 /** Pure functions of releases and their services. Services are identified by the ids of their apps and jobs. */
 
 import { sh } from '../../../base/text/shell-word.js';
-import type { App } from '../../api/records/apps.js';
+import type { App } from '../../records/apps.js';
 import {
   isReleaseActive,
   type Project,
   type Release,
   type ReleasePlan,
   type VolumeWriter,
-} from '../../api/records/projects.js';
+} from '../../records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { digestOf, imagesOf } from '../../spec/image-digests.js';
 import { holdsData, listMounts } from '../../spec/mounts.js';

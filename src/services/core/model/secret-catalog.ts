@@ -6,7 +6,7 @@ import {
   type SecretReference,
   secretAllowsRole,
 } from '../../../security/secrets/secret-rules.js';
-import type { SecretUnavailability, UnavailableSecret } from '../../api/records/secrets.js';
+import type { SecretUnavailability, UnavailableSecret } from '../../records/secrets.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import { type SecretVersions, secretReferencesOf } from '../../spec/secrets/secret-references.js';

@@ -3,8 +3,8 @@
 import { parseFailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../wire/task-state.js';
-import type { ContainerStatusDetails, FinalExit, Instance, TaskStatusDetails } from '../../api/records/instances.js';
 import { agentLocalAddressesIn } from '../../placement/task/task-addresses.js';
+import type { ContainerStatusDetails, FinalExit, Instance, TaskStatusDetails } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 
 type TaskStatusClass = 'starting' | 'running' | 'unreachable' | 'ended';

@@ -5,18 +5,18 @@
 
 import type { Teams } from '../../../security/rules/teams.js';
 import type { Load } from '../../../wire/gen/mesoctl-usage.js';
-import type { App, AppEvent, HostPathHomes, Rollout } from '../../api/records/apps.js';
-import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../api/records/instances.js';
-import type { Project } from '../../api/records/projects.js';
-import type { LaunchQueueStatus } from '../../api/records/queues.js';
+import type { UnusedOffer } from '../../placement/placement.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { App, AppEvent, HostPathHomes, Rollout } from '../../records/apps.js';
+import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../records/instances.js';
+import type { Project } from '../../records/projects.js';
+import type { LaunchQueueStatus } from '../../records/queues.js';
 import type {
   OrphanedCopy,
   ReservationStatus,
   ReservedVolume,
   SharedVolumeStatus,
-} from '../../api/records/reservations.js';
-import type { UnusedOffer } from '../../placement/placement.js';
-import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+} from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AppTableView } from './app-table.js';
 import type { ArchiveEntry, Deployment, ForgottenTask, Group } from './records.js';

@@ -6,12 +6,12 @@
  */
 import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
-import type { WaitReason } from '../../api/records/queues.js';
 import { SWEEP_AGENTS } from '../../placement/backfill/planner.js';
 import type { Pins } from '../../placement/backfill/slot-guard.js';
 import { covers } from '../../placement/backfill/timeline.js';
 import type { PlacementDemand, RoleClaim } from '../../placement/placement.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { WaitReason } from '../../records/queues.js';
 import type { ClaimCandidate, ClaimsView } from '../protocol/job-hooks.js';
 import type { ClaimRequest } from '../protocol/protocol.js';
 import type { ClaimHandler, ServicesContext } from '../step/context.js';

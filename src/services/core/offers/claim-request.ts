@@ -5,7 +5,6 @@ import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
-import type { ClaimProgress, WaitReason } from '../../api/records/queues.js';
 import { selectFrom } from '../../placement/backfill/planner.js';
 import type { Pins } from '../../placement/backfill/slot-guard.js';
 import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
@@ -16,6 +15,7 @@ import { chooseGangAgents, withLeaderPort } from '../../placement/matching/gang-
 import type { PlacementDemand } from '../../placement/placement.js';
 import { type ResourceProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { ClaimProgress, WaitReason } from '../../records/queues.js';
 import type { Constraint } from '../../spec/common-spec.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { ClaimRequest } from '../protocol/protocol.js';

@@ -2,14 +2,14 @@
 
 import { assertPresent } from '../../../base/assert.js';
 import type { TaskPriority } from '../../../wire/gen/mesoctl-claims.js';
-import { formatInstanceId } from '../../api/records/instance-id.js';
-import { type Instance, type InstancePlacement, isQueued, taskIdOf } from '../../api/records/instances.js';
 import { preemptionDelayMs } from '../../diagnosis/failure-streak.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
 import type { PlacementDemand, WaitingTask } from '../../placement/placement.js';
 import { compareRanks, type QueueRank } from '../../placement/queue-order.js';
 import { pinnedProfileOf, resourceProfileOf } from '../../placement/resource-profile.js';
 import { findDelegableCheck } from '../../placement/task/check-targets.js';
+import { formatInstanceId } from '../../records/instance-id.js';
+import { type Instance, type InstancePlacement, isQueued, taskIdOf } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isResidentApp } from '../../spec/app-traits.js';
 import { priorityOf } from '../../spec/priority.js';

@@ -2,9 +2,9 @@
 
 import { groupBy } from '../../../base/group-by.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { appIdFromInstanceId, parseTaskId } from '../../api/records/instance-id.js';
-import { taskIdOf } from '../../api/records/instances.js';
 import type { PlacedTask } from '../../placement/placement.js';
+import { appIdFromInstanceId, parseTaskId } from '../../records/instance-id.js';
+import { taskIdOf } from '../../records/instances.js';
 import { markInstancePlaced } from '../instances/instances.js';
 import type { AcceptEffect } from '../protocol/protocol.js';
 import type { ServicesContext } from '../step/context.js';

@@ -1,6 +1,6 @@
 /** Handles an ACCEPT that the master rejected or whose outcome is unknown. */
 
-import { parseTaskId } from '../../api/records/instance-id.js';
+import { parseTaskId } from '../../records/instance-id.js';
 import { requeueWithBackoff } from '../instances/instances.js';
 import type { ServicesEvent, TaskToReconcile } from '../protocol/protocol.js';
 import type { ServicesContext } from '../step/context.js';

@@ -3,7 +3,6 @@
  * and explanations.
  */
 import { groupBy } from '../../../base/group-by.js';
-import type { PlannedStart } from '../../api/records/queues.js';
 import {
   estimateOf,
   examinedFor,
@@ -22,6 +21,7 @@ import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
 import { resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { PlannedStart } from '../../records/queues.js';
 import type { ClaimCandidate, RunOutlook } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
 import { type AgentLoads, leavesReserve } from './agent-loads.js';

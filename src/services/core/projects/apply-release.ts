@@ -1,10 +1,10 @@
 /** Starts each service of a release once its dependencies are met, and tracks its progress. */
 
 import { canUpdateWithoutRestart } from '../../api/messages/describe-change.js';
-import { isRunFinished } from '../../api/records/jobs.js';
-import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
 import { judgeRun } from '../../diagnosis/run-verdict.js';
 import { nameOf } from '../../plan/planner.js';
+import { isRunFinished } from '../../records/jobs.js';
+import type { Release, ReleaseFailure, ReleaseStep } from '../../records/projects.js';
 import { needsNewTasks } from '../../spec/configuration.js';
 import type { NeedCondition, ServiceSpec } from '../../spec/project-spec.js';
 import { needsOf, prerequisitesOf, runsMigrations, targetOf } from '../model/releases.js';

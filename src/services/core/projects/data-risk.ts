@@ -1,9 +1,9 @@
 /** Decides which services a rollback leaves on their new version, because the old one might not understand or mount their data. */
 
 import { sh } from '../../../base/text/shell-word.js';
-import type { App } from '../../api/records/apps.js';
-import type { Release, VolumeWriter } from '../../api/records/projects.js';
 import { isRenamed } from '../../plan/mount-changes.js';
+import type { App } from '../../records/apps.js';
+import type { Release, VolumeWriter } from '../../records/projects.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import { listMounts } from '../../spec/mounts.js';

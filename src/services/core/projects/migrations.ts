@@ -2,13 +2,13 @@
 
 import { sh } from '../../../base/text/shell-word.js';
 import type { DataVersion } from '../../../wire/volume-transfer.js';
-import { isRunFinished } from '../../api/records/jobs.js';
-import type { Project, Release, ReleaseFailure, ReleasePlan, ReleaseStep } from '../../api/records/projects.js';
-import { dataVersionOf, type Reservation } from '../../api/records/reservations.js';
+import { isRunFinished } from '../../records/jobs.js';
+import type { Project, Release, ReleaseFailure, ReleasePlan, ReleaseStep } from '../../records/projects.js';
+import { dataVersionOf, type Reservation } from '../../records/reservations.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import { parentsFirst } from '../../spec/jobs/dependency-graph.js';
 import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
+import { parentsFirst } from '../../spec/rules/dependency-graph.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { findService, prerequisitesOf, runsMigrations } from '../model/releases.js';
 import { workloadOf } from '../read/project-definitions.js';

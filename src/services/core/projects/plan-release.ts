@@ -1,7 +1,7 @@
 /** Builds a new release from the wanted definition and the project as it is. Changes nothing. */
 
-import type { DeployedService, Project, Release, ReleasePlan, ReleaseStep } from '../../api/records/projects.js';
-import { parentsFirst } from '../../spec/jobs/dependency-graph.js';
+import type { DeployedService, Project, Release, ReleasePlan, ReleaseStep } from '../../records/projects.js';
+import { parentsFirst } from '../../spec/rules/dependency-graph.js';
 import { findService, isDeployedAs, prerequisitesOf, runsMigrations, targetOf } from '../model/releases.js';
 import { currentServicesOf, deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';

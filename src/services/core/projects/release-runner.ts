@@ -6,9 +6,9 @@
 
 import { formatDuration } from '../../../base/text/duration.js';
 import type { TimerHandle } from '../../../base/timers.js';
-import { isReleaseActive, type Release, type ReleaseFailure } from '../../api/records/projects.js';
 import { findAwaitedVerdict } from '../../diagnosis/release-verdict.js';
 import { nameOf } from '../../plan/planner.js';
+import { isReleaseActive, type Release, type ReleaseFailure } from '../../records/projects.js';
 import { isResidentApp, isSingleInstance } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { markConfigurationHealthy } from '../apps/history.js';

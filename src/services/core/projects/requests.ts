@@ -1,10 +1,10 @@
 /** Handles the requests that change a project. A release is validated as a whole before it is stored. */
 
 import { sh } from '../../../base/text/shell-word.js';
-import type { ChangeAuthorAndMessage } from '../../api/records/apps.js';
-import { isReleaseActive, type Project, type Release } from '../../api/records/projects.js';
 import { nameOf } from '../../plan/planner.js';
 import { isObstacle } from '../../plan/superseding.js';
+import type { ChangeAuthorAndMessage } from '../../records/apps.js';
+import { isReleaseActive, type Project, type Release } from '../../records/projects.js';
 import { isDeepEqual, withBackupOf } from '../../spec/configuration.js';
 import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { handleChangeRequest } from '../changes/requests.js';

@@ -1,6 +1,6 @@
 /** Tracks the apps whose images or mounts may be older than their data after a snapshot restore. `isHeldByRestore` keeps them from starting. */
 
-import type { Release } from '../../api/records/projects.js';
+import type { Release } from '../../records/projects.js';
 import { findService, isHeldByRestore } from '../model/releases.js';
 import { deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';

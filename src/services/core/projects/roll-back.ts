@@ -1,6 +1,6 @@
 /** Ends a failed release, and rolls the project back to its state before that release. */
 
-import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
+import type { Release, ReleaseFailure, ReleaseStep } from '../../records/projects.js';
 import type { ReleaseSettings } from '../../spec/project-spec.js';
 import { isDeployedAs, needsOf } from '../model/releases.js';
 import { hasRolloutEnded, setRollout } from '../rollouts/rollouts.js';

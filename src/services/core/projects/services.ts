@@ -1,10 +1,10 @@
 /** Observes and changes single services on behalf of a release. */
 
-import type { FailureStreak } from '../../api/records/instances.js';
-import type { Release, ReleaseFailure } from '../../api/records/projects.js';
-import type { Verdict } from '../../api/verdict.js';
 import { nameOf } from '../../plan/planner.js';
 import { isFailing } from '../../plan/superseding.js';
+import type { FailureStreak } from '../../records/instances.js';
+import type { Release, ReleaseFailure } from '../../records/projects.js';
+import type { Verdict } from '../../records/verdict.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';

@@ -1,10 +1,10 @@
 /** Helpers shared by the code that applies a release and the code that rolls it back. */
 
 import { simplifyFailureMessage } from '../../api/messages/plain-cause.js';
-import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
-import type { Reservation } from '../../api/records/reservations.js';
 import { LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
 import { nameOf } from '../../plan/planner.js';
+import type { Release, ReleaseFailure, ReleaseStep } from '../../records/projects.js';
+import type { Reservation } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServiceSpec } from '../../spec/project-spec.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';

@@ -1,6 +1,6 @@
 /** Stores the releases of a project. At most 20 are retained: the last successful one and the newest others. */
 
-import type { Release } from '../../api/records/projects.js';
+import type { Release } from '../../records/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { declareProjectVolumes } from '../volumes/shared-volumes.js';
 

@@ -1,8 +1,8 @@
 /** Job-specific events, effects and records of the services core. */
 
 import type { BoundRoles } from '../../../security/rules/shares.js';
-import type { Job, OutcomeCounts, Run, RunMember } from '../../api/records/jobs.js';
-import type { QueuedRun } from '../../api/records/queues.js';
+import type { Job, OutcomeCounts, Run, RunMember } from '../../records/jobs.js';
+import type { QueuedRun } from '../../records/queues.js';
 import type { ImageDigests } from '../../spec/image-digests.js';
 import type { JobSpec, RequestedRunCondition, RunSettings } from '../../spec/job-spec.js';
 import type { SpecErrors } from '../../spec/spec-errors.js';

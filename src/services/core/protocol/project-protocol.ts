@@ -1,5 +1,5 @@
 /** The requests that change a project, and their results. */
-import type { Release, ReleasePlan } from '../../api/records/projects.js';
+import type { Release, ReleasePlan } from '../../records/projects.js';
 import type { ProjectSpec } from '../../spec/project-spec.js';
 
 export type ProjectChange = {

@@ -15,18 +15,11 @@ import type { QuotaConfig } from '../../../wire/gen/quota.js';
 import type { OfferBudget } from '../../../wire/offer-budget.js';
 import type { OfferRequestReport, OfferRequestUpdate } from '../../../wire/offer-requests.js';
 import type { ArchivedVersion } from '../../../wire/volume-transfer.js';
-import type {
-  App,
-  AppEvent,
-  ChangeAuthorAndMessage,
-  ConfigId,
-  HostPathHomes,
-  Rollout,
-} from '../../api/records/apps.js';
-import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../api/records/instances.js';
-import type { Reservation } from '../../api/records/reservations.js';
 import type { EvacuationAction } from '../../api/reports.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, HostPathHomes, Rollout } from '../../records/apps.js';
+import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../records/instances.js';
+import type { Reservation } from '../../records/reservations.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../../spec/app-spec.js';
 import type { ImageDigests } from '../../spec/image-digests.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';

@@ -1,10 +1,10 @@
 /** Collects the inputs of an app's verdict from the scheduler's state. Pure; times are Unix ms. */
 
-import { type App, isRolloutActive } from '../../api/records/apps.js';
-import type { Instance } from '../../api/records/instances.js';
 import { type AppFacts, isLiveInstance, isReadyInstance } from '../../diagnosis/app-obstacle.js';
 import { type AppAssessment, assessApp } from '../../diagnosis/assess-app.js';
 import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
+import { type App, isRolloutActive } from '../../records/apps.js';
+import type { Instance } from '../../records/instances.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent-agents.js';
 import { findHeldInstance } from '../decisions/restart-blockers.js';

@@ -5,7 +5,7 @@ import { isIpv4 } from '../../../base/subnet.js';
 import type { Admission, Port, Scope, ScopeID, Service } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE, SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
 import { countScopeEntries } from '../../../wire/validation/scope-call.js';
-import { taskIdOf } from '../../api/records/instances.js';
+import { taskIdOf } from '../../records/instances.js';
 import { declaredPortsOf, isPrivatePort } from '../../spec/app-traits.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { isServiceName } from '../../spec/network/scope.js';

@@ -1,9 +1,9 @@
 /** Collects the inputs of a job's or a run's verdict, redacted so that any viewer of its role may read them. Pure. */
 
-import { findDecidingRun, type Job, type Run } from '../../api/records/jobs.js';
-import type { WaitReason } from '../../api/records/queues.js';
-import { runIdFromTaskId } from '../../api/records/run-id.js';
 import type { JobFacts, RunFacts } from '../../diagnosis/run-verdict.js';
+import { findDecidingRun, type Job, type Run } from '../../records/jobs.js';
+import type { WaitReason } from '../../records/queues.js';
+import { runIdFromTaskId } from '../../records/run-id.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 
 export const HIDDEN_WORK = 'work that you may not see';

@@ -1,11 +1,11 @@
 /** Builds the API reports of projects and releases. Any account that may see the project's role may read them. Pure. */
 
 import type { ProjectSummary, ReleaseResource } from '../../api/projects.js';
-import { isReleaseActive, type Project, type Release, type ReleaseStep } from '../../api/records/projects.js';
-import type { Verdict } from '../../api/verdict.js';
 import { judgeProject, judgeRelease, type ReleaseFacts } from '../../diagnosis/release-verdict.js';
 import { judgeJob } from '../../diagnosis/run-verdict.js';
 import { nameOf } from '../../plan/planner.js';
+import { isReleaseActive, type Project, type Release, type ReleaseStep } from '../../records/projects.js';
+import type { Verdict } from '../../records/verdict.js';
 import { formatRoute } from '../../spec/network/routes.js';
 import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { findService, imagesOfService, needsOf, rollbackTargetOf, runsMigrations } from '../model/releases.js';

@@ -2,7 +2,7 @@
 import { mapValues } from '../../../base/map-values.js';
 import { canUpdateWithoutRestart } from '../../api/messages/describe-change.js';
 import type { ReleaseResource } from '../../api/projects.js';
-import type { DeployedService, Release } from '../../api/records/projects.js';
+import type { DeployedService, Release } from '../../records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { ProjectSpec, ServiceSpec } from '../../spec/project-spec.js';
 import { type SecretVersions, secretVersionIn } from '../../spec/secrets/secret-references.js';

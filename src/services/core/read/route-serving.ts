@@ -7,7 +7,7 @@ import {
   type Route,
   type RouteProblem,
   type RouteServing,
-} from '../../api/records/routes.js';
+} from '../../records/routes.js';
 import { wildcardOf } from '../../spec/network/match-request.js';
 
 const DEFAULT_PORTS = { http: 80, https: 443 };

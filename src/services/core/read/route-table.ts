@@ -1,6 +1,6 @@
 /** The routes of all apps with their backends. A refresh reads only the apps that have changed since the last one. */
 
-import type { Route, TaskEndpoint } from '../../api/records/routes.js';
+import type { Route, TaskEndpoint } from '../../records/routes.js';
 import type { AppSpec, PortDefinition, PortMapping } from '../../spec/app-spec.js';
 import { declaredPortsOf } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';

@@ -1,12 +1,12 @@
 /** Derives the state of the secrets of an app or job from the view. Pure. */
 
 import type { SecretReference } from '../../../security/secrets/secret-rules.js';
-import { findLastHealthyVersion } from '../../api/records/app-versions.js';
-import type { App } from '../../api/records/apps.js';
-import { isQueued } from '../../api/records/instances.js';
-import type { Run } from '../../api/records/jobs.js';
-import { hasWaitingTask } from '../../api/records/jobs.js';
-import type { SecretStatus, SecretUpdate, UnavailableSecret } from '../../api/records/secrets.js';
+import { findLastHealthyVersion } from '../../records/app-versions.js';
+import type { App } from '../../records/apps.js';
+import { isQueued } from '../../records/instances.js';
+import type { Run } from '../../records/jobs.js';
+import { hasWaitingTask } from '../../records/jobs.js';
+import type { SecretStatus, SecretUpdate, UnavailableSecret } from '../../records/secrets.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import { secretVersionIn } from '../../spec/secrets/secret-references.js';
 import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from '../model/pinned-versions.js';

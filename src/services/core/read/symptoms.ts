@@ -3,11 +3,11 @@
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { canNeverStart } from '../../api/messages/queue-messages.js';
 import { toSymptom } from '../../api/messages/symptom.js';
-import type { App } from '../../api/records/apps.js';
-import { isRunFinished, type Job } from '../../api/records/jobs.js';
 import { toAppSymptom } from '../../diagnosis/app-symptom.js';
 import { adviseOnEarlierFailure } from '../../diagnosis/run-advice.js';
 import { judgeRun } from '../../diagnosis/run-verdict.js';
+import type { App } from '../../records/apps.js';
+import { isRunFinished, type Job } from '../../records/jobs.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { findReleaseOf } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';

@@ -3,7 +3,7 @@
  * its reservation is too small. The rule does not depend on the state of a rollout.
  */
 
-import type { Instance } from '../../api/records/instances.js';
+import type { Instance } from '../../records/instances.js';
 import { findRestartBlocker } from '../decisions/restart-blockers.js';
 import { createAgeComparator } from '../decisions/victims.js';
 import type { ReconcileDecision } from '../model/records.js';

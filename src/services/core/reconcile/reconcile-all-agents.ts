@@ -7,13 +7,13 @@
  */
 
 import { describeFeature } from '../../../wire/agent-features.js';
-import { type Instance, isQueued } from '../../api/records/instances.js';
 import { isAgentLeaving } from '../../placement/open-offer.js';
 import {
   agentMeetsProfileConstraints,
   findExcludingFeature,
   resourceProfileOf,
 } from '../../placement/resource-profile.js';
+import { type Instance, isQueued } from '../../records/instances.js';
 import { storeApp } from '../apps/history.js';
 import { isRolloutHeld } from '../decisions/phases.js';
 import type { AgentAvailability, Slot, SlotPlan } from '../decisions/reconcile-slot.js';

@@ -1,7 +1,7 @@
 /** Applies a request to one app: creates, reconfigures, scales or deletes it. */
 
-import { findLastHealthyVersion } from '../../api/records/app-versions.js';
-import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
+import { findLastHealthyVersion } from '../../records/app-versions.js';
+import type { App, ChangeAuthorAndMessage, Rollout } from '../../records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { volumeKindOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';

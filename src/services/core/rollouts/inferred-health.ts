@@ -3,7 +3,7 @@
  * this.
  */
 
-import { findLastHealthyVersion, withInferredHealth } from '../../api/records/app-versions.js';
+import { findLastHealthyVersion, withInferredHealth } from '../../records/app-versions.js';
 import { storeApp } from '../apps/history.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';

@@ -7,13 +7,13 @@
 
 import { isUnlimitedGrace, UNLIMITED_START_PERIOD } from '../../../wire/health-grace.js';
 import { formatFailedCheckCause } from '../../api/messages/failed-check.js';
-import { findLastHealthyVersion } from '../../api/records/app-versions.js';
-import type { App, ChangeFailure, Rollout, RolloutState } from '../../api/records/apps.js';
-import { type Instance, taskIdOf } from '../../api/records/instances.js';
 import { LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
+import { findLastHealthyVersion } from '../../records/app-versions.js';
+import type { App, ChangeFailure, Rollout, RolloutState } from '../../records/apps.js';
+import { type Instance, taskIdOf } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
-import { toRollbackSpec } from '../../spec/apps/rollback-spec.js';
+import { toRollbackSpec } from '../../spec/completion/rollback-spec.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { formatRoute } from '../../spec/network/routes.js';
 import { setCurrentAppVersion, storeApp } from '../apps/history.js';

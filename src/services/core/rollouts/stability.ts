@@ -3,7 +3,7 @@
  * the configuration becomes a rollback target. The period is not stored, so a takeover restarts it.
  */
 
-import { isCompleted } from '../../api/records/instances.js';
+import { isCompleted } from '../../records/instances.js';
 import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
 import { markConfigurationHealthy } from '../apps/history.js';
 import { isBeingReleased } from '../model/releases.js';

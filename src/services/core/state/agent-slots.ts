@@ -2,8 +2,8 @@
  * Indexes the instances of an `instances: all` app by agent. An agent with its instances is a slot. Only slots that
  * have changed are reconciled, so the cost of an event does not grow with the cluster. Nothing here is stored.
  */
-import type { Instance } from '../../api/records/instances.js';
-import type { OfferRejectionReason } from '../../api/records/queues.js';
+import type { Instance } from '../../records/instances.js';
+import type { OfferRejectionReason } from '../../records/queues.js';
 
 export type SlotState =
   /** One ready instance of the current configuration. */

@@ -4,9 +4,9 @@
  */
 
 import type { TimerHandle } from '../../../base/timers.js';
-import type { App, AppEvent, HostPathHomes, Rollout } from '../../api/records/apps.js';
-import type { EndedTask, FailureStreak, Instance, TaskFailure } from '../../api/records/instances.js';
-import { MAX_RECENT_AGENTS, type RecentAgent } from '../../api/records/instances.js';
+import type { App, AppEvent, HostPathHomes, Rollout } from '../../records/apps.js';
+import type { EndedTask, FailureStreak, Instance, TaskFailure } from '../../records/instances.js';
+import { MAX_RECENT_AGENTS, type RecentAgent } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AgentUpdate, ReconcileDecision } from '../model/records.js';
 import type { ScopeAddresses } from '../model/scope-index.js';

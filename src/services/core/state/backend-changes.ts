@@ -1,5 +1,5 @@
 /** Collects, for each reader, the apps whose definition or backends may have changed since it last asked. */
-import type { Instance } from '../../api/records/instances.js';
+import type { Instance } from '../../records/instances.js';
 import type { BackendWatch, ServicesView } from '../model/view.js';
 
 interface Pending {

@@ -13,15 +13,10 @@ import {
   type BackupVolume,
 } from '../../../wire/backup-task.js';
 import { parseMaxPause } from '../../../wire/volume-transfer.js';
-import { uuidOf } from '../../api/records/instance-id.js';
-import { isRunFinished } from '../../api/records/jobs.js';
-import {
-  dataVersionOf,
-  type Reservation,
-  type ReservationStatus,
-  sharedVolumeIn,
-} from '../../api/records/reservations.js';
 import { AGENT_ID_FIELD } from '../../placement/field-value.js';
+import { uuidOf } from '../../records/instance-id.js';
+import { isRunFinished } from '../../records/jobs.js';
+import { dataVersionOf, type Reservation, type ReservationStatus, sharedVolumeIn } from '../../records/reservations.js';
 import { jobIdOfName } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasDockerSemantics } from '../../spec/app-traits.js';

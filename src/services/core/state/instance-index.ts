@@ -2,7 +2,7 @@
  * Indexes the instances of one app by configuration, then by status. The index is updated incrementally, so the cost of
  * a reconciler decision does not grow with the number of instances.
  */
-import { type Instance, isCompleted } from '../../api/records/instances.js';
+import { type Instance, isCompleted } from '../../records/instances.js';
 
 export type InstanceStatus =
   /** No task yet. */

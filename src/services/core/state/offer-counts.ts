@@ -1,6 +1,7 @@
 /** Offer matching statistics of one app since this process became the scheduler, for `/v2/queue` and `why app`. */
-import type { LaunchQueueStatus, OfferRejectionCount } from '../../api/records/queues.js';
+
 import type { UnusedOffer } from '../../placement/placement.js';
+import type { LaunchQueueStatus, OfferRejectionCount } from '../../records/queues.js';
 
 export class OfferCounts {
   lastUnused: readonly UnusedOffer[] = [];

@@ -4,8 +4,8 @@
  */
 
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
-import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../../api/records/instance-id.js';
 import { listReservedVolumes } from '../../placement/reservation-sizing.js';
+import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../../records/instance-id.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
 import type { OrphanedReservation, ServicesView } from '../model/view.js';
 import type { AppEntry } from './app-entry.js';

@@ -7,8 +7,8 @@
  *
  * After a takeover the first results come from the apps with the shortest intervals. A kill waits while the missing results could trip the guard.
  */
-import { appIdFromInstanceId } from '../../api/records/instance-id.js';
-import type { Instance } from '../../api/records/instances.js';
+import { appIdFromInstanceId } from '../../records/instance-id.js';
+import type { Instance } from '../../records/instances.js';
 
 /**
  * The check rate at which the prober counts as busy. The prober's limit is 1,000 a second; the remainder is reserved

@@ -3,7 +3,7 @@
  * with their releases. Pure.
  */
 
-import type { DeployedService, Project, Release, ReleaseStep } from '../../api/records/projects.js';
+import type { DeployedService, Project, Release, ReleaseStep } from '../../records/projects.js';
 import { toIdSegment } from '../../spec/app-id.js';
 import { isDeepEqual, withBackupOf } from '../../spec/configuration.js';
 import {

@@ -1,8 +1,8 @@
 /** Index of all reservations, including those of deleted apps. Records are immutable. */
 
-import { uuidOf } from '../../api/records/instance-id.js';
-import { type AgentObstacle, dataVersionOf, type Reservation } from '../../api/records/reservations.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import { uuidOf } from '../../records/instance-id.js';
+import { type AgentObstacle, dataVersionOf, type Reservation } from '../../records/reservations.js';
 import { MAINTENANCE_LEAD_MS } from '../model/records.js';
 
 const NONE: ReadonlyMap<string, Reservation> = new Map();

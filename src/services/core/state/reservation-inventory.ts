@@ -5,11 +5,11 @@
  */
 
 import { getOrInsert } from '../../../base/get-or-insert.js';
-import { appIdFromInstanceId } from '../../api/records/instance-id.js';
-import type { Reservation } from '../../api/records/reservations.js';
 import { type ReservationContents, reservationContentsOf } from '../../placement/reservation-sizing.js';
 import { type InstanceReservedResources, reservedResourcesByInstance } from '../../placement/reserved-resources.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import { appIdFromInstanceId } from '../../records/instance-id.js';
+import type { Reservation } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 
 /** The resources of one instance on one agent. The entry is replaced only when they change. */

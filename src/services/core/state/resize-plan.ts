@@ -3,8 +3,6 @@
  * takeover, a rollback and a second change need no special handling. Pure.
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { findLastHealthyVersion } from '../../api/records/app-versions.js';
-import type { Reservation, ResizeObstacle } from '../../api/records/reservations.js';
 import {
   fitsReservation,
   type ReservationContents,
@@ -15,6 +13,8 @@ import {
   surplusOf,
   volumeGrowthOf,
 } from '../../placement/reservation-sizing.js';
+import { findLastHealthyVersion } from '../../records/app-versions.js';
+import type { Reservation, ResizeObstacle } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AppEntry } from './app-entry.js';
 

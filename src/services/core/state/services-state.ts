@@ -3,11 +3,15 @@
 import type { TimerHandle } from '../../../base/timers.js';
 import { NO_TEAMS, teamOf } from '../../../security/rules/teams.js';
 import type { Load } from '../../../wire/gen/mesoctl-usage.js';
-import type { App, AppEvent, HostPathHomes, Rollout } from '../../api/records/apps.js';
-import { appIdFromInstanceId, uuidOf } from '../../api/records/instance-id.js';
-import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../api/records/instances.js';
-import type { Project } from '../../api/records/projects.js';
-import type { FullAgents, LaunchQueueStatus } from '../../api/records/queues.js';
+import type { UnusedOffer } from '../../placement/placement.js';
+import { listReservedVolumes } from '../../placement/reservation-sizing.js';
+import { findExcludingFeature, resourceProfileOf } from '../../placement/resource-profile.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { App, AppEvent, HostPathHomes, Rollout } from '../../records/apps.js';
+import { appIdFromInstanceId, uuidOf } from '../../records/instance-id.js';
+import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../records/instances.js';
+import type { Project } from '../../records/projects.js';
+import type { FullAgents, LaunchQueueStatus } from '../../records/queues.js';
 import {
   dataHoldOf,
   type OrphanedCopy,
@@ -17,11 +21,7 @@ import {
   type RestoreHold,
   type SharedVolumeStatus,
   sharedVolumeIn,
-} from '../../api/records/reservations.js';
-import type { UnusedOffer } from '../../placement/placement.js';
-import { listReservedVolumes } from '../../placement/reservation-sizing.js';
-import { findExcludingFeature, resourceProfileOf } from '../../placement/resource-profile.js';
-import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+} from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { RouteOwners } from '../../spec/network/route-owners.js';

@@ -3,8 +3,8 @@
  * Pure.
  */
 
-import { isReleaseActive, type Project, type ReleasePlan } from '../../api/records/projects.js';
-import { sharedVolumeIn } from '../../api/records/reservations.js';
+import { isReleaseActive, type Project, type ReleasePlan } from '../../records/projects.js';
+import { sharedVolumeIn } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import { type ProjectSpec, projectNameOf } from '../../spec/project-spec.js';

@@ -1,7 +1,7 @@
 /** Finds the shared volumes that tasks may be using. Pure. */
-import type { InstancePlacement } from '../../api/records/instances.js';
-import { isRunFinished } from '../../api/records/jobs.js';
-import type { Reservation } from '../../api/records/reservations.js';
+import type { InstancePlacement } from '../../records/instances.js';
+import { isRunFinished } from '../../records/jobs.js';
+import type { Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';

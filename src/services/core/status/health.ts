@@ -14,7 +14,7 @@ import {
   IMAGE_HEALTHCHECK_PLACEHOLDER,
   type Instance,
   taskIdOf,
-} from '../../api/records/instances.js';
+} from '../../records/instances.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
 import { effectiveRolloutPolicy, isAgentCheck } from '../../spec/app-traits.js';
 import { findRestartBlocker } from '../decisions/restart-blockers.js';

@@ -5,8 +5,8 @@
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../../wire/task-notices.js';
-import { formatContainerTaskId } from '../../api/records/instance-id.js';
-import { findContainerStatus, type Instance, liveContainerNames } from '../../api/records/instances.js';
+import { formatContainerTaskId } from '../../records/instance-id.js';
+import { findContainerStatus, type Instance, liveContainerNames } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { buildTaskStatusDetails, classifyTaskStatus, isFailure } from '../model/statuses.js';
 import type { HealthCheckReport } from './health.js';

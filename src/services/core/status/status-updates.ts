@@ -8,11 +8,11 @@
 import { isImageFailure, isSandboxFault, parseFailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isFailedLaunch } from '../../../wire/task-state.js';
-import type { TaskFailureCode } from '../../api/records/apps.js';
-import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from '../../api/records/instance-id.js';
-import { findContainerStatus, type Instance, liveTaskIds } from '../../api/records/instances.js';
 import { currentStreakOf } from '../../diagnosis/failure-streak.js';
 import { agentCheckIndexOf } from '../../placement/task/check-targets.js';
+import type { TaskFailureCode } from '../../records/apps.js';
+import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from '../../records/instance-id.js';
+import { findContainerStatus, type Instance, liveTaskIds } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveUnreachableStrategy, isResidentApp, isSingleInstance } from '../../spec/app-traits.js';
 import { storeApp } from '../apps/history.js';

@@ -6,7 +6,7 @@
  * The members of arrays and gangs have a third 100, because one command can stop thousands of them.
  */
 import type { TimerHandle, Timers } from '../../../base/timers.js';
-import { isMemberTaskId } from '../../api/records/run-id.js';
+import { isMemberTaskId } from '../../records/run-id.js';
 import type { KillRequest } from '../protocol/protocol.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { Outbox } from './outbox.js';

@@ -5,8 +5,8 @@
 
 import type { TaskDigest_Group } from '../../../wire/gen/mesoctl-digests.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from '../../api/records/instance-id.js';
-import { type Instance, liveTaskIds, type TaskStatusDetails } from '../../api/records/instances.js';
+import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from '../../records/instance-id.js';
+import { type Instance, liveTaskIds, type TaskStatusDetails } from '../../records/instances.js';
 import { publishStatusUpdate } from '../events/publish.js';
 import { buildTaskStatusDetails } from '../model/statuses.js';
 import type { AppEntry } from '../state/app-entry.js';

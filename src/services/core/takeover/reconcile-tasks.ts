@@ -7,8 +7,8 @@
  */
 
 import type { TaskDigest } from '../../../wire/gen/mesoctl-digests.js';
-import { liveTaskIds } from '../../api/records/instances.js';
 import { routableAddressesOf } from '../../placement/task/task-addresses.js';
+import { liveTaskIds } from '../../records/instances.js';
 import { beginProbes } from '../instances/probes.js';
 import type { TaskToReconcile } from '../protocol/protocol.js';
 import type { ServicesContext } from '../step/context.js';

@@ -1,7 +1,7 @@
 /** Loads the stored state after a takeover, and restarts the scheduler's work after each connection to the master. */
 
 import { assertPresent } from '../../../base/assert.js';
-import { effectiveHealthChecks, type HealthResult, type Instance } from '../../api/records/instances.js';
+import { effectiveHealthChecks, type HealthResult, type Instance } from '../../records/instances.js';
 import { isSchedulerCheck } from '../../spec/app-traits.js';
 import { loadArchiveEntry, markArchiveStart } from '../apps/archive.js';
 import { publishEvent } from '../events/publish.js';

@@ -4,8 +4,8 @@
  */
 
 import { sh } from '../../../base/text/shell-word.js';
-import { uuidOf } from '../../api/records/instance-id.js';
-import { dataVersionOf, type Reservation } from '../../api/records/reservations.js';
+import { uuidOf } from '../../records/instance-id.js';
+import { dataVersionOf, type Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { needsNewTasks } from '../../spec/configuration.js';

@@ -2,10 +2,10 @@
 
 import { formatMegabytes } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import { uuidOf } from '../../api/records/instance-id.js';
-import type { ReleasePlan } from '../../api/records/projects.js';
-import type { Reservation } from '../../api/records/reservations.js';
 import { listMoveCommands } from '../../diagnosis/app-advice.js';
+import { uuidOf } from '../../records/instance-id.js';
+import type { ReleasePlan } from '../../records/projects.js';
+import type { Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasDockerSemantics, hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import type { RunSpec } from '../../spec/job-spec.js';

@@ -3,8 +3,8 @@
  * paused the task.
  */
 import { TRANSFER_IDLE_TIMEOUT_MS } from '../../../wire/volume-transfer.js';
-import type { Instance } from '../../api/records/instances.js';
-import { dataVersionOf } from '../../api/records/reservations.js';
+import type { Instance } from '../../records/instances.js';
+import { dataVersionOf } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { JobChange } from '../protocol/job-protocol.js';

@@ -4,7 +4,7 @@
  * snapshot may lack the app, its host path, or its whole project.
  */
 
-import { appIdFromInstanceId } from '../../api/records/instance-id.js';
+import { appIdFromInstanceId } from '../../records/instance-id.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { putFrameworkRecord } from '../instances/restore.js';
 import type { ForgottenTask } from '../model/records.js';

@@ -6,14 +6,14 @@
  */
 
 import { groupBy } from '../../../base/group-by.js';
-import type { HostPathHomes } from '../../api/records/apps.js';
-import type { Instance, InstancePlacement } from '../../api/records/instances.js';
-import { isReleaseActive } from '../../api/records/projects.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { hostConstraintsOf, valueMeetsConstraint } from '../../placement/fixed-constraints.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { HostPathHomes } from '../../records/apps.js';
+import type { Instance, InstancePlacement } from '../../records/instances.js';
+import { isReleaseActive } from '../../records/projects.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { dataHostPathsOf, isResidentApp } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';

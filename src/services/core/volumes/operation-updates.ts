@@ -4,9 +4,9 @@
  */
 
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { taskIdOf } from '../../api/records/instances.js';
-import { type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import { parseOperationId, type ReservationOperationKind } from '../../placement/reserved-resources.js';
+import { taskIdOf } from '../../records/instances.js';
+import { type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import { recordVolumeEvent } from '../events/record-events.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { isProjectService } from '../state/projects.js';

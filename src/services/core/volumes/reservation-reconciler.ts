@@ -9,7 +9,6 @@
 import type { TimerHandle } from '../../../base/timers.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { outlivesApp, type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import { findMountObstacle } from '../../diagnosis/shared-volume-obstacle.js';
 import { isSameForPlacement } from '../../placement/agent-groups.js';
 import {
@@ -20,6 +19,7 @@ import {
   reservedResourcesByInstance,
 } from '../../placement/reserved-resources.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import { outlivesApp, type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';

@@ -7,7 +7,6 @@
 
 import { backoffMs } from '../../../base/backoff.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { Reservation, ResizeStatus, ResourceShortage } from '../../api/records/reservations.js';
 import { contentsUsedBy, reservationContentsOf, shortfallOf } from '../../placement/reservation-sizing.js';
 import {
   buildReserveOperations,
@@ -20,6 +19,7 @@ import {
   takeShortfall,
   toResourceShortage,
 } from '../../placement/resize-operations.js';
+import type { Reservation, ResizeStatus, ResourceShortage } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { compareByPreference } from '../state/reservation-index.js';

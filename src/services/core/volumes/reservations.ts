@@ -9,10 +9,10 @@
 import { assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { DataVersion } from '../../../wire/volume-transfer.js';
-import { formatInstanceId } from '../../api/records/instance-id.js';
-import type { Instance, InstancePlacement } from '../../api/records/instances.js';
-import { dataVersionOf, outlivesApp, type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import { formatInstanceId } from '../../records/instance-id.js';
+import type { Instance, InstancePlacement } from '../../records/instances.js';
+import { dataVersionOf, outlivesApp, type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { stopInstance } from '../instances/instances.js';
 import { hasCurrentData, holdsData, needsUnreserve } from '../state/reservation-index.js';

@@ -6,10 +6,10 @@
  * a stopping instance waits for that instance's reservation.
  */
 
-import { isRolloutActive } from '../../api/records/apps.js';
-import { type Instance, type InstancePlacement, isQueued } from '../../api/records/instances.js';
-import type { Reservation } from '../../api/records/reservations.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
+import { isRolloutActive } from '../../records/apps.js';
+import { type Instance, type InstancePlacement, isQueued } from '../../records/instances.js';
+import type { Reservation } from '../../records/reservations.js';
 import { queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { ReconcileDecision } from '../model/records.js';
 import type { AppEntry } from '../state/app-entry.js';

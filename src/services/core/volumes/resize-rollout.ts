@@ -3,9 +3,9 @@
  * configuration until its reservation is known to hold the new one.
  */
 
-import type { Instance } from '../../api/records/instances.js';
-import type { Reservation } from '../../api/records/reservations.js';
 import { contentsUsedBy, fitsReservation, shortfallOf } from '../../placement/reservation-sizing.js';
+import type { Instance } from '../../records/instances.js';
+import type { Reservation } from '../../records/reservations.js';
 import { put } from '../instances/instances.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { sizingOf } from '../state/resize-plan.js';

@@ -6,7 +6,7 @@
  * volumes of the app that may be newer.
  */
 
-import { appIdFromInstanceId } from '../../api/records/instance-id.js';
+import { appIdFromInstanceId } from '../../records/instance-id.js';
 import {
   dataVersionOf,
   outlivesApp,
@@ -14,7 +14,7 @@ import {
   type RestoreHold,
   type SeenCopy,
   sharedVolumeIn,
-} from '../../api/records/reservations.js';
+} from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { putFrameworkRecord } from '../instances/restore.js';

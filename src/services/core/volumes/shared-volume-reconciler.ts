@@ -5,8 +5,8 @@
  */
 
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { sharedVolumeIn } from '../../api/records/reservations.js';
 import { buildReserveOperations, reservedResourcesByInstance } from '../../placement/reserved-resources.js';
+import { sharedVolumeIn } from '../../records/reservations.js';
 import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';

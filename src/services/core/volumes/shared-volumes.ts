@@ -3,9 +3,9 @@
  * "/shop:pgdata". The volumes to create are derived from the project's stored releases, and are not stored separately.
  */
 
-import type { ReleasePlan } from '../../api/records/projects.js';
 import type { Obstacle } from '../../diagnosis/app-obstacle.js';
 import { findCreationObstacle, findLostVolume } from '../../diagnosis/shared-volume-obstacle.js';
+import type { ReleasePlan } from '../../records/projects.js';
 import type { ProjectSpec } from '../../spec/project-spec.js';
 import type { AppChangeResult } from '../protocol/protocol.js';
 import type { ServicesState } from '../state/services-state.js';

@@ -4,7 +4,7 @@
  * Invariant: instances of different kinds never run together, and a change of kind releases no reservation that has data.
  */
 
-import type { Reservation } from '../../api/records/reservations.js';
+import type { Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { volumeKindOf } from '../../spec/app-traits.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';

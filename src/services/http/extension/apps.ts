@@ -2,9 +2,6 @@
 
 import { hostAndPort } from '../../../net/address.js';
 import { appFilter, compareApps } from '../../api/app-order.js';
-import { withVersionNumbers } from '../../api/records/app-versions.js';
-import type { App } from '../../api/records/apps.js';
-import { type Instance, taskIdOf } from '../../api/records/instances.js';
 import type { AppHistory, AppListPage, AppReport } from '../../api/reports.js';
 import { reportTargets } from '../../core/decisions/report-targets.js';
 import { findHeldInstance } from '../../core/decisions/restart-blockers.js';
@@ -14,9 +11,12 @@ import { SAMPLE_SIZE } from '../../core/read/instance-summary.js';
 import { appStatusOf } from '../../core/read/problems.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
 import { findOwningProject } from '../../core/state/projects.js';
+import { namedMountsOf, withEarlierVolumes } from '../../formats/marathon/compose-volumes.js';
 import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
+import { withVersionNumbers } from '../../records/app-versions.js';
+import type { App } from '../../records/apps.js';
+import { type Instance, taskIdOf } from '../../records/instances.js';
 import { dataHostPathsOf } from '../../spec/app-traits.js';
-import { namedMountsOf, withEarlierVolumes } from '../../spec/apps/compose-volumes.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import { mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import type { ApiRequest } from '../api-request.js';

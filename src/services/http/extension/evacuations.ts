@@ -1,8 +1,5 @@
 /** The routes with which `agent drain` moves the instances of apps off an agent and follows their progress. */
 
-import type { App } from '../../api/records/apps.js';
-import type { Instance } from '../../api/records/instances.js';
-import { isRunFinished } from '../../api/records/jobs.js';
 import type { EvacuatedTask, EvacuationReport } from '../../api/reports.js';
 import type { Permissions } from '../../auth/permissions.js';
 import { drainSecondsOf } from '../../core/decisions/draining.js';
@@ -11,6 +8,9 @@ import type { ServicesView } from '../../core/model/view.js';
 import type { JobsView } from '../../core/protocol/job-protocol.js';
 import { describeMissingInstances } from '../../core/read/problems.js';
 import { unitsOf } from '../../jobs/run.js';
+import type { App } from '../../records/apps.js';
+import type { Instance } from '../../records/instances.js';
+import { isRunFinished } from '../../records/jobs.js';
 import type { ApiRequest } from '../api-request.js';
 import { change } from '../change.js';
 import { forEachInTimeSlices } from '../in-slices.js';

@@ -1,11 +1,11 @@
 /** Reports which features of definitions (`spec/rules/definition-features.ts`) and which new volume states are in use, for `upgrade check`. */
 
-import { isRunBlocked } from '../../api/records/jobs.js';
-import { outlivesApp } from '../../api/records/reservations.js';
 import type { UsedFeaturesReport } from '../../api/reports.js';
 import type { Workload } from '../../auth/permissions.js';
 import type { ServicesView } from '../../core/model/view.js';
 import { needsUnreserve } from '../../core/state/reservation-index.js';
+import { isRunBlocked } from '../../records/jobs.js';
+import { outlivesApp } from '../../records/reservations.js';
 import {
   newFeaturesOfApp,
   newFeaturesOfJob,

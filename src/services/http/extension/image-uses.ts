@@ -3,8 +3,8 @@
  * this, because the masters do not know the definitions.
  */
 import { isClusterImage } from '../../../wire/cluster-images.js';
-import { isRunFinished } from '../../api/records/jobs.js';
 import type { ClusterImageUse } from '../../api/reports.js';
+import { isRunFinished } from '../../records/jobs.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { type ImageDigests, imagesOf, pinnedName } from '../../spec/image-digests.js';
 import type { JobSpec } from '../../spec/job-spec.js';

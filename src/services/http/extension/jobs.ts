@@ -4,17 +4,17 @@
  */
 
 import { isJsonObject } from '../../../base/json-object.js';
-import { findDecidingRun, isRunFinished, type Job, type Run, type RunMember } from '../../api/records/jobs.js';
 import type { JobReport, RunMembersPage, RunReport } from '../../api/reports.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
 import type { JobChangeResult } from '../../core/protocol/job-protocol.js';
 import { findSecretAwaitedByRuns, jobSecretStatuses } from '../../core/read/secret-reports.js';
 import { findOwningProject } from '../../core/state/projects.js';
 import { judgeJob, judgeRun } from '../../diagnosis/run-verdict.js';
+import { readRunRequest } from '../../formats/metronome/batch-settings.js';
+import { jobWarnings } from '../../formats/metronome/job-warnings.js';
 import { toRunMember } from '../../jobs/outcome-pages.js';
+import { findDecidingRun, isRunFinished, type Job, type Run, type RunMember } from '../../records/jobs.js';
 import type { BatchSettings } from '../../spec/job-spec.js';
-import { readRunRequest } from '../../spec/jobs/batch-settings.js';
-import { jobWarnings } from '../../spec/jobs/job-warnings.js';
 import { mapJobFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';

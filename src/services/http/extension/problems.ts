@@ -4,10 +4,6 @@
  */
 
 import { compareApps } from '../../api/app-order.js';
-import type { App } from '../../api/records/apps.js';
-import type { Job } from '../../api/records/jobs.js';
-import type { ServiceProblem } from '../../api/records/problems.js';
-import { isReleaseActive, type Project } from '../../api/records/projects.js';
 import type { ListHead, OverviewReport, ProblemsReport } from '../../api/reports.js';
 import { ownerOfRelease } from '../../auth/permissions.js';
 import { desiredInstancesOf } from '../../core/model/view.js';
@@ -24,6 +20,10 @@ import {
 import { projectSummaryOf } from '../../core/read/project-reports.js';
 import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
 import { listProjects } from '../../core/state/projects.js';
+import type { App } from '../../records/apps.js';
+import type { Job } from '../../records/jobs.js';
+import type { ServiceProblem } from '../../records/problems.js';
+import { isReleaseActive, type Project } from '../../records/projects.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import type { ApiRequest } from '../api-request.js';

@@ -1,8 +1,8 @@
 /** GET /mesoctl/v1/queue?role=ROLE&first=100: the waiting runs that the caller may see, with their reasons. */
 
-import type { QueuedRun } from '../../api/records/queues.js';
-import { jobIdFromRunId } from '../../api/records/run-id.js';
 import { HIDDEN_WORK, redactWaitReason } from '../../core/read/job-facts.js';
+import type { QueuedRun } from '../../records/queues.js';
+import { jobIdFromRunId } from '../../records/run-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
 import { visibleRuns } from '../metronome/metronome-api.js';

@@ -6,6 +6,9 @@
 import { systemClock } from '../../../base/system/clock.js';
 import { pause } from '../../../base/system/pause.js';
 import { unmapIpv4 } from '../../../net/ip.js';
+import type { Permissions } from '../../auth/permissions.js';
+import { evaluateServing } from '../../core/read/route-serving.js';
+import { type RouteEntry, RouteTable } from '../../core/read/route-table.js';
 import {
   compareRoutes,
   type IngressReport,
@@ -13,10 +16,7 @@ import {
   type RouteFeedLine,
   type RoutesReport,
   STREAM_LEASE_MS,
-} from '../../api/records/routes.js';
-import type { Permissions } from '../../auth/permissions.js';
-import { evaluateServing } from '../../core/read/route-serving.js';
-import { type RouteEntry, RouteTable } from '../../core/read/route-table.js';
+} from '../../records/routes.js';
 import type { ActiveScheduler } from '../../shell/services.js';
 
 const POLL_INTERVAL_MS = 100;

@@ -1,7 +1,7 @@
 /** `GET /mesoctl/v1/routes`: the route table as a document, and the validation of an ingress that subscribes to it. */
 import { z } from 'zod';
 import { isIpAddress, unmapIpv4 } from '../../../net/ip.js';
-import type { IngressReport } from '../../api/records/routes.js';
+import type { IngressReport } from '../../records/routes.js';
 import type { ApiRequest } from '../api-request.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';

@@ -1,10 +1,10 @@
 /** GET /mesoctl/v1/secret-uses: the apps and jobs that name secrets. The masters, which store the secrets, do not know them. */
 import { isRejection } from '../../../base/rejection.js';
 import { parseSecretName } from '../../../security/secrets/secret-rules.js';
-import type { App } from '../../api/records/apps.js';
-import type { Job } from '../../api/records/jobs.js';
 import type { SecretUse } from '../../api/reports.js';
 import { appSecretStatuses, jobSecretStatuses } from '../../core/read/secret-reports.js';
+import type { App } from '../../records/apps.js';
+import type { Job } from '../../records/jobs.js';
 import type { ApiRequest } from '../api-request.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
 import { ErrorReply, type Reply } from '../reply.js';

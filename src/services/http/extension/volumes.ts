@@ -2,13 +2,13 @@
 
 import { isRejection } from '../../../base/rejection.js';
 import { parseMaxPause, readArchivedVersion } from '../../../wire/volume-transfer.js';
-import { dataVersionOf, outlivesApp, type ReservationStatus, sharedVolumeIn } from '../../api/records/reservations.js';
 import type { VolumeReport, VolumesReport } from '../../api/reports.js';
 import type { ServicesView } from '../../core/model/view.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
 import { findSurplusCopies, lastBackupAt, listBackupPlans } from '../../core/state/backup-jobs.js';
 import { findImportableVolume, findVolumeSet } from '../../core/state/volume-sets.js';
 import { findUsedVolumes } from '../../core/state/volume-users.js';
+import { dataVersionOf, outlivesApp, type ReservationStatus, sharedVolumeIn } from '../../records/reservations.js';
 import { absoluteId } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { persistentVolumesOf, volumeMountPathOf } from '../../spec/app-traits.js';

@@ -5,15 +5,15 @@
 
 import { isJsonObject } from '../../../base/json-object.js';
 import { systemClock } from '../../../base/system/clock.js';
-import type { App } from '../../api/records/apps.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import type { AppChange, ServicesChange } from '../../core/protocol/protocol.js';
+import { readApp } from '../../formats/marathon/read-app.js';
+import { readAppOrPod } from '../../formats/marathon/read-pod.js';
+import type { App } from '../../records/apps.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { readApp } from '../../spec/apps/read-app.js';
-import { readAppOrPod } from '../../spec/apps/read-pod.js';
-import { toRollbackSpec } from '../../spec/apps/rollback-spec.js';
+import { toRollbackSpec } from '../../spec/completion/rollback-spec.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import { prefixWarningPaths } from '../../spec/warnings.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';

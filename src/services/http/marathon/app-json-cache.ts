@@ -6,9 +6,9 @@
  */
 
 import { BodyPart } from '../../../http/body-parts.js';
-import type { App } from '../../api/records/apps.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
-import { serializeApp } from '../../spec/apps/write-app.js';
+import { serializeApp } from '../../formats/marathon/write-app.js';
+import type { App } from '../../records/apps.js';
 import type { AppEmbedOptions } from './embed.js';
 import { listCurrentAndReservedTasks } from './listed-tasks.js';
 import { streamTasks } from './streamed-tasks.js';

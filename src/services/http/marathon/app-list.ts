@@ -2,9 +2,9 @@
 
 import { systemClock } from '../../../base/system/clock.js';
 import type { BodyPart } from '../../../http/body-parts.js';
-import type { App } from '../../api/records/apps.js';
 import type { ServicesView } from '../../core/model/view.js';
 import { deploymentsOf } from '../../core/read/app-facts.js';
+import type { App } from '../../records/apps.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { type AppJsonCache, textBodyPart } from './app-json-cache.js';
 import type { AppEmbedOptions } from './embed.js';

@@ -1,7 +1,7 @@
 /** Read-only routes under `/v2/apps`. */
 
 import { isRejection } from '../../../base/rejection.js';
-import type { App } from '../../api/records/apps.js';
+import type { App } from '../../records/apps.js';
 import { isWithinGroup } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { appNotFoundReply, ErrorReply, jsonReply, type Reply } from '../reply.js';

@@ -3,11 +3,11 @@
  * see.
  */
 
-import type { App } from '../../api/records/apps.js';
 import { canViewGroup, findGroupRoles, visibleGroups } from '../../auth/group-roles.js';
 import { isArchiveGap } from '../../core/apps/archive.js';
 import { MAX_PREVIOUS_VERSIONS } from '../../core/apps/history.js';
 import type { ArchiveEntry, Group } from '../../core/model/records.js';
+import type { App } from '../../records/apps.js';
 import { isWithinGroup } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { listAppsAndPods } from './app-list.js';

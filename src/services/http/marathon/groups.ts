@@ -1,10 +1,10 @@
 /** Routes that read groups, the tree that app id prefixes form. Earlier versions come from `group-history.ts`. */
 
 import type { BodyPart } from '../../../http/body-parts.js';
-import type { App } from '../../api/records/apps.js';
 import { visibleGroups } from '../../auth/group-roles.js';
+import { type SerializedGroup, serializeGroupTree } from '../../formats/marathon/write-group.js';
+import type { App } from '../../records/apps.js';
 import { isWithinGroup } from '../../spec/app-id.js';
-import { type SerializedGroup, serializeGroupTree } from '../../spec/apps/write-group.js';
 import type { ApiRequest } from '../api-request.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';

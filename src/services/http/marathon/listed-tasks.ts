@@ -1,7 +1,8 @@
 /** Selects the tasks that Marathon's API lists for an app. Pure. */
-import type { App } from '../../api/records/apps.js';
-import { type Instance, type InstancePlacement, taskIdOf } from '../../api/records/instances.js';
+
 import type { ServicesView } from '../../core/model/view.js';
+import type { App } from '../../records/apps.js';
+import { type Instance, type InstancePlacement, taskIdOf } from '../../records/instances.js';
 
 export interface ListedTask {
   readonly app: App;

@@ -1,14 +1,14 @@
 /** Serializes pods, their status and their instances in Marathon's format. Pure. */
 
-import type { App } from '../../api/records/apps.js';
-import { formatContainerTaskId, parseTaskId } from '../../api/records/instance-id.js';
-import { findContainerStatus, type Instance, isQueued, type TaskFailure } from '../../api/records/instances.js';
 import type { Permissions } from '../../auth/permissions.js';
 import { marathonConditionOf } from '../../core/events/condition.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import { isPodTerminating } from '../../core/status/pod-status.js';
+import { writePod } from '../../formats/marathon/write-pod.js';
+import type { App } from '../../records/apps.js';
+import { formatContainerTaskId, parseTaskId } from '../../records/instance-id.js';
+import { findContainerStatus, type Instance, isQueued, type TaskFailure } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { writePod } from '../../spec/apps/write-pod.js';
 import { selectContainerHostPorts } from '../../spec/pod-as-app.js';
 import type { PodContainer, PodSpec } from '../../spec/pod-spec.js';
 import { formatIsoTimestamp, formatOptionalIsoTimestamp } from '../times.js';

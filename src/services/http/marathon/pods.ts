@@ -1,10 +1,11 @@
 /** The `/v2/pods` routes. Pods have no partial updates, and the core treats them as apps. */
-import type { App } from '../../api/records/apps.js';
+
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
+import { readPod } from '../../formats/marathon/read-pod.js';
+import type { App } from '../../records/apps.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { readPod } from '../../spec/apps/read-pod.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';
 import { change, deploymentHeader, replyToChangeResult } from '../change.js';

@@ -1,10 +1,10 @@
 /** `/v2/queue`: apps that are waiting for offers, and why recent offers did not match. */
 
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { App } from '../../api/records/apps.js';
-import type { LaunchQueueStatus, OfferRejectionCount } from '../../api/records/queues.js';
 import type { ServicesView } from '../../core/model/view.js';
 import type { UnusedOffer } from '../../placement/placement.js';
+import type { App } from '../../records/apps.js';
+import type { LaunchQueueStatus, OfferRejectionCount } from '../../records/queues.js';
 import type { ApiRequest } from '../api-request.js';
 import { change, replyToChangeResult } from '../change.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';

@@ -3,8 +3,8 @@
  * buffered nor cached.
  */
 import { LazyBodyPart, toLatin1Bytes } from '../../../http/body-parts.js';
-import type { App } from '../../api/records/apps.js';
 import type { ServicesView } from '../../core/model/view.js';
+import type { App } from '../../records/apps.js';
 import { type ListedTask, snapshotTasks } from './listed-tasks.js';
 import { writeTask } from './task-json.js';
 

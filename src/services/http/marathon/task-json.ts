@@ -1,14 +1,14 @@
 /** Serializes tasks in Marathon's format. An instance that is waiting for an offer has no task. Pure. */
 
+import type { ServicesView } from '../../core/model/view.js';
+import { cacheByRevision } from '../../core/read/instance-summary.js';
 import {
   type HealthResult,
   type Instance,
   type InstancePlacement,
   type TaskFailure,
   taskIdOf,
-} from '../../api/records/instances.js';
-import type { ServicesView } from '../../core/model/view.js';
-import { cacheByRevision } from '../../core/read/instance-summary.js';
+} from '../../records/instances.js';
 import { servicePortsOf } from '../../spec/network/service-ports.js';
 import { formatIsoTimestamp, formatOptionalIsoTimestamp } from '../times.js';
 import type { ListedTask } from './listed-tasks.js';

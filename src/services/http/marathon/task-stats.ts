@@ -1,6 +1,6 @@
 /** Computes an app's task counts and ages for `taskStats`. Pure. */
-import type { App } from '../../api/records/apps.js';
-import type { Instance } from '../../api/records/instances.js';
+import type { App } from '../../records/apps.js';
+import type { Instance } from '../../records/instances.js';
 import { countTasks } from './task-json.js';
 
 interface Stats {

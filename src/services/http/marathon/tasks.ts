@@ -1,8 +1,8 @@
 /** Routes that list and kill the tasks of apps, optionally scaling down. */
 
 import { BodyPart } from '../../../http/body-parts.js';
-import type { App } from '../../api/records/apps.js';
-import { type Instance, taskIdOf } from '../../api/records/instances.js';
+import type { App } from '../../records/apps.js';
+import { type Instance, taskIdOf } from '../../records/instances.js';
 import { instanceIdPrefix, isWithinGroup } from '../../spec/app-id.js';
 import { servicePortsOf } from '../../spec/network/service-ports.js';
 import type { ApiRequest } from '../api-request.js';

@@ -2,11 +2,11 @@
 
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import type { Load } from '../../../wire/gen/mesoctl-usage.js';
-import type { ServiceProblem } from '../../api/records/problems.js';
-import { ROUTE_STATES, type RoutesReport, routeStateOf } from '../../api/records/routes.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import type { JobsView } from '../../core/protocol/job-protocol.js';
 import { appStatusOf, compareProblems, findJobProblem, listAgentProblems } from '../../core/read/problems.js';
+import type { ServiceProblem } from '../../records/problems.js';
+import { ROUTE_STATES, type RoutesReport, routeStateOf } from '../../records/routes.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 
 export interface MetricsVisibilityScope {

@@ -1,7 +1,7 @@
 /** Metronome's `/info` and `/v1/metrics`. */
 
-import { isRunFinished } from '../../api/records/jobs.js';
 import { countRunOutcomes } from '../../jobs/history.js';
+import { isRunFinished } from '../../records/jobs.js';
 import type { ApiRequest } from '../api-request.js';
 import { MARATHON_VERSION } from '../marathon/info.js';
 import { dropwizardReply } from '../metrics/metrics.js';

@@ -3,12 +3,12 @@
  * Pure.
  */
 
-import { isRunFinished, type Job, type Run, type RunMember, type RunState } from '../../api/records/jobs.js';
 import type { JobsView } from '../../core/protocol/job-protocol.js';
+import { writeMetronomeJob } from '../../formats/metronome/write-job.js';
 import { countRunOutcomes } from '../../jobs/history.js';
 import { unitsOf } from '../../jobs/run.js';
+import { isRunFinished, type Job, type Run, type RunMember, type RunState } from '../../records/jobs.js';
 import type { Schedule } from '../../spec/job-spec.js';
-import { writeMetronomeJob } from '../../spec/jobs/write-job.js';
 import { differsBetweenDialects } from '../../spec/schedule/cron-dialect.js';
 import { nextDue } from '../../spec/schedule/next-due.js';
 

@@ -5,15 +5,15 @@
 
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
-import type { Job, Run } from '../../api/records/jobs.js';
-import { isRunBlocked, isRunFinished } from '../../api/records/jobs.js';
 import type { JobChange, JobChangeResult } from '../../core/protocol/job-protocol.js';
+import { jobWarnings } from '../../formats/metronome/job-warnings.js';
+import { restoreNonMetronomeSettings, withMetronomeDefaults } from '../../formats/metronome/metronome-job.js';
+import { readJob } from '../../formats/metronome/read-job.js';
+import { preserveJobExtensions } from '../../formats/metronome/write-job.js';
+import type { Job, Run } from '../../records/jobs.js';
+import { isRunBlocked, isRunFinished } from '../../records/jobs.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { JobSpec, Schedule } from '../../spec/job-spec.js';
-import { jobWarnings } from '../../spec/jobs/job-warnings.js';
-import { restoreNonMetronomeSettings, withMetronomeDefaults } from '../../spec/jobs/metronome-job.js';
-import { readJob } from '../../spec/jobs/read-job.js';
-import { preserveJobExtensions } from '../../spec/jobs/write-job.js';
 import { readSchedules } from '../../spec/schedule/read-schedules.js';
 import { isSpecErrors, SpecErrors } from '../../spec/spec-errors.js';
 import type { SpecWarning } from '../../spec/warnings.js';

@@ -3,16 +3,16 @@
 import { assert } from '../../../base/assert.js';
 import type { PlanRequest, PlanResponse, ProjectChangeResponse } from '../../api/changes.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
-import type { Project, Release } from '../../api/records/projects.js';
 import { findService } from '../../core/model/releases.js';
 import { secretChangesOf } from '../../core/read/release-secrets.js';
 import { currentServicesOf, currentSpecOf } from '../../core/state/projects.js';
 import { hasCurrentData, needsUnreserve } from '../../core/state/reservation-index.js';
+import { isProjectDocument } from '../../formats/native/parse-document.js';
 import { describeWarnings } from '../../plan/describe-plan.js';
 import { type ProjectPlan, planProject, planRollback } from '../../plan/plan-project.js';
 import { isTooLarge, nameOf, requireVersion } from '../../plan/planner.js';
 import { type ExistingVolume, separateStrayCopies, warnOfRenamedProject } from '../../plan/project-volumes.js';
-import { isProjectDocument } from '../../spec/native/parse-document.js';
+import type { Project, Release } from '../../records/projects.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { type ProjectSpec, projectNameOf, serviceIdOf, serviceNameOf } from '../../spec/project-spec.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';

@@ -3,7 +3,6 @@ import { getErrorMessage, isUnknownCall, MesoError } from '../../../base/error.j
 import { systemClock } from '../../../base/system/clock.js';
 import type { SecretInfo } from '../../../wire/gen/mesoctl-secrets.js';
 import type { ApplyRequest, ApplyResponse, PlanRequest, PlanResponse } from '../../api/changes.js';
-import type { App } from '../../api/records/apps.js';
 import type { AppChange } from '../../core/protocol/protocol.js';
 import { assessmentOf } from '../../core/read/app-facts.js';
 import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
@@ -13,6 +12,7 @@ import { type Plan, Planner } from '../../plan/planner.js';
 import type { Definition } from '../../plan/read-documents.js';
 import { requireUsableSecrets, secretNamesOf } from '../../plan/require-secrets.js';
 import { isFailing } from '../../plan/superseding.js';
+import type { App } from '../../records/apps.js';
 import { segmentsOf } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { buildAppReport } from '../extension/apps.js';

@@ -1,9 +1,10 @@
 /** Finds the agent and executor of a task in the scheduler's records. */
-import { appIdFromInstanceId, formatPodExecutorId, parseTaskId } from '../../api/records/instance-id.js';
-import { runIdFromTaskId, splitMemberId, unitIdFromTaskId } from '../../api/records/run-id.js';
+
 import type { TaskResource } from '../../api/resources.js';
 import { executorIdOf } from '../../placement/task/task-info.js';
 import { hasTaskEnded, toEndedTask, toInstanceTasks, toMemberTask, toRunTasks } from '../../plan/to-resource.js';
+import { appIdFromInstanceId, formatPodExecutorId, parseTaskId } from '../../records/instance-id.js';
+import { runIdFromTaskId, splitMemberId, unitIdFromTaskId } from '../../records/run-id.js';
 import type { ApiRequest } from '../api-request.js';
 
 export interface TaskLocation {

@@ -1,7 +1,5 @@
 /** Computes the verdict of a project, app, job or run for long polls and events, without checking permissions. */
-import { isRunFinished } from '../../api/records/jobs.js';
-import { jobIdFromRunId } from '../../api/records/run-id.js';
-import type { Verdict } from '../../api/verdict.js';
+
 import { ownerOf, ownerOfRelease, type WorkloadOwner } from '../../auth/permissions.js';
 import { assessmentOf } from '../../core/read/app-facts.js';
 import { jobFactsOf, runFactsOf } from '../../core/read/job-facts.js';
@@ -9,6 +7,9 @@ import { projectSummaryOf, releaseResourceOf } from '../../core/read/project-rep
 import { findProject, listProjects } from '../../core/state/projects.js';
 import { judgeChange } from '../../diagnosis/app-verdict.js';
 import { judgeJob, judgeRun } from '../../diagnosis/run-verdict.js';
+import { isRunFinished } from '../../records/jobs.js';
+import { jobIdFromRunId } from '../../records/run-id.js';
+import type { Verdict } from '../../records/verdict.js';
 import type { ActiveScheduler } from '../../shell/services.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { buildAppReport } from '../extension/apps.js';

@@ -1,9 +1,9 @@
 /** Pins the images of apps and jobs that are deployed without a project. */
 import { canUpdateWithoutRestart } from '../../api/messages/describe-change.js';
-import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { PlannedObject } from '../../plan/plan-state.js';
 import type { Plan } from '../../plan/planner.js';
 import { withPins } from '../../plan/with-pins.js';
+import { findLastHealthyVersion } from '../../records/app-versions.js';
 import { selectPins } from '../../spec/image-digests.js';
 import type { ApiRequest } from '../api-request.js';
 import { type PinOptions, pinImages, type WorkloadToPin } from './pin-images.js';

@@ -2,13 +2,11 @@
 import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { ProjectResource, ReleaseResource } from '../../api/projects.js';
-import type { Run } from '../../api/records/jobs.js';
-import type { Release } from '../../api/records/projects.js';
-import type { Verdict } from '../../api/verdict.js';
 import { ownerOfRelease } from '../../auth/permissions.js';
 import { projectSummaryOf, releaseResourceOf } from '../../core/read/project-reports.js';
 import { listProjects } from '../../core/state/projects.js';
 import { judgeChange } from '../../diagnosis/app-verdict.js';
+import { toProjectDocument } from '../../formats/native/print-project.js';
 import {
   MAX_RUNS_IN_JOB,
   toAppResource,
@@ -19,8 +17,10 @@ import {
   toRunSummary,
   toVolumeResource,
 } from '../../plan/to-resource.js';
+import type { Run } from '../../records/jobs.js';
+import type { Release } from '../../records/projects.js';
+import type { Verdict } from '../../records/verdict.js';
 import { absoluteId, jobIdOfName } from '../../spec/app-id.js';
-import { toProjectDocument } from '../../spec/native/print-project.js';
 import type { ApiRequest } from '../api-request.js';
 import { buildAppReport, buildInstanceReports } from '../extension/apps.js';
 import { buildJobReport, buildRunReport, pageOfMembers } from '../extension/jobs.js';

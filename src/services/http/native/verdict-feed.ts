@@ -9,11 +9,11 @@
 import { once } from 'node:events';
 import { pause } from '../../../base/system/pause.js';
 import { randomUuid } from '../../../base/system/random.js';
-import { isRunFinished, type RunState } from '../../api/records/jobs.js';
 import type { EventPage } from '../../api/resources.js';
 import type { Permissions } from '../../auth/permissions.js';
 import type { PublishedEvent } from '../../core/protocol/protocol.js';
 import { SAMPLE_SIZE } from '../../core/read/instance-summary.js';
+import { isRunFinished, type RunState } from '../../records/jobs.js';
 import type { ActiveScheduler } from '../../shell/services.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { EventLog } from './event-log.js';

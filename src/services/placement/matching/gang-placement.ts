@@ -1,7 +1,7 @@
 /** Places a gang: one member on each of N agents, or none at all. */
 import { assertPresent } from '../../../base/assert.js';
 import { groupBy } from '../../../base/group-by.js';
-import type { InstancePlacement } from '../../api/records/instances.js';
+import type { InstancePlacement } from '../../records/instances.js';
 import type { TaskTemplate } from '../../spec/app-spec.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
 import { CountedConstraints, constraintFieldsOf } from '../counted-constraints.js';

@@ -1,7 +1,7 @@
 /** Allocates an instance's resources from an offer and builds its task. */
 
 import { assertPresent } from '../../../base/assert.js';
-import type { InstancePlacement } from '../../api/records/instances.js';
+import type { InstancePlacement } from '../../records/instances.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
 import { hostPortRequirements } from '../host-ports.js';
 import type { OpenOffer } from '../open-offer.js';

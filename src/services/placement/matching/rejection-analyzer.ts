@@ -2,7 +2,7 @@
  * Explains why instances remain unplaced after a pass, by counting each offer's first rejection reason in Marathon's
  * order.
  */
-import type { OfferRejectionCount, OfferRejectionReason } from '../../api/records/queues.js';
+import type { OfferRejectionCount, OfferRejectionReason } from '../../records/queues.js';
 import { constraintValuesOf } from '../field-value.js';
 import type { OpenOffer } from '../open-offer.js';
 import type { PlacementInput, UnusedOffer } from '../placement.js';

@@ -6,8 +6,8 @@
 import type { Random } from '../../../base/random.js';
 import { RemainingOffer } from '../../../client/remaining-offer.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { InstancePlacement } from '../../api/records/instances.js';
-import type { OfferRejectionCount } from '../../api/records/queues.js';
+import type { InstancePlacement } from '../../records/instances.js';
+import type { OfferRejectionCount } from '../../records/queues.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
 import { constraintValuesOf } from '../field-value.js';
 import { markOfferUsed, type OpenOffer } from '../open-offer.js';

@@ -6,7 +6,7 @@
  * A busy scheduler also delegates the checks that it could reach. The task's placement records that choice.
  */
 
-import { effectiveHealthChecks, type InstancePlacement } from '../../api/records/instances.js';
+import { effectiveHealthChecks, type InstancePlacement } from '../../records/instances.js';
 import type { HealthCheck, TaskTemplate } from '../../spec/app-spec.js';
 import { isOnHostNetwork, isResidentApp, isSchedulerCheck } from '../../spec/app-traits.js';
 import { isOnAgentLocalNetwork } from './task-addresses.js';

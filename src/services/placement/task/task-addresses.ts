@@ -6,8 +6,8 @@
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { getNetworkScopeLabel, isAgentLocalNetwork, SCOPE_LABEL } from '../../../wire/network-scope.js';
-import type { Instance, TaskStatusDetails } from '../../api/records/instances.js';
-import type { TaskEndpoint } from '../../api/records/routes.js';
+import type { Instance, TaskStatusDetails } from '../../records/instances.js';
+import type { TaskEndpoint } from '../../records/routes.js';
 import type { TaskTemplate } from '../../spec/app-spec.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
 

@@ -12,7 +12,7 @@ import {
   formatPodExecutorId,
   type ParsedTaskId,
   parseTaskId,
-} from '../../api/records/instance-id.js';
+} from '../../records/instance-id.js';
 import type { TaskTemplate } from '../../spec/app-spec.js';
 import { isOnHostNetwork, withMinimumCpus } from '../../spec/app-traits.js';
 import { containerAsApp, selectContainerHostPorts, toTcpOrUdp } from '../../spec/pod-as-app.js';

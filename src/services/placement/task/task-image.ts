@@ -3,7 +3,7 @@ import { formatTmpfs } from '../../../wire/container-settings.js';
 import { translateCapabilityParameters } from '../../../wire/docker-capabilities.js';
 import { dockerSemanticsLabels } from '../../../wire/docker-semantics.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { parseTaskId, uuidOf } from '../../api/records/instance-id.js';
+import { parseTaskId, uuidOf } from '../../records/instance-id.js';
 import type { TaskTemplate } from '../../spec/app-spec.js';
 import { hasDockerSemantics } from '../../spec/app-traits.js';
 import { type ImageDigests, pinnedName } from '../../spec/image-digests.js';

@@ -3,7 +3,7 @@
 import type { Random } from '../../../base/random.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { TASK_PRIVATE_PORTS_LABEL, TASK_SCOPE_LABEL, TASK_SERVICE_LABEL } from '../../../wire/scopes.js';
-import type { InstancePlacement } from '../../api/records/instances.js';
+import type { InstancePlacement } from '../../records/instances.js';
 import { taskNameOf } from '../../spec/app-id.js';
 import type { TaskTemplate } from '../../spec/app-spec.js';
 import { effectiveKillGraceSeconds, isOnHostNetwork, isPrivatePort } from '../../spec/app-traits.js';

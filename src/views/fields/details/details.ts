@@ -1,5 +1,5 @@
 /**
- * A view-independent description of one entity. `show` commands print it (`cli/show/format-details.ts`), `top` draws
+ * A view-independent description of one entity. `show` commands print it (`cli/shared/output/format-details.ts`), `top` draws
  * it, and the web UI renders it (`web/components/details.tsx`).
  *
  * A description is plain JSON data. It holds timestamps instead of ages, so it changes only when its entity does. All

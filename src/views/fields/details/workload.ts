@@ -3,9 +3,9 @@
 import { formatCountWithNoun, formatMegabytes, formatScalar } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import { printPlacement } from '../../../services/formats/native/placement.js';
 import type { AppSpec, AppVolume } from '../../../services/spec/app-spec.js';
 import { effectiveKillGraceSeconds } from '../../../services/spec/app-traits.js';
-import { printPlacement } from '../../../services/spec/native/placement.js';
 import { type SpecWithSecrets, secretSourceOf } from '../../../services/spec/secrets/secret-references.js';
 import { codeSpan, type DetailSection, type FieldEntry, linkSpan, tableSection } from './details.js';
 

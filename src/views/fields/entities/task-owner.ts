@@ -1,8 +1,8 @@
 /** Finds the app or job that a task belongs to. Pure. */
 
 import { workloadName } from '../../../base/text/format.js';
-import { appIdFromInstanceId, parseTaskId } from '../../../services/api/records/instance-id.js';
-import { jobIdFromRunId, runIdFromTaskId } from '../../../services/api/records/run-id.js';
+import { appIdFromInstanceId, parseTaskId } from '../../../services/records/instance-id.js';
+import { jobIdFromRunId, runIdFromTaskId } from '../../../services/records/run-id.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type { TaskRow } from '../rows.js';
 

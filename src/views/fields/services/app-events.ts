@@ -1,8 +1,8 @@
 /** Formats an app's recent events. */
 
 import { formatAge } from '../../../base/text/format.js';
-import type { AppEvent } from '../../../services/api/records/apps.js';
-import { parseTaskId } from '../../../services/api/records/instance-id.js';
+import type { AppEvent } from '../../../services/records/apps.js';
+import { parseTaskId } from '../../../services/records/instance-id.js';
 import { type DetailSection, tableSection, timeSpan } from '../details/details.js';
 import { instanceUuid } from './app-name.js';
 import { INSTANCE_LABEL_LENGTH } from './log-tasks.js';

@@ -8,10 +8,10 @@ import {
   formatTaskSize,
   shortRunName,
 } from '../../../services/api/messages/queue-messages.js';
-import type { RunMember } from '../../../services/api/records/jobs.js';
-import type { QueuedRun } from '../../../services/api/records/queues.js';
-import { formatMemberId } from '../../../services/api/records/run-id.js';
 import type { AppReport, JobReport, OverviewReport } from '../../../services/api/reports.js';
+import type { RunMember } from '../../../services/records/jobs.js';
+import type { QueuedRun } from '../../../services/records/queues.js';
+import { formatMemberId } from '../../../services/records/run-id.js';
 import { severityRank } from '../health/health.js';
 import {
   appStateLabel,

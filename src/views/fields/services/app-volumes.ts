@@ -7,8 +7,8 @@ import {
   describeResize,
   describeVolumeWait,
 } from '../../../services/api/messages/reservation-messages.js';
-import { dataHoldOf } from '../../../services/api/records/reservations.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import { dataHoldOf } from '../../../services/records/reservations.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
 import { type DetailSection, linkSpan, tableSection } from '../details/details.js';

@@ -1,7 +1,7 @@
 /** Severity and status text of apps, shared by lists and detail pages. Pure. */
 
-import type { VersionTarget } from '../../../services/api/records/apps.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import type { VersionTarget } from '../../../services/records/apps.js';
 import type { Severity } from '../rows.js';
 
 const SEVERITY: Readonly<Record<AppReport['state'], Severity>> = {

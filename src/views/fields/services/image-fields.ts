@@ -2,10 +2,10 @@
 
 import { shortImageName } from '../../../base/text/format.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
+import { toNativeDocument } from '../../../services/formats/native/print-document.js';
 import { hasDockerSemantics } from '../../../services/spec/app-traits.js';
 import { definedImageOptionKeys } from '../../../services/spec/images/image-options.js';
 import { type ImageWorkload, ROOT_USER } from '../../../services/spec/images/image-semantics.js';
-import { toNativeDocument } from '../../../services/spec/native/print-document.js';
 import { codeSpan, type FieldEntry } from '../details/details.js';
 import { formatKeys } from '../details/workload.js';
 

@@ -1,8 +1,8 @@
 /** Selects the tasks of an app whose logs can be read. */
 
-import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../../../services/api/records/instance-id.js';
-import type { EndedTask } from '../../../services/api/records/instances.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../../../services/records/instance-id.js';
+import type { EndedTask } from '../../../services/records/instances.js';
 import { taskRowKey } from '../rows.js';
 import { instanceUuid } from './app-name.js';
 import type { AppLogTask } from './service-rows.js';

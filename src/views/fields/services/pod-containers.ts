@@ -2,9 +2,9 @@
 
 import { MesoError } from '../../../base/error.js';
 import { formatMegabytes, formatScalar, shortImageName, workloadName } from '../../../base/text/format.js';
-import { formatContainerTaskId } from '../../../services/api/records/instance-id.js';
-import { findContainerStatus, liveContainerNames } from '../../../services/api/records/instances.js';
 import type { AppReport, InstanceReport } from '../../../services/api/reports.js';
+import { formatContainerTaskId } from '../../../services/records/instance-id.js';
+import { findContainerStatus, liveContainerNames } from '../../../services/records/instances.js';
 import type { PodSpec } from '../../../services/spec/pod-spec.js';
 import { type DetailSection, tableSection } from '../details/details.js';
 

@@ -2,8 +2,8 @@
 
 import { withJobName } from '../../../base/text/format.js';
 import type { ProjectSummary, ReleaseResource } from '../../../services/api/projects.js';
-import { isReleaseActive } from '../../../services/api/records/projects.js';
-import type { Verdict } from '../../../services/api/verdict.js';
+import { isReleaseActive } from '../../../services/records/projects.js';
+import type { Verdict } from '../../../services/records/verdict.js';
 import type { Severity } from '../rows.js';
 import type { ListedProject, ProjectChange } from './service-rows.js';
 

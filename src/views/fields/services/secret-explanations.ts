@@ -5,7 +5,7 @@ import {
   describeSecretUpdate,
   describeUnavailableSecret,
 } from '../../../services/api/messages/secret-messages.js';
-import type { SecretStatus, UnavailableSecret } from '../../../services/api/records/secrets.js';
+import type { SecretStatus, UnavailableSecret } from '../../../services/records/secrets.js';
 import type { DetailSection } from '../details/details.js';
 import { tableSection } from '../details/details.js';
 import type { WhyExplanation } from '../health/problems.js';

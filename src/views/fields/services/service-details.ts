@@ -1,8 +1,8 @@
 /** Assembles the contents of the page of an app or job. Without a framework ID, rows have no task keys. Pure. */
 
 import { withJobName } from '../../../base/text/format.js';
-import type { RunMember } from '../../../services/api/records/jobs.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
+import type { RunMember } from '../../../services/records/jobs.js';
 import { appDetails } from '../details/app.js';
 import { jobDetails } from '../details/job.js';
 import { appRollout, appRow, instanceRows, jobRow, memberRow, runRow } from './app-rows.js';

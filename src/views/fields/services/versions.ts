@@ -5,10 +5,10 @@ import { formatAppSpecDiff } from '../../../services/api/messages/describe-chang
 import { formatFileDiff } from '../../../services/api/messages/describe-files.js';
 import { describeDigestChanges } from '../../../services/api/messages/image-messages.js';
 import { describeSecretChanges } from '../../../services/api/messages/secret-messages.js';
-import { withVersionNumbers } from '../../../services/api/records/app-versions.js';
-import type { App } from '../../../services/api/records/apps.js';
+import { withVersionNumbers } from '../../../services/records/app-versions.js';
+import type { App } from '../../../services/records/apps.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
-import { toRollbackSpec } from '../../../services/spec/apps/rollback-spec.js';
+import { toRollbackSpec } from '../../../services/spec/completion/rollback-spec.js';
 import { isDeepEqual } from '../../../services/spec/configuration.js';
 import { mapFiles, withoutContent } from '../../../services/spec/secrets/file-map.js';
 import { truncateEnd } from '../../text/width.js';

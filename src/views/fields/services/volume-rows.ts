@@ -1,8 +1,8 @@
 /** Persistent volumes as table rows and JSON records (docs/schemas/volume-list.json). Pure. */
 
 import { formatAgeSince, formatMegabytes, workloadName } from '../../../base/text/format.js';
-import { sharedVolumeIn } from '../../../services/api/records/reservations.js';
 import type { VolumeReport } from '../../../services/api/reports.js';
+import { sharedVolumeIn } from '../../../services/records/reservations.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { type Column, textColumn } from '../field.js';
 import type { Severity } from '../rows.js';

@@ -2,8 +2,8 @@
 import { Box, type TextProps } from 'ink';
 import type { PropsWithChildren } from 'react';
 import { formatAge, formatCount, formatTimeOfDay } from '../../../base/text/format.js';
+import type { HeaderBarColor } from '../../../client/contexts/contexts.js';
 import { problemCountText } from '../../fields/health/problems.js';
-import type { HeaderBarColor } from '../bar-colors.js';
 import { SCREENS, SERVICES_PAGES, screenIndex } from '../effects.js';
 import { type Top, useTop } from '../hooks/use-top.js';
 import { Label } from './label.js';

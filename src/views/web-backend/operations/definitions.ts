@@ -10,13 +10,13 @@ import { exceedsYamlTokens, type ParsedYamlDocument, parseYamlDocuments } from '
 import { withinTimeout } from '../../../client/within-timeout.js';
 import type { NativeClient } from '../../../services/api/native-client.js';
 import { withConflictAdvice } from '../../../services/api/services-error.js';
-import { withImageCheckKey } from '../../../services/spec/native/image-check.js';
-import { requireServices } from '../../control/change-services.js';
+import { withImageCheckKey } from '../../../services/formats/native/image-check.js';
 import {
   type LocatedDefinition,
   parseDefinitionFile,
   type SourceDocument,
-} from '../../operations/parse-definitions.js';
+} from '../../../services/formats/parse-definitions.js';
+import { requireServices } from '../../control/change-services.js';
 import { submitDocuments } from '../../operations/submit-documents.js';
 import type { DefinitionKind, DeployRequest, DeployResult, StoredDefinition } from '../../web/operations-protocol.js';
 import type { BrowserClientContext } from '../subscriptions/subscription.js';

@@ -1,6 +1,6 @@
 /** Serves the page that lists routes. */
 
-import { routeStateOf } from '../../../services/api/records/routes.js';
+import { routeStateOf } from '../../../services/records/routes.js';
 import type { RouteListRow } from '../../web/operations-protocol.js';
 import type { BrowserClientContext, BrowserSubscription } from '../subscriptions/subscription.js';
 import { createListSubscription, findScheduler, withDeadline } from './cluster-access.js';

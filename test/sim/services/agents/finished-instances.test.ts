@@ -1,8 +1,8 @@
 /** `restart` for apps on all agents and for apps with volumes. The golden scripts cover the others. */
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
-import { taskIdOf } from '../../../../src/services/api/records/instances.js';
 import { appStatusOf } from '../../../../src/services/core/read/problems.js';
+import { taskIdOf } from '../../../../src/services/records/instances.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { ResidentSimulation, residentSpec } from '../resident-simulation.js';
 import type { ServicesSimulation } from '../services-simulation.js';

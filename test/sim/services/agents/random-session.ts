@@ -4,7 +4,7 @@
  */
 import { deepEqual, ok } from 'node:assert/strict';
 import { seededRandom } from '../../../../src/base/random.js';
-import type { Instance } from '../../../../src/services/api/records/instances.js';
+import type { Instance } from '../../../../src/services/records/instances.js';
 import { CHECK_TIMING } from '../operator/definitions.js';
 import { AGENT_NAMES, type AgentName } from '../operator/scenario.js';
 import { AgentCluster, MINUTE } from './agent-cluster.js';

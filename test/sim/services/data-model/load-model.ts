@@ -24,20 +24,20 @@ function replaceMethod(file: string, method: string, parameter: string, name: ke
 }
 
 const BOUNDARY: readonly SourceChange[] = [
-  replace('cli/cluster/session.ts', 'async function', 'withSession'),
-  replace('cli/image/call-agents.ts', 'async function', 'findAgents'),
-  replace('cli/sandbox/save-file.ts', 'async function', 'saveFile'),
+  replace('cli/shared/sessions/session.ts', 'async function', 'withSession'),
+  replace('cli/workloads/image/call-agents.ts', 'async function', 'findAgents'),
+  replace('cli/workloads/sandbox/save-file.ts', 'async function', 'saveFile'),
   replace('client/http-request.ts', 'async function', 'sendRequest'),
   replace('client/within-timeout.ts', 'async function', 'withinTimeout'),
   replace('base/system/pause.ts', 'function', 'pause'),
   replaceMethod('services/api/connection/scheduler-connection.ts', 'request', 'request:', 'callScheduler'),
   replaceMethod('runtime/volumes/backup/restic.ts', '#start', 'args:', 'startRestic'),
   {
-    file: 'cli/volume/import-volume.ts',
+    file: 'cli/workloads/volume/import-volume.ts',
     from: "import { createReadStream } from 'node:fs';",
     to: 'const createReadStream = (path) => linked.boundary.openFile(path);',
   },
-  { file: 'cli/input/interrupts.ts', from: 'process.on(name, handler)', to: '' },
+  { file: 'cli/shared/input/interrupts.ts', from: 'process.on(name, handler)', to: '' },
   { file: 'services/http/native/router.ts', from: 'verdictFeedOf(request.services);', to: '' },
 ];
 
@@ -51,7 +51,7 @@ function memoize(file: string, name: string): SourceChange {
       return results.get(key);
     }
     function uncached${name}(`;
-  return { file: `services/spec/native/${file}`, from: `export function ${name}(`, to };
+  return { file: `services/formats/native/${file}`, from: `export function ${name}(`, to };
 }
 
 const CACHES = [

@@ -1,18 +1,24 @@
 /** Runs command lines through the product's own command code, and reports the consent in each of them to the oracle. */
 import { parseArgs } from 'node:util';
 import { MesoError } from '../../../../src/base/error.js';
-import { controlRollout, deleteApps, restartApp, rollBackApp, scaleApp } from '../../../../src/cli/app/change-apps.js';
-import { setApp } from '../../../../src/cli/app/set-app.js';
-import { wipeInstance } from '../../../../src/cli/app/wipe-instance.js';
-import { backUpVolumes } from '../../../../src/cli/volume/backup-volume.js';
-import { deleteVolume } from '../../../../src/cli/volume/delete-volume.js';
-import { exportVolume } from '../../../../src/cli/volume/export-volume.js';
-import { importVolume } from '../../../../src/cli/volume/import-volume.js';
-import { restoreVolumes } from '../../../../src/cli/volume/restore-volume.js';
-import { matchVolumes } from '../../../../src/cli/volume/volume-reference.js';
+import {
+  controlRollout,
+  deleteApps,
+  restartApp,
+  rollBackApp,
+  scaleApp,
+} from '../../../../src/cli/workloads/app/change-apps.js';
+import { setApp } from '../../../../src/cli/workloads/app/set-app.js';
+import { wipeInstance } from '../../../../src/cli/workloads/app/wipe-instance.js';
+import { backUpVolumes } from '../../../../src/cli/workloads/volume/backup-volume.js';
+import { deleteVolume } from '../../../../src/cli/workloads/volume/delete-volume.js';
+import { exportVolume } from '../../../../src/cli/workloads/volume/export-volume.js';
+import { importVolume } from '../../../../src/cli/workloads/volume/import-volume.js';
+import { restoreVolumes } from '../../../../src/cli/workloads/volume/restore-volume.js';
+import { matchVolumes } from '../../../../src/cli/workloads/volume/volume-reference.js';
 import type { ActionRequest } from '../../../../src/services/api/changes.js';
-import { uuidOf } from '../../../../src/services/api/records/instance-id.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
+import { uuidOf } from '../../../../src/services/records/instance-id.js';
 import { toVolumeRows, type VolumeRow } from '../../../../src/views/fields/services/volume-rows.js';
 import { ADDRESS, Boundary, NO_TIMEOUT } from './boundary.js';
 import { type Import, Oracle, Violation } from './oracle.js';

@@ -2,7 +2,7 @@
  * Judges a sequence by the rows that tasks have written and by the commands that the operator has typed. It reads none
  * of the product's identities, states or backup tags.
  */
-import type { ServiceProblem } from '../../../../src/services/api/records/problems.js';
+import type { ServiceProblem } from '../../../../src/services/records/problems.js';
 import { HOST_PATH, isDataVolume, type Program, type ProjectFile, programsOf } from './project-file.js';
 import type { Repository, StoredSnapshot } from './repository.js';
 import { areEqual, type Directory, type Rows } from './rows.js';

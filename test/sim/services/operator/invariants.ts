@@ -1,7 +1,8 @@
 /** The invariants that hold at every instant. They are checked after each step of the core and at each launch. */
-import type { App } from '../../../../src/services/api/records/apps.js';
-import { taskIdOf } from '../../../../src/services/api/records/instances.js';
+
 import type { PublishedEvent, ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
+import type { App } from '../../../../src/services/records/apps.js';
+import { taskIdOf } from '../../../../src/services/records/instances.js';
 import { type Definition, definitionOf, idOf, isGood, isSameRelease, nameOfRelease } from './definitions.js';
 import type { LiveCluster, Observer, Task } from './live-cluster.js';
 import { brokenConstraint, hasCapacity, minimumReady, type ReferenceModel, Violation } from './reference-model.js';

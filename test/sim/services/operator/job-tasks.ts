@@ -1,5 +1,5 @@
 /** The tasks of a job whose command never exits, so that only the job's timeout ends them. */
-import { runIdFromTaskId } from '../../../../src/services/api/records/run-id.js';
+import { runIdFromTaskId } from '../../../../src/services/records/run-id.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { jobSpec } from '../job-simulation.js';
 import type { ServicesSimulation } from '../services-simulation.js';

@@ -5,7 +5,6 @@
 import { assertPresent } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';
 import { type TimerHandle, Timers } from '../../../../src/base/timers.js';
-import { appIdFromInstanceId, parseTaskId } from '../../../../src/services/api/records/instance-id.js';
 import type {
   ProbeResult,
   ProbeTarget,
@@ -15,6 +14,7 @@ import type {
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
 import { matchOffersInTimeSlices } from '../../../../src/services/placement/matching/match-offers.js';
 import type { SchedulerAgent } from '../../../../src/services/placement/scheduler-agent.js';
+import { appIdFromInstanceId, parseTaskId } from '../../../../src/services/records/instance-id.js';
 import { assignServicePorts } from '../../../../src/services/spec/network/service-ports.js';
 import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';

@@ -4,8 +4,6 @@ import { joinParts } from '../../../../src/http/body-parts.js';
 import type { Exchange } from '../../../../src/http/exchange.js';
 import { ANONYMOUS_CALLER } from '../../../../src/security/caller.js';
 import { ALLOW_ALL_APPROVER } from '../../../../src/security/rules/approver.js';
-import { previousReleaseOf } from '../../../../src/services/api/records/app-versions.js';
-import { taskIdOf } from '../../../../src/services/api/records/instances.js';
 import { Permissions } from '../../../../src/services/auth/permissions.js';
 import type { ServicesChange } from '../../../../src/services/core/protocol/protocol.js';
 import type { appStatusOf } from '../../../../src/services/core/read/problems.js';
@@ -18,6 +16,8 @@ import { handleMarathonRequest } from '../../../../src/services/http/marathon/ma
 import type { ServerContext } from '../../../../src/services/http/native/route.js';
 import { handleNativeRequest } from '../../../../src/services/http/native/router.js';
 import type { Reply } from '../../../../src/services/http/reply.js';
+import { previousReleaseOf } from '../../../../src/services/records/app-versions.js';
+import { taskIdOf } from '../../../../src/services/records/instances.js';
 import type { ActiveScheduler } from '../../../../src/services/shell/services.js';
 import { explainAppState } from '../../../../src/views/explain/explain-app.js';
 import type { ServicesSimulation } from '../services-simulation.js';

@@ -112,7 +112,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a rollback undoes scaling instead of the release',
-      '../api/records/app-versions.ts',
+      '../records/app-versions.ts',
       'return findLastHealthyVersion(releases) ??',
       'return older[0] ??',
     ),
@@ -305,6 +305,6 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
 export async function plantProduct(planted: PlantedBug): Promise<{ readonly product: Product; remove(): void }> {
   const { Core, load, remove } = await plant(planted);
   const { appStatusOf } = (await load('services/core/read/problems.js')) as Rules;
-  const { previousReleaseOf } = (await load('services/api/records/app-versions.js')) as Rules;
+  const { previousReleaseOf } = (await load('services/records/app-versions.js')) as Rules;
   return { product: { Core, appStatusOf, previousReleaseOf }, remove };
 }

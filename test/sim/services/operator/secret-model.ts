@@ -1,7 +1,7 @@
 /** What an operator expects of the one secret that all apps of a scenario share. */
 
-import type { App } from '../../../../src/services/api/records/apps.js';
 import type { AppReport } from '../../../../src/services/api/reports.js';
+import type { App } from '../../../../src/services/records/apps.js';
 import { definitionOf, nameOfRelease, SECRET } from './definitions.js';
 import type { LiveCluster, Task } from './live-cluster.js';
 import { Violation } from './reference-model.js';

@@ -1,13 +1,13 @@
 /** The scheduler maintains a backup job for each instance and each set of shared volumes. */
 
 import { expect, it, vi } from 'vitest';
-import { previousReleaseOf } from '../../../../src/services/api/records/app-versions.js';
 import type { JobChange } from '../../../../src/services/core/protocol/job-protocol.js';
 import { appStatusOf, findJobProblem } from '../../../../src/services/core/read/problems.js';
 import { isBackupJob, listBackupPlans } from '../../../../src/services/core/state/backup-jobs.js';
 import type { ApiRequest } from '../../../../src/services/http/api-request.js';
 import { collectVolumes } from '../../../../src/services/http/extension/volumes.js';
 import { buildRunPlacementDemand } from '../../../../src/services/jobs/run-demand.js';
+import { previousReleaseOf } from '../../../../src/services/records/app-versions.js';
 import type { AppSpec, HealthCheck } from '../../../../src/services/spec/app-spec.js';
 import type { BackupSettings } from '../../../../src/services/spec/common-spec.js';
 import { BACKUP_INIT_VARIABLE, BACKUP_SCHEDULED_VARIABLE } from '../../../../src/wire/backup-task.js';

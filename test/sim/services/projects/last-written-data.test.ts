@@ -1,8 +1,8 @@
 /** A project's service starts only on the data that it last wrote, unless the operator names other data. */
 import { describe, expect, it } from 'vitest';
-import { dataVersionOf } from '../../../../src/services/api/records/reservations.js';
 import type { AppChange } from '../../../../src/services/core/protocol/protocol.js';
 import { appStatusOf } from '../../../../src/services/core/read/problems.js';
+import { dataVersionOf } from '../../../../src/services/records/reservations.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type { ServiceSpec } from '../../../../src/services/spec/project-spec.js';
 import type { ArchivedVersion } from '../../../../src/wire/volume-transfer.js';

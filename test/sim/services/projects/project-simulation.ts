@@ -1,12 +1,12 @@
 /** Simulates projects in virtual time. A service's command says how its tasks behave: `serve`, `crash N` or `exit N`, after N seconds. */
 import { seededRandom } from '../../../../src/base/random.js';
-import { parseTaskId } from '../../../../src/services/api/records/instance-id.js';
-import { runIdFromTaskId } from '../../../../src/services/api/records/run-id.js';
 import type { ProjectChange } from '../../../../src/services/core/protocol/project-protocol.js';
 import type { AppChangeResult, ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
 import { projectSummaryOf } from '../../../../src/services/core/read/project-reports.js';
 import { findProject } from '../../../../src/services/core/state/projects.js';
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
+import { parseTaskId } from '../../../../src/services/records/instance-id.js';
+import { runIdFromTaskId } from '../../../../src/services/records/run-id.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type { JobSpec } from '../../../../src/services/spec/job-spec.js';
 import {

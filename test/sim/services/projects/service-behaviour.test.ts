@@ -1,8 +1,8 @@
 /** What the services of a project do beyond ordinary apps: they spread over agents, have names early, and can complete. */
 import { describe, expect, test } from 'vitest';
-import type { Project } from '../../../../src/services/api/records/projects.js';
 import { withDefaultSpread } from '../../../../src/services/core/decisions/default-spread.js';
 import { buildScope } from '../../../../src/services/core/read/build-scope.js';
+import type { Project } from '../../../../src/services/records/projects.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { ROLE } from '../reserving-cluster.js';
 import { appSpec } from '../specs.js';

@@ -4,8 +4,8 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import { assertPresent } from '../../../../src/base/assert.js';
-import { isRunFinished } from '../../../../src/services/api/records/jobs.js';
-import type { QueuedRun } from '../../../../src/services/api/records/queues.js';
+import { isRunFinished } from '../../../../src/services/records/jobs.js';
+import type { QueuedRun } from '../../../../src/services/records/queues.js';
 import { START_UNIX_MS } from '../services-simulation.js';
 import { Lab, type Machine, PRODUCT, type Task, type TaskOutcome } from './lab.js';
 import {

@@ -1,10 +1,11 @@
 /** The invariants of the app reconciler, and the situations in which they are checked. */
-import type { App, Rollout } from '../../../../src/services/api/records/apps.js';
-import type { Instance } from '../../../../src/services/api/records/instances.js';
+
 import { type Phase, phaseOf } from '../../../../src/services/core/decisions/phases.js';
 import { reconcileApp } from '../../../../src/services/core/decisions/reconcile-app.js';
 import type { ReconcileDecision } from '../../../../src/services/core/model/records.js';
 import { InstanceIndex } from '../../../../src/services/core/state/instance-index.js';
+import type { App, Rollout } from '../../../../src/services/records/apps.js';
+import type { Instance } from '../../../../src/services/records/instances.js';
 import { specOf } from '../../../unit/apps/fixtures.js';
 
 const STATES = {

@@ -1,6 +1,6 @@
 /** What a new version of a secret does to the apps that use it. */
 import { describe, expect, it } from 'vitest';
-import { describeApp } from '../../../../src/cli/app/show-app.js';
+import { describeApp } from '../../../../src/cli/workloads/app/show-app.js';
 import { withAppVerdict } from '../../../../src/services/compat/add-verdicts.js';
 import { judgeChange } from '../../../../src/services/diagnosis/app-verdict.js';
 import { podKeys } from '../specs.js';

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
-import { describeApp } from '../../../../src/cli/app/show-app.js';
+import { describeApp } from '../../../../src/cli/workloads/app/show-app.js';
 import { withJobVerdict } from '../../../../src/services/compat/add-verdicts.js';
 import { findJobProblem } from '../../../../src/services/core/read/problems.js';
 import { findSecretAwaitedByRuns } from '../../../../src/services/core/read/secret-reports.js';

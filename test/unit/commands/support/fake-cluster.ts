@@ -3,7 +3,7 @@
  * terminates the tasks that a client kills.
  */
 import { MesoError } from '../../../../src/base/error.js';
-import type { ClusterClient } from '../../../../src/cli/cluster/session.js';
+import type { ClusterClient } from '../../../../src/cli/shared/sessions/session.js';
 import type * as master from '../../../../src/wire/gen/master.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 

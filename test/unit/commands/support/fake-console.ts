@@ -1,5 +1,5 @@
 /** Console that records its output and reads scripted user input from `answers`. */
-import type { Console } from '../../../../src/cli/output/console.js';
+import type { Console } from '../../../../src/cli/shared/output/console.js';
 
 export interface FakeConsoleOptions {
   readonly columns?: number;

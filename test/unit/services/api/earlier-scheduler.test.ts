@@ -3,11 +3,11 @@ import { createServer, request as forward } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
+import { readAppOrPod } from '../../../../src/services/formats/marathon/read-pod.js';
+import { readJob } from '../../../../src/services/formats/metronome/read-job.js';
+import { toNativeDocument } from '../../../../src/services/formats/native/print-document.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { readAppOrPod } from '../../../../src/services/spec/apps/read-pod.js';
 import type { JobSpec } from '../../../../src/services/spec/job-spec.js';
-import { readJob } from '../../../../src/services/spec/jobs/read-job.js';
-import { toNativeDocument } from '../../../../src/services/spec/native/print-document.js';
 import { FULL_APPS, FULL_JOBS } from '../../../upgrade/full-definitions.js';
 import { REPORT, startNativePort, WEB } from '../http/native-fixture.js';
 

@@ -1,18 +1,18 @@
 // Definitions that Marathon accepts, and what they mean there.
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
-import { extractDefinitions } from '../../../../src/cli/import/extract-definitions.js';
-import { planImport, splitIntoDeployments } from '../../../../src/cli/import/import-plan.js';
+import { extractDefinitions } from '../../../../src/cli/tools/import/extract-definitions.js';
+import { planImport, splitIntoDeployments } from '../../../../src/cli/tools/import/import-plan.js';
+import type { ReadAppOptions } from '../../../../src/services/formats/marathon/read-app.js';
+import { readGroup } from '../../../../src/services/formats/marathon/read-group.js';
+import { readAppOrPod } from '../../../../src/services/formats/marathon/read-pod.js';
+import { serializeApp } from '../../../../src/services/formats/marathon/write-app.js';
+import { writePod } from '../../../../src/services/formats/marathon/write-pod.js';
+import { parseDefinitions } from '../../../../src/services/formats/parse-definitions.js';
 import { valueMeetsConstraint } from '../../../../src/services/placement/fixed-constraints.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import type { ReadAppOptions } from '../../../../src/services/spec/apps/read-app.js';
-import { readGroup } from '../../../../src/services/spec/apps/read-group.js';
-import { readAppOrPod } from '../../../../src/services/spec/apps/read-pod.js';
-import { serializeApp } from '../../../../src/services/spec/apps/write-app.js';
-import { writePod } from '../../../../src/services/spec/apps/write-pod.js';
 import { needsNewTasks } from '../../../../src/services/spec/configuration.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
-import { parseDefinitions } from '../../../../src/views/operations/parse-definitions.js';
 import { ServicesSimulation } from '../../../sim/services/services-simulation.js';
 import { startPort } from '../http/fixture.js';
 import { demandOf, matchOffers, offerOf, passInput } from '../placement/small-cluster.js';

@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { taskEnvironment } from '../../../../src/daemon/agent/shell/task-environment.js';
+import { appRequestSchema } from '../../../../src/services/formats/marathon/app-schema.js';
+import { podRequestSchema } from '../../../../src/services/formats/marathon/pod-schema.js';
+import { groupRequestSchema, readGroup } from '../../../../src/services/formats/marathon/read-group.js';
+import { readAppOrPod } from '../../../../src/services/formats/marathon/read-pod.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { groupRequestSchema, readGroup } from '../../../../src/services/spec/apps/read-group.js';
-import { readAppOrPod } from '../../../../src/services/spec/apps/read-pod.js';
-import { appRequestSchema } from '../../../../src/services/spec/schemas/app-schema.js';
-import { podRequestSchema } from '../../../../src/services/spec/schemas/pod-schema.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { checkKeys, type Outcome } from './check-keys.js';
 import { APP_KEYS } from './marathon-app-keys.js';

@@ -1,7 +1,7 @@
 /** Checks the routes and events of docs/marathon-compatibility.md against the real port and core. */
 import { expect, it } from 'vitest';
-import { taskIdOf } from '../../../../src/services/api/records/instances.js';
 import { MARATHON_ROUTES } from '../../../../src/services/http/marathon/marathon-api.js';
+import { taskIdOf } from '../../../../src/services/records/instances.js';
 import { POD, startSimulatedPort, WEB } from '../http/simulated-port.js';
 import { EVENTS, ROUTES } from './marathon-routes.js';
 

@@ -9,9 +9,9 @@ import type { ProbeResult, ProbeTarget } from '../../../../src/services/core/pro
 import { buildScope } from '../../../../src/services/core/read/build-scope.js';
 import { listBackupSubjects, planBackups } from '../../../../src/services/core/state/backup-jobs.js';
 import { DEFAULT_STABILITY_PERIOD_MS } from '../../../../src/services/diagnosis/failure-streak.js';
+import type { GroupSettings } from '../../../../src/services/formats/marathon/read-group.js';
 import { Prober } from '../../../../src/services/shell/prober.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import type { GroupSettings } from '../../../../src/services/spec/apps/read-group.js';
 import { routesOf } from '../../../../src/services/spec/network/routes.js';
 import { assignServicePorts, servicePortsOf } from '../../../../src/services/spec/network/service-ports.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';

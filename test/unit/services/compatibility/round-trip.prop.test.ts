@@ -1,9 +1,9 @@
 // What GET returns can be PUT, and changes nothing. The definitions are built from the rows of the reference page, so they cover every key.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { readAppOrPod } from '../../../../src/services/spec/apps/read-pod.js';
-import { serializeApp } from '../../../../src/services/spec/apps/write-app.js';
-import { writePod } from '../../../../src/services/spec/apps/write-pod.js';
+import { readAppOrPod } from '../../../../src/services/formats/marathon/read-pod.js';
+import { serializeApp } from '../../../../src/services/formats/marathon/write-app.js';
+import { writePod } from '../../../../src/services/formats/marathon/write-pod.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { definitionOf } from './check-keys.js';
 import { APP_KEYS } from './marathon-app-keys.js';

@@ -1,12 +1,12 @@
 // Tests how the state of schedulers and masters reaches the DNS zone of an active or standby process.
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Address } from '../../../../src/net/address.js';
-import { type Instance, taskIdOf } from '../../../../src/services/api/records/instances.js';
-import type { Job } from '../../../../src/services/api/records/jobs.js';
 import { type FollowClusterDeps, followAgents, followMasters } from '../../../../src/services/dns/follow-cluster.js';
 import { type FollowTasksDeps, followTasks } from '../../../../src/services/dns/follow-tasks.js';
 import { streamDnsTaskChanges } from '../../../../src/services/dns/task-feed.js';
 import type { Zone } from '../../../../src/services/dns/zone.js';
+import { type Instance, taskIdOf } from '../../../../src/services/records/instances.js';
+import type { Job } from '../../../../src/services/records/jobs.js';
 import type { JobSpec } from '../../../../src/services/spec/job-spec.js';
 import { until } from '../../../harness/process.mjs';
 import { silentLogger } from '../../http/fixture.js';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { App } from '../../../../src/services/api/records/apps.js';
 import { findIdsWithoutDnsName } from '../../../../src/services/dns/name-owners.js';
+import { readApp } from '../../../../src/services/formats/marathon/read-app.js';
+import type { App } from '../../../../src/services/records/apps.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { readApp } from '../../../../src/services/spec/apps/read-app.js';
 import { JobSimulation, jobSpec } from '../../../sim/services/job-simulation.js';
 
 function unnamedIn({ core }: JobSimulation): readonly string[] {

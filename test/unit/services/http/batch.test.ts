@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Run } from '../../../../src/services/api/records/jobs.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
+import type { Run } from '../../../../src/services/records/jobs.js';
 import type { RunSpec } from '../../../../src/services/spec/job-spec.js';
 import { QUEUED_GANG } from '../../../harness/batch-reports.js';
 import { jobSpec } from '../../../sim/services/job-simulation.js';

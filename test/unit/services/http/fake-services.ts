@@ -3,11 +3,6 @@
 
 import { randomUUID } from 'node:crypto';
 import { createSharedAbortController } from '../../../../src/base/system/shared-signal.js';
-import type { App, ChangeAuthorAndMessage, Rollout } from '../../../../src/services/api/records/apps.js';
-import type { Instance, TaskFailure } from '../../../../src/services/api/records/instances.js';
-import type { Job, Run } from '../../../../src/services/api/records/jobs.js';
-import type { LaunchQueueStatus } from '../../../../src/services/api/records/queues.js';
-import type { ReservationStatus } from '../../../../src/services/api/records/reservations.js';
 import { AppTable } from '../../../../src/services/core/model/app-table.js';
 import type { ArchiveEntry, Deployment, Group } from '../../../../src/services/core/model/records.js';
 import { ScopeIndex } from '../../../../src/services/core/model/scope-index.js';
@@ -19,8 +14,13 @@ import type {
   PublishedEvent,
   ServicesChange,
 } from '../../../../src/services/core/protocol/protocol.js';
+import { readApp } from '../../../../src/services/formats/marathon/read-app.js';
+import type { App, ChangeAuthorAndMessage, Rollout } from '../../../../src/services/records/apps.js';
+import type { Instance, TaskFailure } from '../../../../src/services/records/instances.js';
+import type { Job, Run } from '../../../../src/services/records/jobs.js';
+import type { LaunchQueueStatus } from '../../../../src/services/records/queues.js';
+import type { ReservationStatus } from '../../../../src/services/records/reservations.js';
 import type { ActiveScheduler } from '../../../../src/services/shell/services.js';
-import { readApp } from '../../../../src/services/spec/apps/read-app.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
 const BEGAN_MS = Date.parse('2026-01-02T10:00:00.000Z');

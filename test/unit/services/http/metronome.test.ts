@@ -1,7 +1,7 @@
 /** Metronome's keys and routes have the meaning that its source gives them. The port and the core are real, and the clock is virtual. */
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
-import { extractDefinitions } from '../../../../src/cli/import/extract-definitions.js';
+import { extractDefinitions } from '../../../../src/cli/tools/import/extract-definitions.js';
 import { dueTimeText } from '../../../../src/services/api/messages/due-time.js';
 import { buildRunPlacementDemand } from '../../../../src/services/jobs/run-demand.js';
 import { buildTaskEnvironment } from '../../../../src/services/placement/task/task-environment.js';

@@ -1,6 +1,6 @@
 /** What the views read through the real routes and core: the overview, version numbers and the reasons for a wait. */
 import { expect, it } from 'vitest';
-import { withVersionNumbers } from '../../../../src/services/api/records/app-versions.js';
+import { withVersionNumbers } from '../../../../src/services/records/app-versions.js';
 import { describeVersions } from '../../../../src/views/fields/services/versions.js';
 import { startSimulatedPort, WEB } from './simulated-port.js';
 

@@ -7,8 +7,8 @@ import { AuthenticationFailure } from '../../../../src/http/auth/authenticator.j
 import type { Caller } from '../../../../src/security/caller.js';
 import { parseAcls } from '../../../../src/security/rules/acls.js';
 import { createApprover } from '../../../../src/security/rules/create-approver.js';
-import type { ReservationStatus } from '../../../../src/services/api/records/reservations.js';
 import type { Deployment } from '../../../../src/services/core/model/records.js';
+import type { ReservationStatus } from '../../../../src/services/records/reservations.js';
 import { startPort } from './fixture.js';
 
 const ANY = { type: 'ANY' };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
-import type { Instance } from '../../../../src/services/api/records/instances.js';
+import type { Instance } from '../../../../src/services/records/instances.js';
 import { FakeMaster } from './fake-master.js';
 import { startPort, type TestPort } from './fixture.js';
 

@@ -1,7 +1,7 @@
 /** Resizing an app with persistent volumes through the real routes and core. */
 import { expect, it } from 'vitest';
-import type { ClusterReleases } from '../../../../src/cli/upgrade/cluster-releases.js';
-import { checkDowngrades } from '../../../../src/cli/upgrade/downgrade-check.js';
+import type { ClusterReleases } from '../../../../src/cli/cluster/upgrade/cluster-releases.js';
+import { checkDowngrades } from '../../../../src/cli/cluster/upgrade/downgrade-check.js';
 import { DEFAULT_STABILITY_PERIOD_MS } from '../../../../src/services/diagnosis/failure-streak.js';
 import { explainAppState } from '../../../../src/views/explain/explain-app.js';
 import { serviceProblemList } from '../../../../src/views/fields/health/problems.js';

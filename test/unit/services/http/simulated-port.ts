@@ -1,7 +1,7 @@
 /** The real HTTP port, core and placement over one simulated agent, in virtual time. */
 import { onTestFinished } from 'vitest';
-import { type Instance, liveTaskIds } from '../../../../src/services/api/records/instances.js';
 import type { ProbeResult, PublishedEvent } from '../../../../src/services/core/protocol/protocol.js';
+import { type Instance, liveTaskIds } from '../../../../src/services/records/instances.js';
 import { FeatureGate, type FeatureGateOptions } from '../../../../src/services/shell/feature-gate.js';
 import { RequestDispatcher } from '../../../../src/services/shell/request-dispatcher.js';
 import type { TaskState } from '../../../../src/wire/gen/mesos.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { taskIdOf } from '../../../../src/services/api/records/instances.js';
+import { taskIdOf } from '../../../../src/services/records/instances.js';
 import { startPort, type TestPort } from './fixture.js';
 
 const WEB = { id: '/shop/web', cmd: 'x', instances: 2, portDefinitions: [{ port: 10_001 }] };

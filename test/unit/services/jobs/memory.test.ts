@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Run } from '../../../../src/services/api/records/jobs.js';
 import { addToHistory } from '../../../../src/services/jobs/history.js';
+import type { Run } from '../../../../src/services/records/jobs.js';
 import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
 import { liveHeapBytes } from '../../../harness/heap.js';
 

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import type { Run } from '../../../../src/services/api/records/jobs.js';
 import { RunLimitTable } from '../../../../src/services/core/model/run-limits.js';
 import type { JobSchedulerContext } from '../../../../src/services/core/protocol/job-hooks.js';
 import type { JobTable } from '../../../../src/services/jobs/job-table.js';
 import { newRun } from '../../../../src/services/jobs/run.js';
 import { RunLimiter } from '../../../../src/services/jobs/run-limiter.js';
 import type { RunCounts } from '../../../../src/services/jobs/run-queue.js';
+import type { Run } from '../../../../src/services/records/jobs.js';
 import { jobSpec } from '../../../sim/services/job-simulation.js';
 
 /** Counts how often the limiter reads a run while the first of `length` runs leaves an account's queue and another joins. */

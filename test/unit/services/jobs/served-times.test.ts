@@ -1,8 +1,8 @@
 /** An hourly job runs once for each due time, even if the clock is set back. The tables give times in hours. */
 import { expect, it } from 'vitest';
-import type { Job, Run } from '../../../../src/services/api/records/jobs.js';
-import { scheduledRunId } from '../../../../src/services/api/records/run-id.js';
 import { hasFutureTimes, resumeSchedule, withServedTime } from '../../../../src/services/jobs/served-times.js';
+import type { Job, Run } from '../../../../src/services/records/jobs.js';
+import { scheduledRunId } from '../../../../src/services/records/run-id.js';
 import { jobSpec } from '../../../sim/services/job-simulation.js';
 
 const HOUR = 3_600_000;

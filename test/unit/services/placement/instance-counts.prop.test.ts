@@ -1,9 +1,9 @@
 /** The counts that an app's index keeps give the same decisions as an exhaustive search over its instances. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { Instance } from '../../../../src/services/api/records/instances.js';
 import { InstanceIndex } from '../../../../src/services/core/state/instance-index.js';
 import { CountedConstraints } from '../../../../src/services/placement/counted-constraints.js';
+import type { Instance } from '../../../../src/services/records/instances.js';
 import type { Constraint } from '../../../../src/services/spec/common-spec.js';
 
 const AGENTS = ['r1', 'r1', 'r2', 'r2', 'r3'].map((rack, i) => ({ hostname: `n${i}`, rack }));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { findUnsupportedExecutorField } from '../../../../src/runtime/validation/support.js';
-import { readPod } from '../../../../src/services/spec/apps/read-pod.js';
+import { readPod } from '../../../../src/services/formats/marathon/read-pod.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { demandOf, matchOffers, offerOf, passInput, VERSION } from './small-cluster.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { checkDocuments } from '../../../../src/services/api/documents.js';
+import { toProjectDocument } from '../../../../src/services/formats/native/print-project.js';
 import { persistentVolumesOf } from '../../../../src/services/spec/app-traits.js';
-import { toProjectDocument } from '../../../../src/services/spec/native/print-project.js';
 import { secretReferencesOf } from '../../../../src/services/spec/secrets/secret-references.js';
 import { planOf } from '../../apps/plan-fixture.js';
 import { appOf, changesOf, digest, ProjectCluster } from './project-cluster.js';

@@ -1,12 +1,12 @@
 /** The key `private`, its default in projects, and the addresses of ingresses. */
 import { expect, it } from 'vitest';
 import { checkDocuments } from '../../../../src/services/api/documents.js';
+import { toProjectDocument } from '../../../../src/services/formats/native/print-project.js';
+import { readNativeDocument } from '../../../../src/services/formats/native/read-document.js';
 import { PortClients } from '../../../../src/services/shell/port-clients.js';
 import type { TermStore } from '../../../../src/services/shell/term-store.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { isPrivatePort } from '../../../../src/services/spec/app-traits.js';
-import { toProjectDocument } from '../../../../src/services/spec/native/print-project.js';
-import { readNativeDocument } from '../../../../src/services/spec/native/read-document.js';
 import { COMPOSE_PROJECT_LABEL } from '../../../../src/services/spec/project-spec.js';
 import { appOf, changesOf, digest, ProjectCluster } from './project-cluster.js';
 

@@ -2,8 +2,6 @@
 
 import type { MesoError } from '../../../../src/base/error.js';
 import { mapValues } from '../../../../src/base/map-values.js';
-import type { Job } from '../../../../src/services/api/records/jobs.js';
-import type { Release } from '../../../../src/services/api/records/projects.js';
 import type { AppReport } from '../../../../src/services/api/reports.js';
 import {
   type ProjectPlan,
@@ -12,6 +10,8 @@ import {
   planProject,
 } from '../../../../src/services/plan/plan-project.js';
 import type { ExistingVolume } from '../../../../src/services/plan/project-volumes.js';
+import type { Job } from '../../../../src/services/records/jobs.js';
+import type { Release } from '../../../../src/services/records/projects.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { imagesOf } from '../../../../src/services/spec/image-digests.js';
 import type { JobSpec } from '../../../../src/services/spec/job-spec.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { STATE_OF_VERDICT_CODE, type VerdictCode } from '../../../../src/services/api/verdict.js';
 import { judgeProject, judgeRelease, type ReleaseFacts } from '../../../../src/services/diagnosis/release-verdict.js';
+import { STATE_OF_VERDICT_CODE, type VerdictCode } from '../../../../src/services/records/verdict.js';
 
 const IDS = { web: '/shop/web', db: '/shop/db', job: 'shop.job' };
 /** Each service has the fields of its step, and the code of its verdict if it exists. `web` needs the others. */

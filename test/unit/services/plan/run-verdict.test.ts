@@ -1,9 +1,9 @@
 /** The rules of docs/verdicts.md for runs. */
 import { describe, expect, it } from 'vitest';
-import { scheduledRunId } from '../../../../src/services/api/records/run-id.js';
 import { adviseOnEarlierFailure } from '../../../../src/services/diagnosis/run-advice.js';
 import { judgeRun } from '../../../../src/services/diagnosis/run-verdict.js';
 import { newRun } from '../../../../src/services/jobs/run.js';
+import { scheduledRunId } from '../../../../src/services/records/run-id.js';
 import { jobSpec } from '../../../sim/services/job-simulation.js';
 
 const RUN = newRun({ id: scheduledRunId('report', 0), spec: jobSpec([]), dueAt: 0, startBy: 10 });

@@ -1,8 +1,12 @@
 import { describe, expect, test } from 'vitest';
+import { readApp } from '../../../../src/services/formats/marathon/read-app.js';
+import {
+  type GroupSettings,
+  type ReadGroupContext,
+  readGroup,
+} from '../../../../src/services/formats/marathon/read-group.js';
+import { serializeGroupTree } from '../../../../src/services/formats/marathon/write-group.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { readApp } from '../../../../src/services/spec/apps/read-app.js';
-import { type GroupSettings, type ReadGroupContext, readGroup } from '../../../../src/services/spec/apps/read-group.js';
-import { serializeGroupTree } from '../../../../src/services/spec/apps/write-group.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
 function app(id: string, instances = 1): AppSpec {

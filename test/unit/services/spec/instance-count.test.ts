@@ -1,9 +1,9 @@
 /** `instances: all` in definitions, on the command line and in the plan of `app deploy`. */
 import { expect, it } from 'vitest';
-import { parseInstanceCount } from '../../../../src/cli/app/instance-count-arg.js';
+import { parseInstanceCount } from '../../../../src/cli/workloads/app/instance-count-arg.js';
 import type { AppReport } from '../../../../src/services/api/reports.js';
+import { readAppOrPod } from '../../../../src/services/formats/marathon/read-pod.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { readAppOrPod } from '../../../../src/services/spec/apps/read-pod.js';
 import { newFeaturesOfApp } from '../../../../src/services/spec/rules/definition-features.js';
 import { planOf } from '../../apps/plan-fixture.js';
 

@@ -1,6 +1,6 @@
 // In a document without `kind`, a known key in the wrong place is applied or refused, and never dropped.
 import { expect, it } from 'vitest';
-import { parseDefinitions } from '../../../../src/views/operations/parse-definitions.js';
+import { parseDefinitions } from '../../../../src/services/formats/parse-definitions.js';
 
 function parse(text: string) {
   const warnings: string[] = [];

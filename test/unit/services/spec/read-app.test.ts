@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { type ReadAppOptions, readApp } from '../../../../src/services/formats/marathon/read-app.js';
+import { serializeApp } from '../../../../src/services/formats/marathon/write-app.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { type ReadAppOptions, readApp } from '../../../../src/services/spec/apps/read-app.js';
-import { serializeApp } from '../../../../src/services/spec/apps/write-app.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
 function read(json: unknown, options: Partial<ReadAppOptions> = {}): AppSpec {

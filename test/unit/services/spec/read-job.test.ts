@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readJob } from '../../../../src/services/spec/jobs/read-job.js';
+import { readJob } from '../../../../src/services/formats/metronome/read-job.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
 test('limits a job id to 200 characters, so that task ids fit into directory names', () => {

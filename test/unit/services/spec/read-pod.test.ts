@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { readAppOrPod, readPod } from '../../../../src/services/formats/marathon/read-pod.js';
+import { writePod } from '../../../../src/services/formats/marathon/write-pod.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { readAppOrPod, readPod } from '../../../../src/services/spec/apps/read-pod.js';
-import { writePod } from '../../../../src/services/spec/apps/write-pod.js';
 import { isSpecErrors, type SpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
 const ONE = { name: 'a', exec: { command: { shell: 'true' } }, resources: { cpus: 0.1, mem: 16 } };

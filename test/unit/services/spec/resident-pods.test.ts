@@ -1,8 +1,8 @@
 /** Pods with persistent volumes follow the rules of apps, and errors use the pod's field paths. */
 import { expect, test } from 'vitest';
+import { readPod } from '../../../../src/services/formats/marathon/read-pod.js';
+import { writePod } from '../../../../src/services/formats/marathon/write-pod.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { readPod } from '../../../../src/services/spec/apps/read-pod.js';
-import { writePod } from '../../../../src/services/spec/apps/write-pod.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
 const exec = { command: { shell: 'true' } };

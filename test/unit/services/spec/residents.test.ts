@@ -1,9 +1,9 @@
 import { describe, expect, it, test } from 'vitest';
+import { appWithNamedPortsSchema } from '../../../../src/services/formats/marathon/file-schemas.js';
+import { type ReadAppOptions, readApp } from '../../../../src/services/formats/marathon/read-app.js';
+import { expandApp } from '../../../../src/services/formats/marathon/short-forms.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { type ReadAppOptions, readApp } from '../../../../src/services/spec/apps/read-app.js';
-import { expandApp } from '../../../../src/services/spec/apps/short-forms.js';
 import { changesReservation } from '../../../../src/services/spec/rules/resident-rules.js';
-import { appWithNamedPortsSchema } from '../../../../src/services/spec/schemas/file-schemas.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
 const data = { containerPath: 'data', mode: 'RW', persistent: { size: 10 } };

@@ -1,20 +1,20 @@
 /** Tests `routes`, `scope`, `aliases` and VIP labels in requests, files and flags. */
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
-import type { AppDefinitionInput } from '../../../../src/cli/app/app-request.js';
+import type { AppDefinitionInput } from '../../../../src/cli/workloads/app/app-request.js';
 import { drainSecondsOf } from '../../../../src/services/core/decisions/draining.js';
-import type { ReadAppOptions } from '../../../../src/services/spec/apps/read-app.js';
-import { readAppOrPod } from '../../../../src/services/spec/apps/read-pod.js';
-import { writePod } from '../../../../src/services/spec/apps/write-pod.js';
+import type { ReadAppOptions } from '../../../../src/services/formats/marathon/read-app.js';
+import { readAppOrPod } from '../../../../src/services/formats/marathon/read-pod.js';
+import { writePod } from '../../../../src/services/formats/marathon/write-pod.js';
+import { readJob } from '../../../../src/services/formats/metronome/read-job.js';
+import { writeMetronomeJob } from '../../../../src/services/formats/metronome/write-job.js';
+import { parseDefinitions } from '../../../../src/services/formats/parse-definitions.js';
 import type { JobSpec } from '../../../../src/services/spec/job-spec.js';
-import { readJob } from '../../../../src/services/spec/jobs/read-job.js';
-import { writeMetronomeJob } from '../../../../src/services/spec/jobs/write-job.js';
 import { routesOf } from '../../../../src/services/spec/network/routes.js';
 import { keepServicePorts } from '../../../../src/services/spec/network/service-ports.js';
 import { vipsOf } from '../../../../src/services/spec/network/vips.js';
 import { newFeaturesOfApp, newFeaturesOfJob } from '../../../../src/services/spec/rules/definition-features.js';
 import { isSpecErrors, type SpecErrors } from '../../../../src/services/spec/spec-errors.js';
-import { parseDefinitions } from '../../../../src/views/operations/parse-definitions.js';
 import { reportOf } from '../../apps/fixtures.js';
 import { specOfAppRun, specOfAppSet, specOfJobFlags } from '../../apps/flag-specs.js';
 import { planOf } from '../../apps/plan-fixture.js';

@@ -1,15 +1,15 @@
 /** Secrets and files in definitions: parsing, validation, updates, and the tasks that are built from them. */
 import { describe, expect, it } from 'vitest';
 import { describeOfferRejections } from '../../../../src/services/api/messages/offer-rejections.js';
+import { readAppOrPod } from '../../../../src/services/formats/marathon/read-pod.js';
+import { serializeApp } from '../../../../src/services/formats/marathon/write-app.js';
+import { writePod } from '../../../../src/services/formats/marathon/write-pod.js';
+import { readJob } from '../../../../src/services/formats/metronome/read-job.js';
+import { writeMetronomeJob } from '../../../../src/services/formats/metronome/write-job.js';
+import { parseDefinitions } from '../../../../src/services/formats/parse-definitions.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { readAppOrPod } from '../../../../src/services/spec/apps/read-pod.js';
-import { serializeApp } from '../../../../src/services/spec/apps/write-app.js';
-import { writePod } from '../../../../src/services/spec/apps/write-pod.js';
-import { readJob } from '../../../../src/services/spec/jobs/read-job.js';
-import { writeMetronomeJob } from '../../../../src/services/spec/jobs/write-job.js';
 import { secretReferencesOf } from '../../../../src/services/spec/secrets/secret-references.js';
 import { isSpecErrors, type SpecErrors } from '../../../../src/services/spec/spec-errors.js';
-import { parseDefinitions } from '../../../../src/views/operations/parse-definitions.js';
 import { demandOf, matchOffers, offerOf, passInput, schedulerAgentsOf } from '../placement/small-cluster.js';
 
 type Json = Record<string, unknown>;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { readApp } from '../../../../src/services/spec/apps/read-app.js';
-import { serializeApp } from '../../../../src/services/spec/apps/write-app.js';
+import { readApp } from '../../../../src/services/formats/marathon/read-app.js';
+import { serializeApp } from '../../../../src/services/formats/marathon/write-app.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
 function write(json: object): object {

@@ -1,9 +1,9 @@
 /** The generated relaunch command must parse to the task from which it was generated. */
 import { Parser } from '@oclif/core';
 import { describe, expect, test } from 'vitest';
-import { buildTaskContainerInfo } from '../../../../src/cli/launch/request/container-request.js';
-import { loadTaskInputFromFlags } from '../../../../src/cli/launch/request/task-flags.js';
-import { parseTaskRequest, type TaskRequest } from '../../../../src/cli/launch/request/task-request.js';
+import { buildTaskContainerInfo } from '../../../../src/cli/workloads/launch/request/container-request.js';
+import { loadTaskInputFromFlags } from '../../../../src/cli/workloads/launch/request/task-flags.js';
+import { parseTaskRequest, type TaskRequest } from '../../../../src/cli/workloads/launch/request/task-request.js';
 import TaskLaunch from '../../../../src/commands/task/launch.js';
 import { buildRelaunchCommandLine } from '../../../../src/views/fields/entities/launch-command.js';
 import { dockerSemanticsLabels } from '../../../../src/wire/docker-semantics.js';

@@ -2,7 +2,7 @@
  * What releases promise. The model knows the operator's requests and what the tasks have done. From the scheduler it
  * reads only what a client sees: the definitions, and the states of a release and its steps.
  */
-import { isReleaseActive, type Release } from '../../../../../src/services/api/records/projects.js';
+import { isReleaseActive, type Release } from '../../../../../src/services/records/projects.js';
 import { type Invariant, Violation } from '../reference-model.js';
 import type { Observer, ProjectCluster, Task } from './project-cluster.js';
 import {

@@ -1,7 +1,8 @@
 /** Plays one scenario of releases. Rejects with a Violation when the product breaks a promise. */
-import { isRunFinished } from '../../../../../src/services/api/records/jobs.js';
-import { isReleaseActive } from '../../../../../src/services/api/records/projects.js';
+
 import { projectSummaryOf } from '../../../../../src/services/core/read/project-reports.js';
+import { isRunFinished } from '../../../../../src/services/records/jobs.js';
+import { isReleaseActive } from '../../../../../src/services/records/projects.js';
 import type { ProjectSimulation } from '../../projects/project-simulation.js';
 import { volumeIdsIn } from '../../reserving-cluster.js';
 import type { Product } from '../session.js';

@@ -1,10 +1,13 @@
 /** Helpers for the tests of native documents. */
 import { expect } from 'vitest';
 import { isJsonObject } from '../../../../../src/base/json-object.js';
+import { toNativeDocument } from '../../../../../src/services/formats/native/print-document.js';
+import {
+  type ReadDocumentOptions,
+  readNativeDocument,
+} from '../../../../../src/services/formats/native/read-document.js';
 import type { AppSpec } from '../../../../../src/services/spec/app-spec.js';
 import type { JobSpec } from '../../../../../src/services/spec/job-spec.js';
-import { toNativeDocument } from '../../../../../src/services/spec/native/print-document.js';
-import { type ReadDocumentOptions, readNativeDocument } from '../../../../../src/services/spec/native/read-document.js';
 import { isSpecErrors, type SpecErrors } from '../../../../../src/services/spec/spec-errors.js';
 
 type Json = Readonly<Record<string, unknown>>;

@@ -1,12 +1,12 @@
 // Each key that the kinds share has the same effect on the launched task or on its placement, or the kind refuses it.
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../../src/base/random.js';
+import { documentSchemas } from '../../../../../src/services/formats/native/document-schema.js';
 import { taskTemplateOf } from '../../../../../src/services/jobs/run-demand.js';
 import { agentMeetsConstraint } from '../../../../../src/services/placement/fixed-constraints.js';
 import { buildTaskOrTaskGroup } from '../../../../../src/services/placement/task/task-group.js';
 import type { AppSpec, TaskTemplate } from '../../../../../src/services/spec/app-spec.js';
 import { declaredPortsOf } from '../../../../../src/services/spec/app-traits.js';
-import { documentSchemas } from '../../../../../src/services/spec/native/document-schema.js';
 import type * as mesos from '../../../../../src/wire/gen/mesos.js';
 import { errorsOf, expectFaithfulDocument, read } from './documents.js';
 

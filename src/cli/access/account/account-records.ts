@@ -1,0 +1,118 @@
+/** Pure formatting of the users, tokens and nodes of a secured cluster as JSON records and as text. */
+import { formatAgeSince } from '../../../base/text/format.js';
+import { ACCESS_LEVELS } from '../../../security/caller.js';
+import { toJsonTimestamp } from '../../../views/fields/json.js';
+import type { Level, Node, NodeRole, Token, User, WhoAmI } from '../../../wire/gen/mesoctl-security.js';
+
+export type AccessLevelName = (typeof ACCESS_LEVELS)[number];
+
+const LEVELS: Readonly<Record<AccessLevelName, Level>> = {
+  view: 'VIEW',
+  operate: 'OPERATE',
+  admin: 'ADMIN',
+  framework: 'FRAMEWORK',
+};
+
+export function parseAccessLevel(word: AccessLevelName): Level {
+  return LEVELS[word];
+}
+
+/** Returns the CLI name of an access level, or null for a level that only a newer release defines. */
+export function accessLevelName(level: Level | undefined): string | null {
+  return ACCESS_LEVELS.find((word) => LEVELS[word] === level) ?? null;
+}
+
+/** Formats the caller's name and access level, such as `ann (operate)`. */
+export function formatCaller({ level, principal = '' }: WhoAmI): string {
+  const word = accessLevelName(level);
+  return word === null ? principal : `${principal} (${word})`;
+}
+
+function nodeRoleName(role: NodeRole | undefined): string | null {
+  return role === undefined || role === 'UNKNOWN_ROLE' ? null : role.toLowerCase();
+}
+
+/** Returns a user as specified by docs/schemas/user-list.json. */
+export function userToJson(user: User) {
+  const { external } = user;
+  return {
+    name: user.name,
+    level: accessLevelName(user.level),
+    roles: user.roles ?? [],
+    run_as: user.run_as ?? [],
+    ...(user.member === true && { member: true, view_roles: user.view_roles ?? [] }),
+    ...(external && {
+      view_roles: user.view_roles ?? [],
+      external: {
+        issuer: external.issuer,
+        subject: external.subject,
+        groups: external.groups ?? [],
+        confirmed_at: toJsonTimestamp(external.confirmed_at),
+      },
+    }),
+    has_password: user.has_password ?? false,
+    created_at: toJsonTimestamp(user.created_at),
+    created_by: user.created_by ?? null,
+  };
+}
+
+/** Returns a token as specified by docs/schemas/token-list.json. */
+export function tokenToJson(token: Token) {
+  return {
+    id: token.id,
+    user: token.user ?? null,
+    join: nodeRoleName(token.join),
+    session: token.session ?? false,
+    driver: token.driver ?? false,
+    created_at: toJsonTimestamp(token.created_at),
+    created_by: token.created_by ?? null,
+    expires_at: toJsonTimestamp(token.expires_at),
+    uses_left: token.uses_left ?? null,
+    replaces_agent: token.replaces_agent ?? null,
+  };
+}
+
+/** Returns the caller's identity as specified by docs/schemas/whoami.json. */
+export function callerToJson(caller: WhoAmI) {
+  return {
+    name: caller.principal ?? null,
+    level: accessLevelName(caller.level),
+    roles: caller.roles ?? [],
+    run_as: caller.run_as ?? [],
+    ...(caller.view_roles?.length ? { view_roles: caller.view_roles } : {}),
+    expires_at: toJsonTimestamp(caller.expires_at),
+    security: caller.security,
+  };
+}
+
+/** Returns a node as specified by docs/schemas/security-show.json. */
+export function nodeToJson(node: Node) {
+  return {
+    role: nodeRoleName(node.role),
+    id: node.id,
+    hostname: node.hostname ?? null,
+    address: node.address ?? null,
+    agent_id: node.agent_id ?? null,
+    connected: node.connected ?? false,
+    valid_until: toJsonTimestamp(node.valid_until),
+    revoked_at: toJsonTimestamp(node.revoked_at),
+    authority: node.authority ?? null,
+  };
+}
+
+/** Joins the allowed names with commas, or returns `any` if there is no restriction. */
+export function formatAllowedNames(names: readonly string[] | undefined): string {
+  return names === undefined || names.length === 0 ? 'any' : names.join(',');
+}
+
+/** Formats an account's roles, then its view-only roles. Returns `none` for an account without an access level. */
+export function formatRoles({ level, roles, view_roles = [] }: Pick<WhoAmI, 'level' | 'roles' | 'view_roles'>): string {
+  if (level === 'UNKNOWN_LEVEL') return 'none';
+  return [formatAllowedNames(roles), ...view_roles.map((role) => `view:${role}`)].join(',');
+}
+
+/** Formats a time relative to `now`: `in 89d`, `2h ago` or `never`. Both times are in Unix seconds. */
+export function formatRelativeTime(at: number | undefined, now: number): string {
+  if (at === undefined || at <= 0) return 'never';
+  return at > now ? `in ${formatAgeSince(2 * now - at, now)}` : `${formatAgeSince(at, now)} ago`;
+}

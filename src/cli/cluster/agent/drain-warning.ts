@@ -1,0 +1,96 @@
+/** Warns of what draining or removing an agent does to frameworks and volumes. */
+
+import { MesoError } from '../../../base/error.js';
+import { formatCountWithNoun } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import type { ServicesClient } from '../../../services/api/services-client.js';
+import { toVolumeRows } from '../../../views/fields/services/volume-rows.js';
+import { replaceControlChars } from '../../../views/text/width.js';
+import type * as api from '../../../wire/gen/mesoctl-api.js';
+import { isTerminal } from '../../../wire/task-state.js';
+import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
+
+/**
+ * Matches the framework name that Singularity's documentation and image use. Its enum includes every reason that
+ * masters and agents send except REASON_AGENT_DRAINING.
+ */
+const AFFECTED_NAME = /singularity/i;
+
+/**
+ * Prints one warning for each framework with tasks on the agent that cannot parse REASON_AGENT_DRAINING. A failed
+ * lookup does not prevent the drain.
+ */
+export async function warnAboutDrain(agent: api.Agent, session: ClusterSession): Promise<void> {
+  if ((agent.usage?.tasks ?? 0) === 0) return;
+  try {
+    const frameworks = await readMatching(session, 'FRAMEWORKS', ({ frameworks: all = [] }) =>
+      all.filter(({ name = '' }) => AFFECTED_NAME.test(name)),
+    );
+    if (frameworks.length === 0) return;
+    const tasks = await readMatching(session, 'TASKS', ({ tasks: all = [] }) =>
+      all.filter((task) => task.agent_id?.value === agent.agent_id.value && isRunning(task)),
+    );
+    for (const { framework_id, name = '' } of frameworks) {
+      const { length } = tasks.filter((task) => task.framework_id.value === framework_id.value);
+      if (length > 0) session.console.printMessage(warningText(name, length));
+    }
+  } catch (error) {
+    if (!(error instanceof MesoError)) throw error;
+    session.console.printMessage(`mesoctl: warning: cannot check which frameworks the drain affects: ${error.message}`);
+  }
+}
+
+/** Names the volumes that are lost when the agent is marked gone. A failed lookup does not prevent that. */
+export async function warnAboutVolumes(
+  { agent_id: { value: id } }: api.Agent,
+  findScheduler: (() => Promise<Pick<ServicesClient, 'volumes'> | undefined>) | undefined,
+  { console, timeoutMs }: ClusterSession,
+): Promise<void> {
+  try {
+    const report = await withinTimeout(timeoutMs, 'the services scheduler', async (signal) =>
+      (await findScheduler?.())?.volumes(signal),
+    );
+    const names = toVolumeRows(report?.volumes ?? []).flatMap(({ agentId, reference }) =>
+      agentId === id ? reference : [],
+    );
+    if (names.length > 0)
+      console.printMessage(
+        `mesoctl: warning: these volumes are lost with the agent, unless its disk returns: ${names.join(', ')}. A project's service waits until you restore or delete its volume. Other apps start on empty ones.`,
+      );
+  } catch (error) {
+    if (!(error instanceof MesoError)) throw error;
+    console.printMessage(
+      `mesoctl: warning: cannot check the agent for volumes: ${error.message}. See: ${sh`mesoctl volume list --agent ${id}`}`,
+    );
+  }
+}
+
+function isRunning({ place, state }: api.Task): boolean {
+  return place === 'LIVE' && (state === undefined || !isTerminal(state));
+}
+
+function warningText(name: string, tasks: number): string {
+  return (
+    `mesoctl: warning: framework '${replaceControlChars(name)}' has ${formatCountWithNoun(tasks, 'task')} on this agent. ` +
+    'Singularity cannot parse REASON_AGENT_DRAINING and goes into a crash loop when a drain kills its tasks. ' +
+    'Decommission the agent in Singularity first, and drain it when those tasks are gone.'
+  );
+}
+
+/** Reads one snapshot and keeps only what `select` returns, because a cluster may have a million tasks. */
+function readMatching<Item>(
+  { client, timeoutMs }: ClusterSession,
+  kind: api.Kind,
+  select: (snapshot: NonNullable<api.Event['snapshot']>) => readonly Item[],
+): Promise<readonly Item[]> {
+  return withinTimeout(timeoutMs, `the ${kind.toLowerCase()}`, async (signal) => {
+    let items: Item[] = [];
+    for await (const event of client.watch({ kinds: [kind], snapshot_only: true }, signal)) {
+      // The snapshot starts again after a reconnection.
+      if (event.type === 'DISCONNECTED') items = [];
+      else if (event.snapshot !== undefined) items.push(...select(event.snapshot));
+    }
+    signal.throwIfAborted();
+    return items;
+  });
+}

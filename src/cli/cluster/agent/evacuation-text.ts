@@ -1,0 +1,42 @@
+/** Describes the plan and the progress of moving apps off an agent. Pure. */
+import { formatCountWithNoun, formatElapsedMs, workloadName } from '../../../base/text/format.js';
+import type { EvacuatedTask, StayReason } from '../../../services/api/reports.js';
+
+const STAY_TEXTS: Readonly<Record<StayReason, string>> = {
+  'all-agents': 'runs on every agent, and stops with the drain',
+  'persistent-volumes': 'cannot move: its persistent volumes are on this agent',
+  'stops-first': 'restarts elsewhere after the drain: its replacement must not run at the same time',
+  'no-other-agent': 'cannot move: no other active agent meets its constraints',
+};
+
+/** Returns one line for each app or job whose task is not going to move, or is delayed. */
+export function describeObstacles(tasks: readonly EvacuatedTask[]): readonly string[] {
+  return [...new Set(tasks.flatMap((task) => obstacleOf(task) ?? []))];
+}
+
+function obstacleOf(task: EvacuatedTask): string | undefined {
+  if (task.state === 'job') return `job ${task.id ?? '(hidden)'} has a run that has not finished`;
+  const name = task.id === undefined ? 'a hidden app' : workloadName(task.id);
+  if (task.state === 'staying') return `${name} ${STAY_TEXTS[task.reason]}`;
+  if (task.state !== 'moving') return undefined;
+  return `${name} has no ready replacement${task.cause === undefined ? '' : `: ${task.cause}`}`;
+}
+
+/** Counts the tasks that a drain waits for, such as "2 instances to move and 1 job run to finish". '' if there are none. */
+export function describeAwaited(tasks: readonly EvacuatedTask[]): string {
+  const part = (noun: string, verb: string, ...states: readonly EvacuatedTask['state'][]) => {
+    const { length } = tasks.filter(({ state }) => states.includes(state));
+    return length === 0 ? [] : [`${formatCountWithNoun(length, noun)} to ${verb}`];
+  };
+  return [
+    ...part('instance', 'move', 'movable', 'moving'),
+    ...part('instance', 'stop', 'stopping'),
+    ...part('job run', 'finish', 'job'),
+  ].join(' and ');
+}
+
+export function describePlan(tasks: readonly EvacuatedTask[], deadlineMs: number): readonly string[] {
+  const awaited = describeAwaited(tasks);
+  const wait = awaited === '' ? [] : [`The drain waits up to ${formatElapsedMs(deadlineMs)} for ${awaited}.`];
+  return [...wait, ...describeObstacles(tasks.filter(({ state }) => state === 'staying'))];
+}

@@ -1,0 +1,54 @@
+/**
+ * Reads and changes the `preemptible` flags and run limits of roles, which the master stores separately from quotas.
+ */
+import { MesoError } from '../../../base/error.js';
+import type * as api from '../../../wire/gen/mesoctl-api.js';
+import type { RunLimits } from '../../../wire/gen/mesoctl-claims.js';
+import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
+
+export interface RoleSettings {
+  readonly marked: ReadonlySet<string>;
+  readonly runLimits: readonly RunLimits[];
+}
+
+export async function readRoleSettings({ client, timeoutMs }: ClusterSession): Promise<RoleSettings> {
+  try {
+    const { preemptible_roles, run_limits = [] } = await withinTimeout(timeoutMs, 'the settings of roles', (signal) =>
+      client.callExtension({ type: 'LIST_CLAIMS' }, { signal }),
+    );
+    return { marked: new Set(preemptible_roles), runLimits: run_limits };
+  } catch (error) {
+    if (isUnsupported(error)) return { marked: new Set(), runLimits: [] };
+    throw error;
+  }
+}
+
+export function sendPreemptible(
+  role: string,
+  preemptible: boolean,
+  dry_run: boolean,
+  session: ClusterSession,
+): Promise<void> {
+  const unsupported = `cannot change whether role ${role} is preemptible: the leader runs a release without preemption`;
+  return send({ type: 'SET_PREEMPTIBLE', set_preemptible: { role, preemptible, dry_run } }, unsupported, session);
+}
+
+export function sendRunLimits(limits: RunLimits, dry_run: boolean, session: ClusterSession): Promise<void> {
+  const unsupported = `cannot limit the runs of role ${limits.role}: the leader runs a release without run limits`;
+  return send({ type: 'SET_RUN_LIMITS', set_run_limits: { limits, dry_run } }, unsupported, session);
+}
+
+async function send(call: api.Call, unsupported: string, { client, timeoutMs }: ClusterSession): Promise<void> {
+  try {
+    await withinTimeout(timeoutMs, `the response to ${call.type}`, (signal) => client.callExtension(call, { signal }));
+  } catch (error) {
+    if (!isUnsupported(error)) throw error;
+    const message = `${unsupported}. Upgrade all masters first`;
+    throw new MesoError('REFUSED', message, { cause: error, suggestions: ['mesoctl upgrade check'] });
+  }
+}
+
+/** Whether the master does not support the call. An earlier release responds with 501, and Mesos with 404. */
+function isUnsupported(error: unknown): boolean {
+  return error instanceof MesoError && (error.details.status === 501 || error.details.status === 404);
+}

@@ -1,0 +1,60 @@
+/** Parses the run limits of `quota set`, and formats them. */
+import { MesoError } from '../../../base/error.js';
+import { formatDuration } from '../../../base/text/duration.js';
+import { type QuotaAmounts, scalarsOf, toQuotaAmounts } from '../../../views/fields/cluster/quota.js';
+import { replaceControlChars } from '../../../views/text/width.js';
+import type { RunLimits } from '../../../wire/gen/mesoctl-claims.js';
+import { validateRunLimits } from '../../../wire/run-limits.js';
+import { parseDurationFlag } from '../../shared/args/client-flags.js';
+import { applyAmountChanges, formatQuotaAmounts, parseAmountChanges } from './quota-amounts.js';
+
+export const RUN_LIMIT_FLAGS = ['max-priority', 'default-kill-after', 'max-kill-after', 'account-limit'] as const;
+type ValueFlag = Exclude<(typeof RUN_LIMIT_FLAGS)[number], 'account-limit'>;
+
+export type RunLimitFlags = Readonly<Partial<Record<ValueFlag | 'account', string | undefined>>> & {
+  readonly 'account-limit'?: readonly string[] | undefined;
+};
+
+export type RunLimitsJson = Omit<RunLimits, 'account_limit'> & { readonly account_limit: QuotaAmounts };
+
+/** Applies the flags to the stored limits of the role or account, and returns the result. Throws BAD_INPUT. */
+export function applyRunLimitFlags(role: string, flags: RunLimitFlags, stored: readonly RunLimits[]): RunLimits {
+  const { account } = flags;
+  const before = stored.find((one) => one.role === role && one.account === account);
+  const read = (flag: ValueFlag, known: number | undefined) => {
+    const text = flags[flag];
+    if (text === undefined) return known;
+    if (text === 'none') return undefined;
+    return flag === 'max-priority' ? Number(text) : Math.ceil(parseDurationFlag(`--${flag}`, text) / 1000);
+  };
+  const amounts = parseAmountChanges('--account-limit', flags['account-limit']);
+  const limits = {
+    role,
+    account,
+    max_priority: read('max-priority', before?.max_priority),
+    default_timeout: read('default-kill-after', before?.default_timeout),
+    max_timeout: read('max-kill-after', before?.max_timeout),
+    account_limit: scalarsOf(applyAmountChanges(toQuotaAmounts(before?.account_limit), amounts)),
+  };
+  const error = validateRunLimits(limits);
+  if (error === undefined) return limits;
+  throw new MesoError('BAD_INPUT', error.message, { suggestions: ['mesoctl quota set --help'] });
+}
+
+export function runLimitsToJson(limits: RunLimits): RunLimitsJson {
+  return { ...limits, account_limit: toQuotaAmounts(limits.account_limit) };
+}
+
+/** Formats limits as `ml for alice: max priority 80; account limit gpus 4`. */
+export function formatRunLimits(limits: RunLimitsJson): string {
+  const { account, account_limit, default_timeout, max_priority, max_timeout, role } = limits;
+  const parts = [
+    max_priority && `max priority ${max_priority}`,
+    default_timeout && `default time limit ${formatDuration(default_timeout * 1000)}`,
+    max_timeout && `max time limit ${formatDuration(max_timeout * 1000)}`,
+    Object.keys(account_limit).length > 0 && `account limit ${formatQuotaAmounts(account_limit)}`,
+  ];
+  return replaceControlChars(
+    `${role}${account ? ` for ${account}` : ''}: ${parts.filter(Boolean).join('; ') || 'none'}`,
+  );
+}

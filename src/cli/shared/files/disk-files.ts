@@ -1,0 +1,40 @@
+/** Reads the files that a Compose file or a project file names from this machine's disk. */
+import { existsSync, statSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { getErrorMessage } from '../../../base/error.js';
+import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
+import { readTextFileSync } from '../../../base/system/read-text.js';
+import type { UserFiles } from '../../../compose/user-files.js';
+import { SECRET_LIMITS } from '../../../security/secrets/secret-rules.js';
+import { readFileUpTo } from '../input/read-bytes.js';
+import { FileInliner } from './inline-files.js';
+import { readLocalFiles } from './local-files.js';
+
+export const diskFiles: UserFiles = {
+  homeDirectory: homedir,
+  exists: existsSync,
+  typeOf(path) {
+    const isDirectory = attempt(() => statSync(path, { throwIfNoEntry: false })?.isDirectory());
+    if (isDirectory === undefined) return undefined;
+    return isDirectory === true ? 'directory' : 'file';
+  },
+  modeOf(path) {
+    const stats = attempt(() => statSync(path));
+    return !isRejection(stats) && stats.isFile() ? (stats.mode & 0o777).toString(8).padStart(4, '0') : undefined;
+  },
+  readText: (path) => (diskFiles.typeOf(path) === 'file' ? attempt(() => readTextFileSync(path)) : undefined),
+  readSecret(path) {
+    const { valueBytes } = SECRET_LIMITS;
+    return attempt(() => readFileUpTo(path, valueBytes) ?? reject('invalid', `it exceeds ${valueBytes / 1024} KiB`));
+  },
+  readEntries: (target, path) => readLocalFiles(target, path, { allowsEmpty: true, keepsExecutable: true }),
+  createInliner: (directory) => new FileInliner(directory),
+};
+
+function attempt<T>(read: () => T): T | Rejection {
+  try {
+    return read();
+  } catch (error) {
+    return reject('invalid', getErrorMessage(error));
+  }
+}

@@ -1,0 +1,165 @@
+/**
+ * Opens the sandbox of a running or terminated task on its agent, or explains why it is unavailable. Errors refer to
+ * "logs" or "files", depending on the command.
+ */
+
+import { isNotFound, isTransient, MesoError } from '../../../base/error.js';
+import { formatAgeSince } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import { createAgentClient } from '../../../client/agent-endpoint.js';
+import { findAgentAddress, RelocatingAgentClient } from '../../../client/relocating-agent-client.js';
+import { FORBIDDEN } from '../../../security/rules/approver.js';
+import { isMemberTaskId, runIdFromTaskId, unitIdFromTaskId } from '../../../services/records/run-id.js';
+import { taskStateLabel } from '../../../views/fields/entities/task.js';
+import { taskSandboxPath } from '../../../views/fields/entities/task-detail.js';
+import { taskCauseLabel } from '../../../views/fields/health/health.js';
+import { replaceControlChars } from '../../../views/text/width.js';
+import type { Response_Match, Task } from '../../../wire/gen/mesoctl-api.js';
+import { isTerminal } from '../../../wire/task-state.js';
+import { findTask, type TaskLookupClients } from '../sessions/find-task.js';
+import { resolveFrameworkId } from '../sessions/resolve-reference.js';
+import { type ClusterSession, withinTimeout } from '../sessions/session.js';
+import { findTaskAgent } from '../sessions/task-agent.js';
+
+/** A task's sandbox and a client for its agent. */
+export interface Sandbox {
+  readonly task: Task;
+  /** The master's full information about the task and its agent. */
+  readonly match: Response_Match;
+  readonly agent: RelocatingAgentClient;
+  /** The sandbox path in the agent's file API. */
+  readonly path: string;
+  readonly subject: SandboxContentKind;
+}
+
+export type SandboxContentKind = 'logs' | 'files';
+
+export interface SandboxRequest {
+  readonly reference: string;
+  readonly framework: string | undefined;
+  readonly subject: SandboxContentKind;
+  /** Whether to accept a sandbox that does not exist yet. */
+  readonly canWait: boolean;
+  /** The task and its agent, if the caller has found them already. */
+  readonly match?: Response_Match | undefined;
+}
+
+/** Timeout for each request to the agent. */
+const AGENT_TIMEOUT_MS = 10_000;
+
+/** Finds the task and its agent, and checks that the sandbox exists. */
+export async function openSandbox(
+  { canWait, framework, match: known, reference, subject }: SandboxRequest,
+  session: ClusterSession & Pick<TaskLookupClients, 'services'>,
+): Promise<Sandbox> {
+  const found = await withinTimeout(session.timeoutMs, 'the task', async (signal) => {
+    if (known !== undefined) return known;
+    const frameworkId = await resolveFrameworkId(session, framework, signal);
+    const match = await findTask(session, reference, { signal, frameworkId });
+    if (subject === 'files' && match.task?.name === reference) await rejectOneOfMany(match.task, session, signal);
+    return match;
+  });
+  const { task } = found;
+  const path = taskSandboxPath(found);
+  if (task === undefined || path === undefined)
+    throw new MesoError(
+      'NOT_FOUND',
+      `${task?.task_id.value ?? 'the task'} never reached an agent, so it has no ${subject}`,
+      {
+        suggestions: [sh`mesoctl task show ${task?.task_id.value ?? ''}`],
+      },
+    );
+  const agent = await findTaskAgent(found, session);
+  const match = { ...found, agent };
+  if (agent?.ip === undefined || agent.port === undefined) throw unreachableError({ match, subject }, session);
+  const agentId = agent.agent_id.value;
+  const client = new RelocatingAgentClient({
+    address: { host: agent.ip, port: agent.port },
+    find: () => findAgentAddress(session.client, agentId),
+    connect: (address) => createAgentClient(session.client, { ...address, agentId }, { timeoutMs: AGENT_TIMEOUT_MS }),
+  });
+  const sandbox = { task, match, agent: client, path, subject };
+  try {
+    await client.listFiles(path);
+  } catch (error) {
+    if (isNotFound(error) && canWait && !isTerminal(task.state)) return sandbox;
+    client.close();
+    throw translateSandboxReadError(error, sandbox, session);
+  }
+  return sandbox;
+}
+
+/** Throws AMBIGUOUS if a task that was found by name is one of several array or gang members, which share a name. */
+async function rejectOneOfMany(
+  { name, task_id: { value: id } }: Task,
+  { client }: ClusterSession,
+  signal: AbortSignal,
+): Promise<void> {
+  const runId = runIdFromTaskId(id);
+  if (runId === undefined || !isMemberTaskId(id)) return;
+  const { matches = [] } = await client.find({ kind: 'TASKS', reference: `${runId}_`, limit: 100 }, { signal });
+  if (matches.every(({ task }) => unitIdFromTaskId(task?.task_id.value ?? id) === unitIdFromTaskId(id))) return;
+  throw new MesoError(
+    'AMBIGUOUS',
+    replaceControlChars(`"${name}" has a sandbox for each index or rank. Specify one task, such as ${id}`),
+    {
+      suggestions: [sh`mesoctl job show ${runId} --json | jq -r '.members[].task'`],
+    },
+  );
+}
+
+/** Rewrites a read error to explain that the sandbox is missing or forbidden, or that the agent is unreachable. */
+export function translateSandboxReadError(
+  error: unknown,
+  { match, subject }: Pick<Sandbox, 'match' | 'subject'>,
+  session: Pick<ClusterSession, 'nowMs'>,
+): unknown {
+  if (!(error instanceof MesoError)) return error;
+  // Replaces the generic Mesos 403 message, which gives no cause. Other 403 responses already state their cause.
+  if (error.details.reason === FORBIDDEN.message)
+    return new MesoError(
+      'NOT_ALLOWED',
+      `cannot read the ${subject} of ${replaceControlChars(match.task?.task_id.value ?? 'the task')}: permission denied. Ask an administrator for the level "operate" in its role, or for the ACL access_sandboxes`,
+      { details: error.details, suggestions: ['mesoctl whoami'] },
+    );
+  if (error.code === 'NOT_FOUND') {
+    const id = match.task?.task_id.value ?? '';
+    const host = match.agent?.hostname ?? 'its agent';
+    return new MesoError('NOT_FOUND', `${id} has no sandbox on ${host}: it never started there, or it was cleaned up`, {
+      details: error.details,
+      suggestions: [sh`mesoctl task show ${id}`],
+    });
+  }
+  return isTransient(error, 'agent') ? unreachableError({ match, subject }, session, error) : error;
+}
+
+/** Builds the error for an unreachable agent, with its hostname and the task's last known state. */
+function unreachableError(
+  { match: { agent, task }, subject }: Pick<Sandbox, 'match' | 'subject'>,
+  { nowMs }: Pick<ClusterSession, 'nowMs'>,
+  cause?: MesoError,
+): MesoError {
+  const id = task?.task_id.value ?? '';
+  const host = agent?.hostname ?? agent?.agent_id.value ?? task?.agent_id?.value ?? 'an unknown agent';
+  const age = formatAgeSince(agent?.since, nowMs() / 1000);
+  const isUnavailable = agent !== undefined && agent.state !== 'ACTIVE';
+  const isGone = task?.state === 'TASK_GONE_BY_OPERATOR';
+  const absence = isGone ? 'which was marked gone' : 'which is not responding';
+  const state = isUnavailable ? `${agent.state}${age === '-' ? '' : ` for ${age}`}` : absence;
+  const last = task === undefined ? '' : ` The master keeps only the last state: ${lastState(task)}.`;
+  return new MesoError(
+    'AGENT_UNREACHABLE',
+    replaceControlChars(`${subject} of ${id} are on ${host}, ${state}.${last}`),
+    {
+      ...(cause === undefined ? {} : { cause }),
+      details: { task: id, agent: agent?.agent_id.value ?? task?.agent_id?.value, reason: cause?.message },
+      suggestions: [isGone ? sh`mesoctl task show ${id}` : sh`mesoctl agent show ${host}`],
+    },
+  );
+}
+
+/** Formats a task's state and termination cause, such as `FAILED, exit 137`. */
+function lastState(task: Task): string {
+  const cause = isTerminal(task.state) ? taskCauseLabel(task) : '';
+  return [taskStateLabel(task.state), cause].filter((word) => word !== '').join(', ');
+}

@@ -1,0 +1,63 @@
+/**
+ * Implements `app wipe`, which deletes the persistent volumes of one instance. This is irreversible, so the user must
+ * confirm by typing the app name.
+ */
+
+import { MesoError } from '../../../base/error.js';
+import { workloadName } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import type { AppReport } from '../../../services/api/reports.js';
+import { findApp, instanceUuid } from '../../../views/fields/services/app-name.js';
+import { formatVolumeSizes, shortInstanceId } from '../../../views/fields/services/app-volumes.js';
+import { confirmByName } from '../../shared/input/confirm.js';
+import { type ServicesSessionFlags, withServicesSession } from '../../shared/sessions/services-session.js';
+import { withinTimeout } from '../../shared/sessions/session.js';
+
+export interface WipeFlags extends ServicesSessionFlags {
+  readonly confirm?: string | undefined;
+  readonly 'no-input': boolean;
+  readonly json: boolean;
+}
+
+/** Wipes `target` (APP/INSTANCE) and returns the exit status. */
+export function wipeInstance(target: string, flags: WipeFlags): Promise<number> {
+  const [, app, beginning] = /^(.+)\/([^/]+)$/.exec(target) ?? [];
+  if (app === undefined || beginning === undefined)
+    throw new MesoError('BAD_INPUT', `invalid instance "${target}": expected APP/INSTANCE`, {
+      suggestions: [sh`mesoctl app show ${target}`],
+    });
+  return withServicesSession(flags, async ({ cluster, console, services }) => {
+    const report = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
+      const found = findApp(await services.apps(signal, app), app);
+      return (await services.app(found.id, signal)) ?? found;
+    });
+    const { instanceId, place } = findVolumes(report, beginning);
+    const name = workloadName(report.id);
+    const shown = `${name}/${shortInstanceId({ instanceId })}`;
+    const question = { text: `Delete the data of ${shown}?`, items: [`${formatVolumeSizes(report)} on ${place.host}`] };
+    const options = { confirm: flags.confirm, noInput: flags['no-input'] };
+    if (!(await confirmByName({ ...question, name, hasDryRun: false }, options, console))) return 1;
+    await withinTimeout(cluster.timeoutMs, 'the response', (signal) => services.wipe(report.id, instanceId, signal));
+    console.printMessage(
+      `${shown} is wiped: its volumes on ${place.host} will be destroyed. See: ${sh`mesoctl app show ${name}`}`,
+    );
+    if (flags.json) await console.print(`${JSON.stringify({ id: report.id, instance: instanceId })}\n`);
+    return 0;
+  });
+}
+
+/** Finds an instance's reservation by UUID prefix. Throws NOT_FOUND or AMBIGUOUS. */
+function findVolumes({ id, reservations = [] }: AppReport, beginning: string) {
+  const name = workloadName(id);
+  const suggestions = [sh`mesoctl app show ${name}`];
+  const [first, ...others] = reservations.filter(
+    ({ instanceId, state }) => state !== 'released' && instanceUuid(instanceId).startsWith(beginning),
+  );
+  if (first === undefined)
+    throw new MesoError('NOT_FOUND', `${name} has no instance ${beginning} with persistent volumes`, { suggestions });
+  if (others.length > 0)
+    throw new MesoError('AMBIGUOUS', `${others.length + 1} instances of ${name} begin with ${beginning}`, {
+      suggestions,
+    });
+  return first;
+}

@@ -1,0 +1,40 @@
+/** Implements `image push`. */
+
+import { formatBytes } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import { formatClusterImageName } from '../../../wire/cluster-images.js';
+import { formatJsonOrYaml } from '../../shared/output/output-format.js';
+import type { ClusterSession } from '../../shared/sessions/session.js';
+import { type BuilderFlags, withBuilder } from './builder.js';
+import { parseImageArgument } from './cluster-images.js';
+import { type ImageArchive, withImageArchive } from './image-archive.js';
+import { pushLocalImage } from './local-image.js';
+import { pushImage } from './push-image.js';
+
+interface PushFlags extends BuilderFlags {
+  readonly file?: string | undefined;
+  readonly role?: readonly string[] | undefined;
+  readonly json?: boolean | undefined;
+}
+
+export async function runImagePush(given: string, flags: PushFlags, session: ClusterSession): Promise<void> {
+  const { console } = session;
+  const { digest, repository, tag = 'latest' } = parseImageArgument(given);
+  const name = formatClusterImageName({ digest, repository, tag });
+  const roles = flags.role?.flatMap((list) => list.split(','));
+  const push = (archive: ImageArchive) => pushImage(archive, { name, roles }, session);
+  const { image, reference, uploadedBytes } =
+    flags.file === undefined
+      ? await withBuilder(flags, (builder) => pushLocalImage(builder, given, { name, roles }, session))
+      : await withImageArchive(flags.file, given, push);
+  const json = {
+    name,
+    digest: image.digest,
+    roles: image.roles,
+    size_bytes: Number(image.size),
+    uploaded_bytes: uploadedBytes,
+  };
+  console.printMessage(`Pushed ${name}: ${formatBytes(json.size_bytes)}, ${formatBytes(uploadedBytes)} uploaded.`);
+  await console.print(flags.json === true ? await formatJsonOrYaml('json', json) : `${reference}\n`);
+  console.hint(sh`Next: mesoctl app run NAME --image ${name}`);
+}

@@ -1,0 +1,75 @@
+/** Converts the batch flags of `job run` and `job schedule` into the keys of a request. */
+
+import { MesoError } from '../../../base/error.js';
+import { invalidFlagError } from '../../../base/flags/bad-flag.js';
+import { withoutUndefined } from '../../../base/json-object.js';
+import { workloadName } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import type { RunRequest } from '../../../services/api/changes.js';
+import { readRunRequest } from '../../../services/formats/metronome/batch-settings.js';
+import type { JobDocument } from '../../../services/formats/native/document-schema.js';
+import { DURATION } from '../../../services/formats/native/units.js';
+import type { BatchSettings } from '../../../services/spec/job-spec.js';
+import { isSpecErrors } from '../../../services/spec/spec-errors.js';
+import type { ServicesSession } from '../../shared/sessions/services-session.js';
+import { findRun } from './job-name.js';
+import { fetchJobOf } from './show-job.js';
+
+const OUTCOMES = [
+  ['after', 'success'],
+  ['after-any', 'any'],
+  ['after-failure', 'failure'],
+] as const;
+
+export type RunConditionFlags = { readonly [Flag in (typeof OUTCOMES)[number][0]]?: readonly string[] | undefined };
+
+export interface BatchFlags extends Omit<BatchSettings, 'maxFailures'> {
+  readonly 'max-failures'?: number | undefined;
+  readonly 'max-wait'?: string | undefined;
+}
+
+type BatchKeys = Pick<JobDocument, 'array' | 'max_failures' | 'nodes' | 'preemptible' | 'priority' | 'wait'>;
+
+/** Returns the keys that the flags set. Throws BAD_INPUT that names the flag. */
+export function parseBatchFlags(flags: BatchFlags): BatchKeys {
+  const { array, 'max-failures': max_failures, 'max-wait': wait, nodes, preemptible, priority } = flags;
+  const keys = { array, max_failures, nodes, preemptible, priority, wait };
+  const read = readRunRequest(keys);
+  if (!isSpecErrors(read)) {
+    const seconds = read.settings?.maxLaunchDelaySeconds;
+    return withoutUndefined({ ...keys, wait: seconds === undefined ? undefined : DURATION.format(seconds) });
+  }
+  const [error = { at: [], why: read.message }] = read.errors;
+  const key = String(error.at.at(-1));
+  throw invalidFlagError(key === 'wait' ? '--max-wait' : `--${key.replace('_', '-')}`, error.why);
+}
+
+/** Throws NOT_FOUND for a comma-separated list, or Slurm's TYPE:JOB list, in a flag that names one job. */
+export function rejectJobList(flag: string, job: string): void {
+  if (/^after[a-z]*:/.test(job))
+    throw new MesoError(
+      'NOT_FOUND',
+      `--${flag}: job "${job}" not found. Specify only the job's name, without Slurm's dependency type`,
+    );
+  if (job.includes(','))
+    throw new MesoError('NOT_FOUND', `--${flag}: job "${job}" not found. Repeat --${flag} for each job`);
+}
+
+/** Looks up the runs that the flags name, so that a wrong name is reported before a job is created. Throws NOT_FOUND. */
+export async function resolveRunConditions(
+  flags: RunConditionFlags,
+  session: ServicesSession,
+): Promise<RunRequest['after']> {
+  const conditions: NonNullable<RunRequest['after']> = [];
+  for (const [flag, on] of OUTCOMES)
+    for (const target of flags[flag] ?? []) {
+      rejectJobList(flag, target);
+      const { report, run } = await fetchJobOf(target, session);
+      const job = report.spec.id;
+      const suggestions = [sh`mesoctl job run ${workloadName(job)} --detach`];
+      if (report.runs.length === 0)
+        throw new MesoError('NOT_FOUND', `--${flag}: ${workloadName(job)} has no run to wait for`, { suggestions });
+      conditions.push({ job, run: run && findRun(report, run).id, on });
+    }
+  return conditions.length === 0 ? undefined : conditions;
+}

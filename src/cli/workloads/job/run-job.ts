@@ -1,0 +1,192 @@
+/**
+ * Implements `job run` and `job retry`: starts a run now and relays its output and exit status. Unless it is
+ * interactive, the run continues if the client disconnects.
+ */
+
+import { MesoError } from '../../../base/error.js';
+import { invalidFlagError, unwrapParsedFlag } from '../../../base/flags/bad-flag.js';
+import { workloadName } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import type { ChangeResponse, RunRequest } from '../../../services/api/changes.js';
+import { canNeverStart, describeWaitReason } from '../../../services/api/messages/queue-messages.js';
+import type { JobReport, RunReport } from '../../../services/api/reports.js';
+import type { JobDocument } from '../../../services/formats/native/document-schema.js';
+import type { Run } from '../../../services/records/jobs.js';
+import { jobIdFromRunId } from '../../../services/records/run-id.js';
+import { SUBMIT_DIR_VARIABLE } from '../../../services/spec/job-spec.js';
+import { isRunActive, runToRetry } from '../../../views/fields/services/job.js';
+import { submitDocuments } from '../../../views/operations/submit-documents.js';
+import { DEFAULT_CPUS, DEFAULT_MEM } from '../../shared/args/task-resources.js';
+import { InterruptSignalListener } from '../../shared/input/interrupts.js';
+import {
+  type ServicesSession,
+  type ServicesSessionFlags,
+  send,
+  withServicesSession,
+} from '../../shared/sessions/services-session.js';
+import { ServicesWatch } from '../../shared/sessions/services-watch.js';
+import { documentOfFlags, printWarnings } from '../app/apply-documents.js';
+import { parseEnvironment } from '../launch/request/task-request.js';
+import { getTerminalEnvVars } from '../task/local-terminal.js';
+import { type BatchFlags, parseBatchFlags, type RunConditionFlags, resolveRunConditions } from './batch-request.js';
+import { jobRunToJson } from './job-json.js';
+import { findRun, parseJobName } from './job-name.js';
+import { inCurrentDirectory, type JobInput, jobRunArgs, newJobDocument, withJobFlags } from './job-request.js';
+import { MAX_RELAYED_RANKS, type RunOutputOptions, RunWatch } from './run-watch.js';
+import { fetchJobOf } from './show-job.js';
+
+export interface JobRunFlags extends ServicesSessionFlags, RunOutputOptions {
+  readonly detach: boolean;
+  readonly json: boolean;
+}
+
+/** Runs the job, or a temporary one if `name` is undefined. Returns the exit status. `given` has the names of the task flags that the user set. */
+export function runJob(
+  name: string | undefined,
+  input: JobInput,
+  given: readonly string[],
+  flags: JobRunFlags & BatchFlags & RunConditionFlags,
+): Promise<number> {
+  // Slurm's `-t 30` would otherwise create a job named 30 without a time limit.
+  if (flags.tty && !flags.interactive && /^\d[\d:-]*$/.test(name ?? ''))
+    throw invalidFlagError(
+      '-t',
+      `allocates a terminal. Use --kill-after for a time limit, or -it for a job named ${name}`,
+    );
+  const id = name === undefined ? undefined : parseJobName(name);
+  const settings = parseBatchFlags(flags);
+  const hasCommand = input.words.length > 0 || input.image !== undefined;
+  if (id === undefined && !hasCommand)
+    throw new MesoError('BAD_INPUT', 'nothing to run: specify a job, or a command after --', {
+      suggestions: ['mesoctl job run -- COMMAND', 'mesoctl job list'],
+    });
+  const interactive = interactionOf(flags);
+  const env = { ...(flags.tty && getTerminalEnvVars()), ...envOf(input) };
+  return withServicesSession(flags, async (session) => {
+    const { native } = session.services;
+    const resource = id === undefined ? undefined : await send(session, (signal) => native.job({ name: id }, signal));
+    const stored = resource?.definition as JobDocument | undefined;
+    if (id !== undefined && stored === undefined && !hasCommand)
+      throw new MesoError('NOT_FOUND', `job "${name}" not found`, {
+        suggestions: [sh`mesoctl job run ${workloadName(id)} -- COMMAND`, 'mesoctl job list'],
+      });
+    if (flags['max-failures'] !== undefined && (flags.array ?? stored?.array) === undefined)
+      throw invalidFlagError('--max-failures', 'applies only to an array: add --array');
+    const after = await resolveRunConditions(flags, session);
+    const submit = (request: RunRequest) =>
+      send(session, (signal) => native.submitRun({ ...request, after, interactive, ...attachmentOf(flags) }, signal));
+    return followNewRun(session, flags, async () => {
+      const args = input.words.length === 0 ? undefined : jobRunArgs(input.words);
+      // Without a full document, a run request can override the job's `env` and `args` but no other task setting. A job
+      // with output files needs the document even if only its command changes, because with an image, output files
+      // require `cmd` instead of `args`.
+      const needsDocument =
+        given.some((flag) => flag !== 'env' && flag !== 'env-file') || (args && (stored?.output ?? stored?.error));
+      if (stored !== undefined && !needsDocument) return submit({ job: id, args, env, ...settings });
+      const job = { ...buildDocument(id, stored, input, session), ...settings };
+      const overrides = { keep_job: stored && true, env: flags.tty ? env : undefined };
+      const response = await submitDocuments([documentOfFlags(job)], ([document]) =>
+        submit({ document, ...overrides }),
+      );
+      printWarnings(response, session);
+      return response;
+    });
+  });
+}
+
+function buildDocument(
+  id: string | undefined,
+  stored: JobDocument | undefined,
+  input: JobInput,
+  { console }: ServicesSession,
+) {
+  const job = withJobFlags(stored ?? newJobDocument(id ?? ''), input, process.env);
+  if (stored === undefined && input.gpus !== undefined && (input.cpus ?? input.mem) === undefined)
+    console.printMessage(
+      `mesoctl: warning: each task gets only ${DEFAULT_CPUS} CPUs and ${DEFAULT_MEM} MB beside its GPUs. Set --cpus and --mem`,
+    );
+  // A named job starts in its sandbox by default, because scripts written for earlier releases rely on that.
+  const startsHere = id === undefined || input.output || input.error || stored?.env?.[SUBMIT_DIR_VARIABLE];
+  return { ...(startsHere ? inCurrentDirectory(job) : job), name: job.name || undefined };
+}
+
+function interactionOf({ detach, interactive, tty }: JobRunFlags): RunRequest['interactive'] {
+  if (!interactive && !tty) return undefined;
+  if (detach)
+    throw invalidFlagError('--detach', 'cannot be used with -i or -t, whose run stops when this command exits');
+  return tty ? 'terminal' : 'stdin';
+}
+
+/** Retries `target`, which is JOB/RUN, or JOB for its last run. Returns the exit status. */
+export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
+  return withServicesSession(flags, async (session) => {
+    const { report, run } = await fetchJobOf(target, session);
+    const { id: name } = run === undefined ? lastFailed(report) : findRun(report, run);
+    const retry = { kind: 'run', name, action: 'retry', ...attachmentOf(flags) } as const;
+    return followNewRun(session, flags, () => send(session, (signal) => session.services.native.act(retry, signal)));
+  });
+}
+
+function attachmentOf({ detach, tty }: JobRunFlags) {
+  // `attached` makes the task wait for a log reader. It is false with `--detach`, and with `--tty` on a terminal, which
+  // receives the output directly.
+  return { attached: !detach && !(tty && process.stdout.isTTY), attached_ranks: MAX_RELAYED_RANKS };
+}
+
+function lastFailed(report: JobReport): Run {
+  const run = runToRetry(report);
+  if (run !== undefined) return run;
+  const job = workloadName(report.spec.id);
+  if (report.runs.some(isRunActive))
+    throw new MesoError('REFUSED', `${job} still has an active run`, {
+      suggestions: [sh`mesoctl job logs -f ${job}`, sh`mesoctl job stop ${job}`],
+    });
+  const why = report.runs.length === 0 ? `${job} has not run yet` : `the last run of ${job} has not failed`;
+  throw new MesoError('REFUSED', `${why}: there is nothing to retry`, { suggestions: [sh`mesoctl job run ${job}`] });
+}
+
+/** Starts a run and follows it unless `--detach` is set. Returns the exit status. */
+export async function followNewRun(
+  session: ServicesSession,
+  flags: JobRunFlags,
+  start: () => Promise<Pick<ChangeResponse, 'name'>>,
+): Promise<number> {
+  const interrupts = new InterruptSignalListener(1);
+  let watch: ServicesWatch | undefined;
+  try {
+    watch = flags.detach ? undefined : await watchRuns(session, interrupts.stage(0));
+    const run = await fetchRun((await start()).name, session);
+    if (watch !== undefined) return await new RunWatch(run, session, watch, interrupts, flags).follow(flags);
+    const job = workloadName(run.jobId);
+    if (run.state === 'skipped') session.console.printMessage(`mesoctl: ${job} was skipped: ${run.message}`);
+    if (run.queued !== undefined && canNeverStart(run.queued))
+      session.console.printMessage(`mesoctl: warning: ${job} ${describeWaitReason(run.queued)}. It stays queued`);
+    await session.console.print(`${flags.json ? JSON.stringify(jobRunToJson(run)) : run.id}\n`);
+    return 0;
+  } finally {
+    watch?.close();
+    interrupts.close();
+  }
+}
+
+async function fetchRun(id: string, session: ServicesSession): Promise<RunReport> {
+  const jobId = jobIdFromRunId(id);
+  const report = await send(session, (signal) => session.services.jobWithRun({ id, jobId }, signal));
+  const run = report?.runs.find((one) => one.id === id);
+  if (run === undefined) throw new MesoError('NOT_FOUND', `the run ${id} was accepted, but has been deleted since`);
+  return run;
+}
+
+function envOf({ env }: JobInput): Readonly<Record<string, string>> {
+  const given = unwrapParsedFlag('--env', parseEnvironment(env, process.env));
+  return Object.fromEntries((given?.variables ?? []).map(({ name, value = '' }) => [name, value]));
+}
+
+/** Opens a watch whose subjects are run IDs. */
+export function watchRuns({ services }: ServicesSession, signal: AbortSignal): Promise<ServicesWatch> {
+  return ServicesWatch.open({
+    services,
+    signal,
+    subjectOf: ({ body }) => (typeof body.runId === 'string' ? body.runId : undefined),
+  });
+}

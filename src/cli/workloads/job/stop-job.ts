@@ -1,0 +1,182 @@
+/** Implements `job stop`: stops active runs and waits until they terminate. The job and its schedule remain. */
+
+import { MesoError } from '../../../base/error.js';
+import { invalidFlagError } from '../../../base/flags/bad-flag.js';
+import { formatCountWithNoun, formatElapsedMs, workloadName } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import { clampTimerDelay } from '../../../base/timer-delay.js';
+import { forcedKillText } from '../../../services/api/messages/failure-remedy.js';
+import type { Run } from '../../../services/records/jobs.js';
+import { type ArrayIndexes, memberIndexesOf, parseArrayIndexes } from '../../../services/spec/array-indexes.js';
+import { isRunActive, RUN_OUTCOME_PHRASES } from '../../../views/fields/services/job.js';
+import { confirm } from '../../shared/input/confirm.js';
+import { type ChangeSession, withChangeSession } from '../../shared/sessions/change-session.js';
+import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
+import type { ServicesWatch } from '../../shared/sessions/services-watch.js';
+import { withinTimeout } from '../../shared/sessions/session.js';
+import type { JobDeleteFlags } from './delete-jobs.js';
+import { jobRunToJson } from './job-json.js';
+import { findRun } from './job-name.js';
+import { fetchOwnerFilter } from './own-account.js';
+import { watchRuns } from './run-job.js';
+import { fetchJobOf } from './show-job.js';
+
+export interface JobStopFlags extends JobDeleteFlags {
+  readonly detach: boolean;
+  readonly mine?: boolean;
+  readonly index?: string | undefined;
+}
+
+/** Maximum number of indexes of an array job that can be active at once. */
+const MAX_ACTIVE_INDEXES = 1_000;
+
+/**
+ * Stops `target`: one run (JOB/RUN) or a job's active runs (JOB). Without a target, `--mine` is required and all of the
+ * user's runs are stopped. Returns the exit status.
+ */
+export function stopJob(target: string | undefined, flags: JobStopFlags): Promise<number> {
+  const { index, mine } = flags;
+  if (target === undefined && (mine !== true || index !== undefined))
+    throw new MesoError('BAD_INPUT', 'JOB is missing: specify JOB or JOB/RUN, or only --mine for all your runs');
+  const indexes = index === undefined ? undefined : parseArrayIndexes(index);
+  if (typeof indexes === 'string') throw invalidFlagError('--index', indexes);
+  return withChangeSession(flags, async (change) => {
+    const { interrupts, session, timeoutMs } = change;
+    const { console, services } = session;
+    const runs = withIndexes(await findActiveRuns(target, flags, session), indexes);
+    if (runs.length > 0 && !(await confirmStop(target ?? 'yours', runs, flags, change))) return 1;
+    for (const { id } of runs) {
+      if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
+      await withinTimeout(timeoutMs, 'the response', (signal) =>
+        services.native.act({ kind: 'run', name: id, action: 'stop', indexes: index }, signal),
+      );
+    }
+    const after = flags.detach || runs.length === 0 ? runs : await waitForRuns(runs, indexes, change);
+    for (const run of after)
+      console.printMessage(
+        index === undefined
+          ? describeStop(run)
+          : `${flags.detach || interrupts.first ? 'Stopping' : 'Stopped'} the unfinished indexes among ${index} of ${run.id}.`,
+      );
+    if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
+    if (flags.json) await console.print(`${JSON.stringify(after.map(jobRunToJson))}\n`);
+    return 0;
+  });
+}
+
+function describeStop({ id, killedAfterGraceSeconds: grace, state }: Run): string {
+  return `${id} ${RUN_OUTCOME_PHRASES[state] ?? 'is being stopped'}.${grace ? ` It was ${forcedKillText(grace)}.` : ''}`;
+}
+
+/** Returns the selected active runs, newest first. Prints a message if there are none. */
+async function findActiveRuns(
+  target: string | undefined,
+  flags: JobStopFlags,
+  session: ServicesSession,
+): Promise<readonly Run[]> {
+  const { console, services } = session;
+  const isSelected = await fetchOwnerFilter(flags, session);
+  const runs: Run[] = [];
+  let ifNone = `You have no active runs${target === undefined ? '' : ` of ${target}`}.`;
+  if (target !== undefined) {
+    const { report, run } = await fetchJobOf(target, session);
+    runs.push(...(run === undefined ? report.runs : [findRun(report, run)]));
+    if (!flags.mine)
+      ifNone =
+        run === undefined ? `${workloadName(report.spec.id)} has no active runs.` : `${target} has already finished.`;
+  } else {
+    // The job list includes only one run per job, preferring an active run, so jobs with an active run are fetched in
+    // full.
+    const jobs = await send(session, (signal) => services.jobs(signal));
+    for (const { spec } of jobs.filter((job) => job.runs.some(isRunActive)))
+      runs.push(...((await send(session, (signal) => services.job(spec.id, signal)))?.runs ?? []));
+  }
+  const active = runs.filter((run) => isRunActive(run) && isSelected(run.account));
+  if (active.length === 0) console.printMessage(ifNone);
+  // Sorts newest first, so that queued runs are stopped before the runs they wait for, and thus never start.
+  return active.sort((a, b) => b.dueAt - a.dueAt);
+}
+
+/** Keeps the array runs that contain any of `indexes`, if given. Throws NOT_FOUND if that removes every run. */
+function withIndexes(runs: readonly Run[], indexes: ArrayIndexes | undefined): readonly Run[] {
+  if (indexes === undefined || runs[0] === undefined) return runs;
+  const arrays = runs.filter(
+    ({ spec }) => spec.run.array && [...memberIndexesOf(spec.run)].some((one) => indexes.has(one)),
+  );
+  if (arrays.length > 0) return arrays;
+  const job = workloadName(runs[0].jobId);
+  throw new MesoError('NOT_FOUND', `--index: ${job} has no active array with such an index`, {
+    suggestions: [sh`mesoctl job show ${job}`],
+  });
+}
+
+/** Prompts for confirmation if there are several runs or the context requires it. */
+function confirmStop(
+  job: string,
+  runs: readonly Run[],
+  flags: JobStopFlags,
+  { session }: ChangeSession,
+): Promise<boolean> {
+  const { cluster, console } = session;
+  if (runs.length === 1 && cluster.context?.confirm !== 'name') return Promise.resolve(true);
+  const items = runs.map(({ id, state }) => `${id}, ${state}`);
+  return confirm(
+    {
+      text: `Stop ${flags.index ? `indexes ${flags.index} in ` : ''}${formatCountWithNoun(runs.length, 'run')} of ${job}?`,
+      items,
+      hasDryRun: false,
+    },
+    { yes: flags.yes, noInput: flags['no-input'], confirm: flags.confirm },
+    { console, context: cluster.context },
+  );
+}
+
+/** Waits for the runs, or only for their `indexes`, and returns their final states, or the last known ones after Ctrl-C. Throws TIMEOUT. */
+async function waitForRuns(
+  runs: readonly Run[],
+  indexes: ArrayIndexes | undefined,
+  change: ChangeSession,
+): Promise<readonly Run[]> {
+  const { interrupts, session, timeoutMs } = change;
+  const deadline = AbortSignal.timeout(clampTimerDelay(timeoutMs));
+  const seen = new Map(runs.map((run) => [run.id, run]));
+  let job = runs[0]?.jobId ?? '';
+  let watch: ServicesWatch | undefined;
+  try {
+    watch = await watchRuns(session, AbortSignal.any([deadline, interrupts.stage(0)]));
+    for (const run of seen.values()) {
+      if (!isRunActive(run)) continue;
+      job = run.jobId;
+      await watch.until(
+        run.id,
+        async (signal) => ({
+          members:
+            indexes && (await session.services.runMembers(run, { first: MAX_ACTIVE_INDEXES, state: 'active' }, signal)),
+          report: await session.services.job(job, signal),
+        }),
+        ({ members, report }) => {
+          const known = new Map(report?.runs.map((one) => [one.id, one]));
+          // A missing run was deleted with its job or evicted from the history by newer runs.
+          for (const [id, before] of seen)
+            if (before.jobId === job)
+              seen.set(id, known.get(id) ?? (isRunActive(before) ? { ...before, state: 'stopped' } : before));
+          const isActive = members?.some(({ index }) => indexes?.has(index)) ?? isRunActive(seen.get(run.id) ?? run);
+          return isActive ? undefined : true;
+        },
+      );
+    }
+  } catch (error) {
+    if (deadline.aborted)
+      throw new MesoError(
+        'TIMEOUT',
+        `${job} did not exit within ${formatElapsedMs(timeoutMs)}. It is still being stopped.`,
+        {
+          suggestions: [sh`mesoctl job show ${job}`],
+        },
+      );
+    if (interrupts.first === undefined) throw error;
+  } finally {
+    watch?.close();
+  }
+  return [...seen.values()];
+}

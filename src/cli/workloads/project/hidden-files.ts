@@ -1,0 +1,58 @@
+/** Finds the data that a release's new files would hide in the volumes of local directories. */
+import { getErrorMessage, MesoError } from '../../../base/error.js';
+import type { ProjectChangeResponse } from '../../../services/api/changes.js';
+import type { AppDocument, ProjectDocument } from '../../../services/formats/native/document-schema.js';
+import { LOCAL_VOLUME_PREFIX } from '../../../services/spec/project-spec.js';
+import { toVolumeRows } from '../../../views/fields/services/volume-rows.js';
+import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
+import { AgentVolumes } from '../volume/agent-volumes.js';
+import { VolumeCatalog } from '../volume/volume-catalog.js';
+import { isCurrent } from '../volume/volume-reference.js';
+
+/**
+ * Throws REFUSED if one of `localFiles` would hide data. Other files only get a warning, because the user has mounted
+ * them by name or restores them. An agent that cannot answer blocks nothing.
+ */
+export async function checkHiddenFiles(
+  plan: ProjectChangeResponse,
+  document: ProjectDocument | undefined,
+  session: ServicesSession,
+  localFiles?: ReadonlySet<string>,
+): Promise<void> {
+  const added = plan.services.flatMap(({ files, name: service }) => {
+    const { volumes = {} } = (document?.services?.[service] ?? {}) as AppDocument;
+    const innermostFirst = Object.entries(volumes).sort(([a], [b]) => b.length - a.length);
+    return files.flatMap(({ change, path }) => {
+      const [target = '', mount] = innermostFirst.find(([one]) => path.startsWith(`${one}/`)) ?? [];
+      const volume = typeof mount === 'object' ? mount.name : mount;
+      const isCandidate = change === 'create' && volume?.startsWith(LOCAL_VOLUME_PREFIX);
+      return isCandidate ? { service, path, volume, inside: path.slice(target.length + 1) } : [];
+    });
+  });
+  if (added.length === 0) return;
+  const { cluster, console, services } = session;
+  const report = await send(session, (signal) => services.volumes(signal));
+  for (const row of toVolumeRows(report.volumes).filter(isCurrent)) {
+    const files = added.filter(
+      ({ service, volume }) =>
+        row.appId === `/${plan.name}:${volume}` || (row.appId === `/${plan.name}/${service}` && row.name === volume),
+    );
+    if (files.length === 0) continue;
+    const hiding: typeof files = [];
+    try {
+      const agent = await AgentVolumes.of(row, new VolumeCatalog(cluster, services));
+      for (const file of files) if (await agent.hasData(row, file.inside)) hiding.push(file);
+    } catch (error) {
+      console.printMessage(
+        `warning: the new files may hide data in ${row.reference}, which its agent cannot check: ${getErrorMessage(error)}`,
+      );
+    }
+    const effect = `a read-only copy would hide the data that ${row.reference} has at ${[...new Set(hiding.map(({ path }) => path))].join(', ')}`;
+    if (hiding.some(({ path, service }) => localFiles?.has(`${service}:${path}`)))
+      throw new MesoError(
+        'REFUSED',
+        `cannot deploy ${plan.name}: ${effect}. Move the local file out of the mounted directory. To hide the data on purpose, mount that file by its own name`,
+      );
+    if (hiding.length > 0) console.printMessage(`warning: ${effect}. The data stays in the volume.`);
+  }
+}

@@ -1,0 +1,91 @@
+/** Sends a project's secret values directly to the masters. Secret values never pass through the scheduler. */
+import { MesoError } from '../../../base/error.js';
+import type { SourceDocument } from '../../../services/formats/parse-definitions.js';
+import { DEFAULT_RESIDENT_ROLE } from '../../../services/spec/rules/resident-rules.js';
+import { describeSetResult, UNSEALED_WARNING } from '../../../views/fields/details/secret.js';
+import { callSecretsApi } from '../../../views/operations/secrets.js';
+import type { SetSecret, SetSecretResult } from '../../../wire/gen/mesoctl-secrets.js';
+import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
+import type { LocalProject } from './read-project.js';
+
+interface SecretChange {
+  readonly request: SetSecret;
+  /** The result of a dry run of `request`. */
+  readonly expected: SetSecretResult;
+}
+
+export interface SecretPlan {
+  /** The project's document, with its role and the versions that its secrets will have. */
+  readonly source: SourceDocument;
+  readonly changes: readonly SecretChange[];
+}
+
+/**
+ * Determines which secrets would change, with dry runs. Also chooses the project's role, because a new secret is stored
+ * with that role before the project is. `currentRole` is the role of the deployed project.
+ */
+export async function planSecrets(
+  { name: project, secrets: values, source }: LocalProject,
+  currentRole: string | undefined,
+  session: ServicesSession,
+): Promise<SecretPlan> {
+  const { cluster } = session;
+  const role =
+    (source.value.role as string | undefined) ??
+    currentRole ??
+    (await fetchDefaultRole(project, session)) ??
+    DEFAULT_RESIDENT_ROLE;
+  const secrets: Record<string, unknown> = { ...(source.value.secrets as object) };
+  const changes: SecretChange[] = [];
+  for (const [key, value] of values) {
+    const name = `${project}/${key}`;
+    const [existing] = await callSecretsApi(cluster, (options) =>
+      cluster.client.listSecrets({ names: [name] }, options),
+    );
+    // Sets the role only on a new secret. A role added to an existing secret could read its earlier versions.
+    const request = { name, value, roles: existing === undefined ? [role] : [] };
+    const expected = await callSecretsApi(cluster, (options) =>
+      cluster.client.setSecret({ ...request, dry_run: true }, options),
+    );
+    secrets[key] = { version: expected.secret.version };
+    if (expected.previous?.version !== expected.secret.version) changes.push({ request, expected });
+  }
+  return { source: { ...source, value: { ...source.value, role, secrets } }, changes };
+}
+
+/**
+ * Returns the role that the top-level `group` enforces, if any, and otherwise the default role of the caller's account.
+ */
+export async function fetchDefaultRole(group: string, session: ServicesSession): Promise<string | undefined> {
+  const { services } = session;
+  const [defaults, groups] = await send(session, (signal) =>
+    Promise.all([services.accountDefaults(signal), services.groups(signal)]),
+  );
+  const enforcesRole = groups.some(({ enforceRole, id }) => enforceRole && id === `/${group}`);
+  return enforcesRole ? group : defaults.role;
+}
+
+export function pendingSecretsOf({ changes }: SecretPlan) {
+  return changes.map(({ expected: { secret } }) => ({
+    name: secret.name,
+    roles: [...(secret.roles ?? [])],
+    version: secret.version,
+  }));
+}
+
+export function printSecretPlan({ changes }: SecretPlan, { console }: ServicesSession): void {
+  if (changes.some(({ expected }) => expected.unsealed)) console.printMessage(UNSEALED_WARNING);
+  for (const { expected, request } of changes)
+    console.printMessage(`secret ${request.name}: ${describeSetResult(request, expected)}`);
+}
+
+export async function setSecrets({ changes }: SecretPlan, { cluster }: ServicesSession): Promise<void> {
+  for (const { expected, request } of changes) {
+    const { secret } = await callSecretsApi(cluster, (options) => cluster.client.setSecret(request, options));
+    if (secret.version !== expected.secret.version)
+      throw new MesoError(
+        'REFUSED',
+        `another client changed the secret ${secret.name}, so no app was deployed: repeat the command`,
+      );
+  }
+}

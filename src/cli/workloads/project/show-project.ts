@@ -1,0 +1,117 @@
+/** Implements `project list`, `show` and `history`, and `why project`. */
+import { MesoError } from '../../../base/error.js';
+import { withJobName } from '../../../base/text/format.js';
+import { toSymptom } from '../../../services/api/messages/symptom.js';
+import type { ProjectResource } from '../../../services/api/projects.js';
+import type { ServiceProblem } from '../../../services/records/problems.js';
+import { projectNameOf } from '../../../services/spec/project-spec.js';
+import { explainVerdict, toEvidence, withEvidence } from '../../../views/explain/explanation.js';
+import { projectDetails } from '../../../views/fields/details/project.js';
+import { projectRow, releaseRow } from '../../../views/fields/services/project-rows.js';
+import { PROJECT_COLUMNS, RELEASE_COLUMNS } from '../../../views/fields/services/service-fields.js';
+import { printList, type ServicesListFlags } from '../../shared/list/print-services-list.js';
+import { formatDetails } from '../../shared/output/format-details.js';
+import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
+import { formatWhyExplanation, whyExplanationToJson } from '../../shared/output/why-output.js';
+import { type ServicesSession, send, withServicesSession } from '../../shared/sessions/services-session.js';
+import {
+  parseWhySubject,
+  rejectInapplicableTaskFlags,
+  type TaskFlags,
+  type WhyAppFlags,
+} from '../../shared/sessions/why-request.js';
+import { suggestionsOf } from '../../shared/waiting/wait-reports.js';
+import type { AppShowFlags } from '../app/show-app.js';
+
+/** List settings shared by projects and releases. `--json` prints the resources of the API unchanged. */
+const ROW_PARTS = {
+  nameOf: ({ key }: { readonly key: string }) => key,
+  recordOf: ({ record }: { readonly record: object }) => record,
+  empty: { text: 'No projects yet.', hint: 'Try: mesoctl project deploy -f compose.yaml' },
+};
+
+const DATA_PROBLEMS: readonly ServiceProblem['code'][] = [
+  'data-left-behind',
+  'volume-unavailable',
+  'backup-missing',
+  'backup-stale',
+];
+
+export async function fetchProject(name: string, session: ServicesSession): Promise<ProjectResource> {
+  return (await send(session, (signal) => session.services.native.project({ name }, signal))) ?? notFound(name);
+}
+
+function notFound(name: string): never {
+  throw new MesoError('NOT_FOUND', `project "${name}" not found`, { suggestions: ['mesoctl project list'] });
+}
+
+export function listProjects(flags: ServicesListFlags): Promise<void> {
+  const fetchRows = async (session: ServicesSession) =>
+    (await send(session, (signal) => session.services.native.projects(signal)))
+      .map((record) => ({ ...projectRow(record), record }))
+      .sort((a, b) => a.rank - b.rank);
+  return printList<Awaited<ReturnType<typeof fetchRows>>[number]>(
+    { columns: PROJECT_COLUMNS, fetchRows, ...ROW_PARTS, explain: 'mesoctl why project' },
+    flags,
+  );
+}
+
+export function listReleases(name: string, flags: ServicesListFlags): Promise<void> {
+  const fetchRows = async (session: ServicesSession) =>
+    ((await send(session, (signal) => session.services.native.releases(name, signal))) ?? notFound(name)).map(
+      (record) => ({ ...releaseRow(record, !session.console.isTerminal), record }),
+    );
+  return printList<Awaited<ReturnType<typeof fetchRows>>[number]>(
+    { columns: RELEASE_COLUMNS, fetchRows, ...ROW_PARTS },
+    flags,
+  );
+}
+
+export function showProject(name: string, flags: AppShowFlags & { readonly definition?: boolean }): Promise<void> {
+  const format = resolveOutputFormat(flags);
+  return withServicesSession(flags, async (session) => {
+    const { console, nowMs } = session;
+    const project = await fetchProject(name, session);
+    if (flags.definition) {
+      const { withImageCheckKey } = await import('../../../services/formats/native/image-check.js');
+      return console.print(await formatJsonOrYaml('yaml', withImageCheckKey(project.definition)));
+    }
+    if (format === 'name') return console.print(`${project.name}\n`);
+    if (format === 'json' || format === 'yaml') return console.print(await formatJsonOrYaml(format, project));
+    await console.print(formatDetails(projectDetails(project), nowMs() / 1000));
+    const next = project.verdict.state === 'ok' ? [] : suggestionsOf(project.verdict).slice(0, 2);
+    if (next.length > 0) console.hint(`\nNext: ${withJobName(next, project.verdict.subject).join('   or   ')}`);
+  });
+}
+
+export function runWhyProject(name: string | undefined, flags: WhyAppFlags & TaskFlags): Promise<void> {
+  const { reference } = parseWhySubject({ kind: 'project', id: name }) ?? { reference: '' };
+  rejectInapplicableTaskFlags('project', flags);
+  const format = resolveOutputFormat(flags);
+  return withServicesSession(flags, async (session) => {
+    const { name: id, release, verdict: current } = await fetchProject(reference, session);
+    // If the services are healthy but the last release has not succeeded, as after a rollback, explains that release.
+    const verdict = current.state === 'ok' && release.verdict.state !== 'ok' ? release.verdict : current;
+    // Services that are ready or stopped can still have problems with their data or backups. The most urgent comes last,
+    // because its advice replaces the others'.
+    const report =
+      verdict.state === 'ok' ? await send(session, (signal) => session.services.problems(signal)) : undefined;
+    const problems = (report?.problems ?? [])
+      .filter((one) => DATA_PROBLEMS.includes(one.code) && projectNameOf(one.id) === id)
+      .map(toSymptom)
+      .reverse();
+    const explanation = withEvidence(
+      explainVerdict(verdict),
+      ...problems.map(({ advice, reason, title }) =>
+        toEvidence(`The ${title}${reason ? `: ${reason}` : ''}.`, {
+          text: advice?.text ?? 'Check its details.',
+          commands: advice?.commands ?? [],
+        }),
+      ),
+    );
+    const json = { ...whyExplanationToJson({ kind: 'project', id, state: release.state }, explanation), verdict };
+    if (format === 'json' || format === 'yaml') return session.console.print(await formatJsonOrYaml(format, json));
+    if (format === 'name') return session.console.print(`${verdict.code}\n`);
+    return session.console.print(formatWhyExplanation(withJobName(explanation, verdict.subject), { agents: false }));
+  });
+}

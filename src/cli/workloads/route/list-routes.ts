@@ -1,0 +1,65 @@
+/** Implements `route list` (docs/schemas/route-list.json). */
+
+import { workloadName } from '../../../base/text/format.js';
+import { hostAndPort } from '../../../net/address.js';
+import { type Route, type RouteServing, routeStateOf } from '../../../services/records/routes.js';
+import { type Column, textColumn } from '../../../views/fields/field.js';
+import type { Severity } from '../../../views/fields/rows.js';
+import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
+import { withServicesSession } from '../../shared/sessions/services-session.js';
+import { withinTimeout } from '../../shared/sessions/session.js';
+import { formatRouteWarnings } from './route-messages.js';
+
+type RouteRow = Route & RouteServing & { readonly severity: Severity };
+
+const MAX_WARNINGS = 10;
+
+const COLUMNS: readonly Column<RouteRow>[] = [
+  textColumn('route', 1, ({ key }) => key, { isFlexible: true }),
+  textColumn('app', 1, ({ app }) => workloadName(app)),
+  textColumn('ready', 1, ({ backends }) => String(backends.length), { align: 'right' }),
+  textColumn('served_by', 2, ({ servedBy }) => servedBy.join(',') || '-'),
+];
+
+export function listRoutes(flags: ServicesListFlags): Promise<void> {
+  const hint = 'An app gets one with: mesoctl app run NAME --port http --route https://HOST -- COMMAND';
+  const print = createListPrinter(
+    {
+      columns: COLUMNS,
+      nameOf: ({ key }) => key,
+      recordOf: routeToJson,
+      empty: { text: 'No routes.', hint },
+      explain: 'mesoctl why route',
+    },
+    flags,
+  );
+  return withServicesSession(flags, async (session) => {
+    const { cluster, console, services } = session;
+    const { routes } = await withinTimeout(cluster.timeoutMs, 'the routes', (signal) => services.routes(signal));
+    const rows = routes.map(
+      (route): RouteRow => ({ ...route, severity: routeStateOf(route) === 'ok' ? 'normal' : 'bad' }),
+    );
+    rows.sort((a, b) => Number(b.severity === 'bad') - Number(a.severity === 'bad'));
+    await print(rows, session);
+    const warnings = formatRouteWarnings(routes);
+    for (const warning of warnings.slice(0, MAX_WARNINGS)) console.printMessage(warning);
+    if (warnings.length > MAX_WARNINGS) console.printMessage('More warnings are in: mesoctl route list --json');
+  });
+}
+
+function routeToJson(route: RouteRow): object {
+  const { app, backends, key, middlewares, problems, role, servedBy, stripPath, urls } = route;
+  return {
+    route: key,
+    app,
+    role,
+    state: routeStateOf(route),
+    ready: backends.length,
+    backends: backends.map(({ host, port }) => hostAndPort(host, port)),
+    served_by: servedBy,
+    urls,
+    strip_path: stripPath,
+    middlewares,
+    problems,
+  };
+}

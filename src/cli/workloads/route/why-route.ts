@@ -1,0 +1,27 @@
+/** Implements `why route`. */
+
+import { explainApp } from '../../../views/explain/explain-app.js';
+import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
+import { formatWhyExplanation, whyExplanationToJson } from '../../shared/output/why-output.js';
+import { withServicesSession } from '../../shared/sessions/services-session.js';
+import { withinTimeout } from '../../shared/sessions/session.js';
+import { rejectInapplicableTaskFlags, type TaskFlags, type WhyAppFlags } from '../../shared/sessions/why-request.js';
+import { explainRoute, parseRequest } from './explain-route.js';
+
+export function runWhyRoute(target: string | undefined, flags: WhyAppFlags & TaskFlags): Promise<void> {
+  const request = parseRequest(target);
+  rejectInapplicableTaskFlags('route', flags);
+  const format = resolveOutputFormat(flags);
+  return withServicesSession(flags, async (session) => {
+    const { cluster, console, services } = session;
+    const { explanation, subject } = await withinTimeout(cluster.timeoutMs, 'the response', async (signal) =>
+      explainRoute((await services.routes(signal)).routes, request, async (id) => {
+        const report = await services.app(id, signal);
+        return report && { report, explanation: await explainApp(report, cluster.client, signal) };
+      }),
+    );
+    if (format === 'json' || format === 'yaml')
+      return console.print(await formatJsonOrYaml(format, whyExplanationToJson(subject, explanation)));
+    return console.print(format === 'name' ? `${subject.state}\n` : formatWhyExplanation(explanation, flags));
+  });
+}

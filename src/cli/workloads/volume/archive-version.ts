@@ -1,0 +1,48 @@
+/** Carries the version of a volume's data in a comment at the start of its export. */
+
+import { ByteReader } from '../../../runtime/archive/byte-reader.js';
+import { decompress, detectCompression } from '../../../runtime/archive/compression.js';
+import { parseTarHeader, TAR_BLOCK_BYTES } from '../../../runtime/archive/tar-header.js';
+import { encodeTarComment } from '../../../runtime/archive/tar-writer.js';
+import { type ArchivedVersion, readArchivedVersion } from '../../../wire/volume-transfer.js';
+
+/** Exceeds the largest block of bzip2, which yields no data until a block is complete. */
+const HEAD_BYTES = 1024 ** 2;
+
+export async function* withVersion(archive: AsyncIterable<Buffer>, version: ArchivedVersion | undefined) {
+  let comment = version && encodeTarComment(`mesoctl-data ${JSON.stringify(version)}`);
+  for await (const chunk of archive) {
+    yield comment === undefined ? chunk : Buffer.concat([comment, chunk]);
+    comment = undefined;
+  }
+}
+
+/** Passes a possibly compressed archive through as `chunks`. Afterwards, `readVersion` returns its version, if it has one. */
+export function watchVersion(archive: AsyncIterable<Buffer>) {
+  let head = Buffer.alloc(0);
+  async function* pass() {
+    for await (const chunk of archive) {
+      if (head.length < HEAD_BYTES) head = Buffer.concat([head, chunk]);
+      yield chunk;
+    }
+  }
+  // Small chunks let the decompressor deliver the comment before it finds that the rest is missing.
+  async function* replay() {
+    for (let at = 0; at < head.length; at += TAR_BLOCK_BYTES) yield head.subarray(at, at + TAR_BLOCK_BYTES);
+  }
+  return {
+    chunks: pass(),
+    readVersion: () => readComment(decompress(replay(), detectCompression(head))).catch(() => undefined),
+  };
+}
+
+async function readComment(head: AsyncIterable<Buffer>): Promise<ArchivedVersion | undefined> {
+  const reader = new ByteReader(head);
+  try {
+    if (parseTarHeader(await reader.require(TAR_BLOCK_BYTES))?.type !== 'g') return undefined;
+    const json = /^\d+ comment=mesoctl-data (.+)\n/.exec((await reader.require(TAR_BLOCK_BYTES)).toString())?.[1];
+    return readArchivedVersion(json && JSON.parse(json));
+  } finally {
+    await reader.close();
+  }
+}

@@ -1,0 +1,150 @@
+/** Resolves the argument of the backup commands to volumes, and opens their restic repository. */
+import { readFile } from 'node:fs/promises';
+import { MesoError } from '../../../base/error.js';
+import { describeSystemError } from '../../../runtime/util/system-error.js';
+import { Restic } from '../../../runtime/volumes/backup/restic.js';
+import { readResticSettings } from '../../../runtime/volumes/backup/restic-settings.js';
+import { parseSecretReference, type SecretReference } from '../../../security/secrets/secret-rules.js';
+import type { ProjectDocument } from '../../../services/formats/native/document-schema.js';
+import type { AppSpec } from '../../../services/spec/app-spec.js';
+import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
+import { backupMountsOf, warnOfUncoveredMounts } from '../../../services/spec/backup-coverage.js';
+import { findAppAndInstance } from '../../../views/fields/services/app-name.js';
+import { toVolumeRows, type VolumeRow } from '../../../views/fields/services/volume-rows.js';
+import { callSecretsApi } from '../../../views/operations/secrets.js';
+import type { VolumeCatalog } from './volume-catalog.js';
+import { hasPath, isCurrent, isOfInstance, splitVolumeReference } from './volume-reference.js';
+
+/** An app with volumes of its own, or a shared volume. */
+export interface VolumeOwner {
+  /** An app such as `shop/db`, or a shared volume such as `shop:pgdata`. */
+  readonly app: string;
+  readonly volumeNames: readonly string[];
+  readonly rows: readonly VolumeRow[];
+  /** The volumes of all the app's instances, even those not selected. Empty for a shared volume. */
+  readonly allRows: readonly VolumeRow[];
+  /** True if the owner has a single volume. A single-volume backup is then restored even if the names differ. */
+  readonly hasOneVolume: boolean;
+  /**
+   * The minimum number of instances after a restore of the newest backups. The restore creates any that are missing.
+   */
+  readonly instances: number;
+  /** The id of the agent that holds the app's shared volumes. */
+  readonly agentId?: string | undefined;
+}
+
+export interface BackupScope {
+  /** The full name of the app, project or shared volume. */
+  readonly name: string;
+  readonly role: string | undefined;
+  readonly secret: string | undefined;
+  readonly owners: readonly VolumeOwner[];
+  /** The framework id of the cluster's scheduler. */
+  readonly cluster?: string | undefined;
+  /** The volumes that the services of the whole project mount, selected or not. Undefined outside a project. */
+  readonly mounted?: readonly { readonly app: string; readonly name: string }[] | undefined;
+  /** Warnings about the writable mounts that no backup covers. */
+  readonly uncovered?: readonly string[];
+}
+
+/** Resolves `PROJECT[:VOLUME]` or `APP[/INSTANCE][:PATH]` to volumes. An app includes the shared volumes it mounts. */
+export async function resolveBackupScope(
+  reference: string,
+  catalog: Pick<VolumeCatalog, 'callServices'>,
+  { includesExcluded = false } = {},
+): Promise<BackupScope> {
+  const { path, target } = splitVolumeReference(reference);
+  const apps = await catalog.callServices((services, signal) => services.apps(signal));
+  const report = await catalog.callServices((services, signal) => services.volumes(signal));
+  const all = toVolumeRows(report.volumes);
+  const projects = await catalog.callServices((services, signal) => services.projects(signal));
+  const isProject = (name: string) => projects.some((one) => one.name === name);
+  const { app, instance } = isProject(target.replace(/^\//, '')) ? {} : findAppAndInstance(apps, target);
+  const base = (app?.id ?? target).replace(/^\//, '');
+  const [group = ''] = base.split('/');
+  const resource = isProject(group)
+    ? await catalog.callServices(({ native }, signal) => native.project({ name: group }, signal))
+    : undefined;
+  const project = resource?.definition as ProjectDocument | undefined;
+  const rowsOf = (name: string | undefined) => all.filter(({ appId }) => appId === `/${name}`);
+  const serviceOf = (id: string) =>
+    id.startsWith(`/${group}/`) ? project?.services[id.slice(group.length + 2)] : undefined;
+  // Unlike the definition, this list has the services that have left the file and keep running.
+  const members = resource?.services ?? [];
+  const hasJobs = members.some(({ kind }) => kind === 'job');
+  const jobs = hasJobs ? await catalog.callServices((services, signal) => services.jobs(signal)) : [];
+  const deployed = [...apps, ...jobs].filter(({ spec }) => members.some(({ id }) => id === spec.id.replace(/^\//, '')));
+  const selected = app ? [app] : deployed;
+  const settings = app?.spec.backup ?? project?.backup;
+  const mountsOf = (services: typeof deployed) =>
+    services
+      .flatMap(({ spec }) => backupMountsOf(spec, settings))
+      .flatMap(({ app, ...mount }) => (app === undefined ? [] : { app, ...mount }));
+  // An excluded volume can still be named, to restore an earlier backup.
+  const mounts = mountsOf(selected).filter((one) =>
+    path === undefined ? includesExcluded || !one.isExcluded : hasPath(one, path),
+  );
+  // A project also has the volume that is named, and those that only the instances of an unfinished update still mount.
+  const others = all.filter(
+    (row) => !app && row.appId === `/${group}:${row.name}` && (path ? row.name === path : row.backup),
+  );
+  const shared = [...new Set([...mounts.filter((one) => one.app.includes(':')), ...others].map(({ name }) => name))]
+    .map((name) => ({
+      app: `${group}:${name}`,
+      volumeNames: [name],
+      rows: rowsOf(`${group}:${name}`),
+      allRows: [],
+      hasOneVolume: true,
+      instances: 1,
+    }))
+    .filter(({ rows }) => rows.length > 0);
+  const ownerOf = (spec: AppSpec): VolumeOwner => ({
+    app: spec.id.slice(1),
+    volumeNames: mounts.flatMap((one) => (one.app === spec.id.slice(1) ? one.name : [])),
+    rows: rowsOf(spec.id.slice(1)).filter((row) => isOfInstance(row, instance)),
+    instances:
+      instance === undefined ? Number((serviceOf(spec.id) as { instances?: unknown } | undefined)?.instances) || 1 : 0,
+    allRows: rowsOf(spec.id.slice(1)),
+    hasOneVolume: persistentVolumesOf(spec).length === 1,
+    agentId: rowsOf(spec.sharedVolumes?.[0]?.volume).find(isCurrent)?.agentId,
+  });
+  const own = selected.flatMap(({ spec }) => ('run' in spec ? [] : ownerOf(spec)));
+  const uncovered = selected.flatMap(({ spec }) => warnOfUncoveredMounts(spec, settings));
+  const owners = [
+    ...shared,
+    ...own.filter(({ rows, instances, volumeNames }) => volumeNames.length > 0 && rows.length + instances > 0),
+  ];
+  if (owners.length === 0)
+    throw new MesoError('NOT_FOUND', [`no persistent volume matches "${reference}"`, ...uncovered].join('; '), {
+      suggestions: ['mesoctl volume list'],
+    });
+  const name = (path !== undefined && shared[0]?.app) || base;
+  const role = app?.spec.role ?? project?.role;
+  // A shared volume that was deleted, and that no release declares, cannot be filled.
+  const mounted = project && mountsOf(deployed).filter((one) => !one.app.includes(':') || rowsOf(one.app).length > 0);
+  return { name, owners, role, secret: settings?.secret, cluster: report.frameworkId, mounted, uncovered };
+}
+
+export function noBackupKeyError({ name }: BackupScope, alternative = ''): MesoError {
+  return new MesoError('REFUSED', `${name} has no backups: add the key "backup" to its definition${alternative}`);
+}
+
+export async function openWithFile(path: string): Promise<Restic> {
+  const text = await readFile(path, 'utf8').catch((error: unknown) => {
+    throw new MesoError('BAD_INPUT', `cannot read ${path}: ${describeSystemError(error)}`);
+  });
+  return new Restic(readResticSettings(text));
+}
+
+/**
+ * Opens the restic repository that the backup secret describes. Another account may have written the secret, so
+ * settings that use this machine's files, programs or credentials are rejected.
+ */
+export async function openWithSecret(scope: BackupScope, { cluster }: VolumeCatalog): Promise<Restic> {
+  if (scope.secret === undefined) throw noBackupKeyError(scope, ', or name a repository with --env-file');
+  const reference = parseSecretReference(scope.secret) as SecretReference;
+  const { value } = await callSecretsApi(cluster, (options) => cluster.client.readSecret(reference, options));
+  const restriction =
+    "A secret cannot use this machine's files, programs or credentials: pass the settings with --env-file";
+  return new Restic(readResticSettings(Buffer.from(value).toString(), restriction));
+}

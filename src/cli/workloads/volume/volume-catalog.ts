@@ -1,0 +1,42 @@
+/** Finds the volumes that a command's arguments name. */
+
+import type { OperatorClient } from '../../../client/operator-client.js';
+import { toVolumeRows, type VolumeRow } from '../../../views/fields/services/volume-rows.js';
+import { VolumeInventory } from '../../../views/operations/volumes.js';
+import { findServicesSession, type ServicesSessionFlags } from '../../shared/sessions/services-session.js';
+import { type ClusterSession, withSession } from '../../shared/sessions/session.js';
+import { findAgents } from '../image/call-agents.js';
+import { matchVolumes } from './volume-reference.js';
+
+export interface VolumeFlags extends ServicesSessionFlags {
+  readonly agent?: string | undefined;
+  readonly json: boolean;
+}
+
+export function withVolumeCatalog<T>(flags: VolumeFlags, run: (catalog: VolumeCatalog) => Promise<T>): Promise<T> {
+  return withSession(flags, async (cluster) =>
+    run(new VolumeCatalog(cluster, (await findServicesSession(flags, cluster))?.services)),
+  );
+}
+
+export class VolumeCatalog extends VolumeInventory<ClusterSession<OperatorClient>> {
+  /** Returns the volumes that match, or all volumes without a reference. `agent` restricts them to one agent. */
+  async find(reference: string | undefined, agent?: string): Promise<readonly VolumeRow[]> {
+    const select = (rows: readonly VolumeRow[]) => (reference === undefined ? rows : matchVolumes(rows, reference));
+    const report = await this.report();
+    const ofApps = select(toVolumeRows(report?.volumes ?? []));
+    // Listing all agents is expensive in a large cluster.
+    const needsOthers = reference === undefined || ofApps.length === 0;
+    const others = needsOthers ? select(await this.ofOtherFrameworks(report)) : [];
+    return this.#onAgent([...ofApps, ...others], agent);
+  }
+
+  async #onAgent(rows: readonly VolumeRow[], reference: string | undefined): Promise<readonly VolumeRow[]> {
+    if (reference === undefined) return rows;
+    // The masters cannot resolve the agent of a lost volume.
+    const exact = rows.filter(({ agentId, host }) => reference === agentId || reference === host);
+    if (exact.length > 0) return exact;
+    const [agent] = await findAgents([reference], this.cluster);
+    return rows.filter(({ agentId }) => agentId === agent?.agent_id.value);
+  }
+}

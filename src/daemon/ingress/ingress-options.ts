@@ -1,0 +1,16 @@
+import type { IngressInfo } from '../../services/records/routes.js';
+
+/** The validated settings of an ingress. All paths are absolute. */
+export interface IngressOptions {
+  readonly name: string;
+  readonly workDir: string;
+  readonly httpPort: number;
+  readonly httpsPort: number;
+  readonly listen: IngressInfo['listen'];
+  readonly listenPorts: ReadonlySet<number>;
+  readonly certDir: string | undefined;
+  readonly acme: { readonly email: string; readonly directory: string } | undefined;
+  readonly extraConfigDir: string | undefined;
+  readonly configOnlyDir: string | undefined;
+  readonly traefikArgs: readonly string[];
+}

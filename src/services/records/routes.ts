@@ -1,0 +1,104 @@
+/** The types of `GET /mesoctl/v1/routes` (docs/extension-api.md). They are independent of any proxy. */
+
+import type { RouteAddress } from '../spec/network/routes.js';
+
+export type Route = RouteAddress & {
+  readonly key: string;
+  readonly app: string;
+  readonly role: string;
+  readonly stripPath: boolean;
+  readonly middlewares: readonly string[];
+  /** The tasks that receive the route's traffic. Sorted, so that a takeover does not change the table. */
+  readonly backends: readonly TaskEndpoint[];
+};
+
+/** What an ingress announces about itself when it subscribes. */
+export interface IngressInfo {
+  readonly name: string;
+  readonly httpPort?: number | undefined;
+  readonly httpsPort?: number | undefined;
+  /** Inclusive ranges of the ports that it opens for `listen` routes. */
+  readonly listen: readonly { readonly begin: number; readonly end: number }[];
+  readonly certificates: readonly ('files' | 'acme')[];
+  /** The names that its certificate files cover. Undefined if unknown. */
+  readonly certificateHosts?: readonly string[] | undefined;
+  /** The middlewares that it defines. Undefined if unknown. */
+  readonly middlewares?: readonly string[] | undefined;
+}
+
+export interface IngressReport extends IngressInfo {
+  /** The IP address from which it connected. */
+  readonly address: string;
+  /** When it connected, in Unix ms. */
+  readonly since: number;
+}
+
+/**
+ * A stream with a lease closes this long after its last renewal. Without one, the scheduler notices a failed machine only
+ * when TCP stops retransmitting the heartbeats, after about 15 minutes.
+ */
+export const STREAM_LEASE_MS = 30_000;
+
+export const ROUTE_STATES = [
+  'ok',
+  'no-ingress',
+  'no-port',
+  'no-backend',
+  'no-middleware',
+  'no-certificate',
+  'several-acme',
+] as const;
+type RouteState = (typeof ROUTE_STATES)[number];
+
+/** A reason why the ingresses do not serve a route properly. The message does not name the route. */
+export interface RouteProblem {
+  readonly code: Exclude<RouteState, 'ok' | 'no-backend'>;
+  readonly message: string;
+  readonly remedy: string;
+}
+
+export interface RouteServing {
+  /** The names of the ingresses that have the route's port and middlewares. */
+  readonly servedBy: readonly string[];
+  /** The route's addresses for clients, with the ports of those ingresses. */
+  readonly urls: readonly string[];
+  /** Why the route is not served properly, the most serious problem first. */
+  readonly problems: readonly RouteProblem[];
+}
+
+export interface RoutesReport {
+  readonly routes: readonly (Route & RouteServing)[];
+  readonly ingresses: readonly IngressReport[];
+}
+
+/** One line of the stream. An empty object is a heartbeat. */
+export interface RouteFeedLine {
+  /** Routes that are new, or that replace the route with the same key. */
+  readonly routes?: readonly Route[] | undefined;
+  readonly removed?: readonly string[] | undefined;
+  /** True if the lines so far add up to a complete table. */
+  readonly isWhole?: true | undefined;
+}
+
+/** Returns the first thing that is wrong with a route, in the order of `ROUTE_STATES`. */
+export function routeStateOf({ backends, problems }: Route & RouteServing): RouteState {
+  const state = problems[0]?.code ?? 'ok';
+  return backends.length === 0 && state !== 'no-ingress' && state !== 'no-port' ? 'no-backend' : state;
+}
+
+export function compareRoutes(a: Pick<Route, 'key'>, b: Pick<Route, 'key'>): number {
+  return a.key < b.key ? -1 : Number(a.key > b.key);
+}
+
+export interface TaskEndpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+/**
+ * Whether to try ACME for the host. Excludes single labels, IP addresses and wildcards, which the HTTP-01 challenge
+ * cannot validate.
+ */
+export function isAcmeHost(host: string): boolean {
+  return /^[^*]+\.[a-z]/.test(host);
+}
