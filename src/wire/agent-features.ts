@@ -27,6 +27,8 @@ const SINCE_0_3 = {
   api: 'container_settings',
   remedy: 'upgrade it to version 0.3.0 or later',
 } as const;
+/** The host's own architecture is present. Any other is unknown and never absent, because the host may emulate it. */
+const ARCHITECTURE = { link: 'platform', api: 'platform' } as const;
 
 const FEATURES = {
   'executor-exits': { link: 'tells_executor_ends' },
@@ -45,6 +47,8 @@ const FEATURES = {
   'cluster-images': { ...SINCE_0_3, link: 'resolves_images', use: 'pushed images' },
   'shared-volumes': SINCE_0_3,
   projects: SINCE_0_3,
+  'linux/amd64': ARCHITECTURE,
+  'linux/arm64': ARCHITECTURE,
   'cgroups/cpu': { ...ISOLATOR, use: 'limits.cpus' },
   'cgroups/mem': { ...ISOLATOR, use: 'limits.mem' },
   'namespaces/pid': { ...ISOLATOR, use: 'images' },
@@ -77,6 +81,7 @@ export const NO_FEATURES = intern(() => false);
 function read(message: Partial<link.Register> | api.Agent, source: 'api' | 'link'): AgentFeatures {
   return intern((name, { [source]: field }) => {
     if (field === 'containerizers') return message.containerizers?.includes(name) === true;
+    if (field === 'platform') return message.platform === name || undefined;
     if (field !== undefined) return Boolean(Reflect.get(message, field));
     return message.missing_features?.includes(name) ? false : message.features?.includes(name) || undefined;
   });
@@ -96,19 +101,23 @@ export function featuresOfIsolation(isolation: readonly string[]): AgentFeatures
   return Object.fromEntries(rows.map(([name]) => [name, isolation.includes(name)]));
 }
 
+export function architectureOf(features: AgentFeatures | undefined): AgentFeature | undefined {
+  return ROWS.find(([name, row]) => row === ARCHITECTURE && features?.[name])?.[0];
+}
+
 /** Lists the features that are known to be present, or known to be absent. */
 export function listFeatures(features: AgentFeatures, isPresent: boolean): AgentFeature[] {
   return ROWS.flatMap(([name]) => (features[name] === isPresent ? name : []));
 }
 
-/** The first row of a field decides its value. The caller sets the two fields that carry more than a boolean. */
+/** The first row of a field decides its value. The caller sets the fields that carry more than a boolean. */
 function write(features: AgentFeatures, target: 'api' | 'link'): object {
   const flags: Record<string, true | undefined> = {};
   const lists: Pick<api.Agent, 'features' | 'missing_features'> = {};
   for (const [name, { link: legacy, [target]: field }] of ROWS) {
     const list = features[name] ? 'features' : 'missing_features';
     if (legacy === undefined && features[name] !== undefined) lists[list] = [...(lists[list] ?? []), name];
-    if (field !== undefined && field !== 'containerizers' && field !== 'private_ports' && !(field in flags))
+    if (field !== undefined && !['containerizers', 'private_ports', 'platform'].includes(field) && !(field in flags))
       flags[field] = features[name] || undefined;
   }
   return { ...flags, features: lists.features, missing_features: lists.missing_features };

@@ -8,6 +8,8 @@ const LAUNCH_INPUTS = ['image', 'files'] as const;
 const CAUSE_LABEL = 'mesoctl.failure-cause';
 const REGISTRY_LABEL = 'mesoctl.unavailable-registry';
 const MAX_REGISTRY_LENGTH = 260;
+/** Marks a launch whose image is named by the digest of an index that lacks the agent's platform. */
+export const MISSING_PLATFORM_LABEL: mesos.Label = { key: 'mesoctl.missing-platform', value: 'true' };
 
 export type LabelledCause = (typeof LABELLED_CAUSES)[number];
 export type LaunchInput = (typeof LAUNCH_INPUTS)[number];
@@ -47,6 +49,10 @@ export function unavailableRegistryLabel(registry: string): mesos.Label {
 /** Returns the registry that was unreachable, overloaded or throttling when the task's image was pulled. */
 export function findUnavailableRegistry({ labels }: Pick<mesos.TaskStatus, 'labels'>): string | undefined {
   return labels?.labels?.find(({ key }) => key === REGISTRY_LABEL)?.value?.slice(0, MAX_REGISTRY_LENGTH);
+}
+
+export function isPlatformMissing({ labels }: Pick<mesos.TaskStatus, 'labels'>): boolean {
+  return labels?.labels?.some(({ key }) => key === MISSING_PLATFORM_LABEL.key) === true;
 }
 
 export function isSandboxFault({ labels }: Pick<mesos.TaskStatus, 'labels'>): boolean {

@@ -1,5 +1,6 @@
 /** The features that today's master and scheduler derive from the real registration of each released agent. */
 import { expect, onTestFinished, test } from 'vitest';
+import { describePlatform, ownPlatform } from '../../src/runtime/provision/platform.js';
 import {
   featuresOfApiAgent,
   featuresOfRegistration,
@@ -24,6 +25,7 @@ const ADDED = [
     'cluster-images',
     'shared-volumes',
     'projects',
+    describePlatform(ownPlatform()),
     ...asRoot('teams', 'private-ports'),
   ],
 ];

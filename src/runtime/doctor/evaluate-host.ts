@@ -168,10 +168,11 @@ function pressureRow({ hasPressure }: DoctorHostInfo): MachineRow {
   return { name: 'pressure stall information', state: 'warning', found: 'not available', remedy };
 }
 
-function imagesRow({ hasOverlay }: DoctorHostInfo): MachineRow {
-  if (hasOverlay) return { name: 'images', state: 'ok', found: 'containers share layers (overlay)' };
+function imagesRow({ hasOverlay, imagePlatform }: DoctorHostInfo): MachineRow {
+  const pulled = imagePlatform === undefined ? '' : `; pulled for ${imagePlatform}`;
+  if (hasOverlay) return { name: 'images', state: 'ok', found: `containers share layers (overlay)${pulled}` };
   const remedy = 'run modprobe overlay; otherwise each container gets a full copy of its image';
-  return { name: 'images', state: 'warning', found: 'the kernel does not support overlayfs', remedy };
+  return { name: 'images', state: 'warning', found: `the kernel does not support overlayfs${pulled}`, remedy };
 }
 
 /** LXC is optional, so its absence is reported as ok. */

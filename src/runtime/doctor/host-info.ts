@@ -19,6 +19,7 @@ export interface DoctorNetworkInfo {
 export interface DoctorHostInfo {
   readonly hostname: string;
   readonly platform: string;
+  readonly imagePlatform?: string | undefined;
   readonly operatingSystem: string;
   /** Kernel release, such as "6.1.0-25-amd64". */
   readonly kernelRelease: string;

@@ -14,6 +14,7 @@ import { findMissingProgram } from '../lxc/programs.js';
 import { diagnoseBridge, findBridgeWarnings } from '../network/bridge/diagnose-bridge.js';
 import { cniNetworks } from '../network/cni/cni-networks.js';
 import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../network/cni-defaults.js';
+import { describePlatform, ownPlatform } from '../provision/platform.js';
 import { getSupervisorPath } from '../supervisor-path.js';
 import { canAccess, readOrEmpty } from '../util/optional-files.js';
 import type { DoctorHostInfo, DoctorNetworkInfo } from './host-info.js';
@@ -52,6 +53,7 @@ export async function readDoctorHostInfo({ dockerSocket }: DoctorOptions): Promi
   return {
     hostname: hostname(),
     platform: process.platform,
+    imagePlatform: describePlatform(ownPlatform()),
     operatingSystem: machine.operatingSystem ?? process.platform,
     kernelRelease: release(),
     nodeVersion: process.versions.node,

@@ -59,6 +59,13 @@ export class ImageFailure extends Error {
 /** A failure that a retry cannot fix: the name is invalid, or the registry lacks the image or denies access to it. */
 export class ImageRefusal extends ImageFailure {}
 
+/** A digest names an index that lacks this host's platform. Unlike a tag, it fails on every such host, and for ever. */
+export class MissingPlatform extends ImageFailure {}
+
+export function lacksPlatform(error: unknown): boolean {
+  return error instanceof MissingPlatform || (error instanceof Error && lacksPlatform(error.cause));
+}
+
 export function unavailableRegistryOf(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
   return (error instanceof ImageFailure ? error.unavailableRegistry : undefined) ?? unavailableRegistryOf(error.cause);

@@ -93,8 +93,12 @@ function readImage(fields: Fields): ImageManifest {
   return { kind: 'manifest', config, layers };
 }
 
-/** Selects the index entry that best matches this host's platform. Throws ImageFailure if none matches. */
-export function chooseManifestForPlatform({ entries }: ImageIndex, own = ownPlatform()): Descriptor {
+/** Selects the index entry that best matches this host's platform. Throws `Failure` if none matches. */
+export function chooseManifestForPlatform(
+  { entries }: ImageIndex,
+  own = ownPlatform(),
+  Failure = ImageFailure,
+): Descriptor {
   const ranked = entries.flatMap((entry) => {
     // An entry without a platform is the last resort.
     const rank = entry.platform === undefined ? Number.POSITIVE_INFINITY : rankPlatform(entry.platform, own);
@@ -108,7 +112,7 @@ export function chooseManifestForPlatform({ entries }: ImageIndex, own = ownPlat
   const offered = new Set(
     entries.flatMap(({ platform }) => (platform === undefined ? [] : describePlatform(platform))),
   );
-  throw new ImageFailure(
+  throw new Failure(
     `has no manifest for this host's platform ${describePlatform(own)}; available: ${[...offered].slice(0, 10).join(', ') || 'none'}`,
   );
 }

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { deferred } from '../../base/system/deferred.js';
 import { DiskFullError } from '../archive/disk-reserve.js';
 import { type ChildProcess, captureStderrTail, killGroup, startWorkerProcess } from '../process/start-process.js';
-import { ImageFailure, ImageRefusal } from './image-source.js';
+import { ImageFailure, ImageRefusal, MissingPlatform } from './image-source.js';
 import type { CopyJob } from './layers/copy-layers.js';
 import type { PulledImage, PullJob, PullWorkerCommand, PullWorkerMessage } from './pull-messages.js';
 
@@ -125,12 +125,14 @@ async function superviseJob(
 
 function failureOf({
   isRefusal,
+  lacksPlatform,
   lacksRoom,
   message,
   remedy,
   unavailableRegistry,
 }: Extract<PullWorkerMessage, { readonly kind: 'failed' }>): ImageFailure {
   if (isRefusal) return new ImageRefusal(message, remedy);
+  if (lacksPlatform) return new MissingPlatform(message, remedy);
   if (lacksRoom) return new ImageFailure(message, remedy, new DiskFullError(message));
   return Object.assign(new ImageFailure(message, remedy), { unavailableRegistry });
 }

@@ -8,7 +8,7 @@ import { type Deferred, deferred } from '../../base/system/deferred.js';
 import { isOutOfDiskSpace } from '../archive/disk-reserve.js';
 import { killGroup } from '../process/start-process.js';
 import { openArchiveImage } from './archive/open-archive-image.js';
-import { ImageFailure, ImageRefusal, type ImageSource, unavailableRegistryOf } from './image-source.js';
+import { ImageFailure, ImageRefusal, type ImageSource, lacksPlatform, unavailableRegistryOf } from './image-source.js';
 import { copyLayers } from './layers/copy-layers.js';
 import { runPullJob } from './pull-job.js';
 import type { PulledImage, PullJob, PullWorkerCommand, PullWorkerMessage } from './pull-messages.js';
@@ -58,6 +58,7 @@ async function run(work: Promise<PulledImage | undefined>): Promise<void> {
       message: error instanceof ImageFailure ? error.message : `cannot be pulled: ${getErrorMessage(error)}`,
       remedy: error instanceof ImageFailure ? error.remedy : undefined,
       lacksRoom: isOutOfDiskSpace(error),
+      lacksPlatform: lacksPlatform(error),
       isRefusal: error instanceof ImageRefusal,
       unavailableRegistry: unavailableRegistryOf(error),
     });

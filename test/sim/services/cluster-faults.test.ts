@@ -2,7 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { listAgentProblems } from '../../../src/services/core/read/problems.js';
 import { judgeRun } from '../../../src/services/diagnosis/run-verdict.js';
-import { failureCauseLabel } from '../../../src/wire/failure-cause.js';
+import { featuresOfRegistration } from '../../../src/wire/agent-features.js';
+import { failureCauseLabel, MISSING_PLATFORM_LABEL } from '../../../src/wire/failure-cause.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { MasterSimulation } from './master-simulation.js';
 import { MemberSimulation } from './member-simulation.js';
@@ -61,6 +62,50 @@ describe.each(FAULTS)('an agent that %s', (_, status) => {
     sim.submit('train', { nodes: 2, retries });
     sim.advance(9_000);
     expect(runOf('train')).toMatchObject({ state, attempt: 1 });
+  });
+});
+
+describe('an image that lacks the platform of the first six agents', () => {
+  function mixedCluster(others: readonly (string | undefined)[]) {
+    const platforms = [...Array(6).fill('linux/arm64'), ...others];
+    const status = { ...NO_IMAGE, labels: { labels: [failureCauseLabel('image'), MISSING_PLATFORM_LABEL] } };
+    const cluster = clusterWith(Array(platforms.length).fill(1), status, (agent) => agent < 6);
+    cluster.sim.advance(1_000);
+    const { world } = cluster.sim;
+    const changed = Array.from(world.core.view.agents.values(), (agent, i) => ({
+      ...agent,
+      features: featuresOfRegistration({ platform: platforms[i] }),
+    }));
+    world.post({ kind: 'agents', changed, gone: [], isWhole: true });
+    return cluster;
+  }
+
+  it.each(['linux/amd64', undefined])('lets a run wait for a full agent whose platform is %s', async (platform) => {
+    const { failed, problems, runOf, sim } = mixedCluster([platform]);
+    sim.submit('first', { constraints: [['hostname', 'IS', 'n6']] });
+    sim.submit('second');
+    sim.advance(55_000);
+    expect([failed.length, problems()]).toEqual([1, []]);
+    expect((await sim.whyJob('second')).summary).toContain('The platform linux/arm64 is avoided');
+    sim.finish(runOf('first')?.taskId ?? '', 'TASK_FINISHED');
+    sim.advance(9_000);
+    expect(runOf('second')).toMatchObject({ state: 'running', attempt: 1 });
+  });
+
+  it('keeps an app off that platform', async () => {
+    const { failed, sim } = mixedCluster(['linux/amd64']);
+    sim.deploy('/web', { cpus: 1, instances: 2 });
+    sim.advance(55_000);
+    expect(sim.tasksOf('web')).toHaveLength(1);
+    expect(failed.length).toBeLessThanOrEqual(2);
+    expect((await sim.whyApp('/web')).summary).toContain('The platform linux/arm64 is avoided');
+  });
+
+  it('fails a run at once if there is no other agent', () => {
+    const { failed, runOf, sim } = mixedCluster([]);
+    sim.submit('one');
+    sim.advance(9_000);
+    expect([failed.length, runOf('one')?.state]).toEqual([1, 'failed']);
   });
 });
 

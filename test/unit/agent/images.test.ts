@@ -7,7 +7,9 @@ import { deferred } from '../../../src/base/system/deferred.js';
 import { readDockerConfig } from '../../../src/daemon/agent/images/agent-images.js';
 import { resolveMesosImageArgv } from '../../../src/daemon/agent/images/image-program.js';
 import type { AgentOverrides } from '../../../src/daemon/agent/wiring/components.js';
+import { MissingPlatform } from '../../../src/runtime/provision/image-source.js';
 import { dockerSemanticsLabels } from '../../../src/wire/docker-semantics.js';
+import { isPlatformMissing } from '../../../src/wire/failure-cause.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../../src/wire/task-notices.js';
 import { until } from '../http/fixture.js';
@@ -128,6 +130,15 @@ describe('a task with an image', () => {
     await fixture.master.waitFor('t1', 'TASK_FAILED');
     const status = fixture.master.findStatus('t1', 'TASK_FAILED');
     expect(status?.message).toBe('Failed to launch container: image web:1 is not in registry.lan (404)');
+  });
+
+  it('reports that the image lacks its platform', async () => {
+    images.ready = Promise.reject(new Error('no image', { cause: new MissingPlatform('no manifest') }));
+    images.ready.catch(() => undefined);
+    await fixture.start(parts);
+    fixture.master.run('t1', 'true', { container: CONTAINER });
+    await fixture.master.waitFor('t1', 'TASK_FAILED');
+    expect(isPlatformMissing(fixture.master.findStatus('t1', 'TASK_FAILED') ?? {})).toBe(true);
   });
 
   it('fails before the pull if the agent lacks the required isolator', async () => {

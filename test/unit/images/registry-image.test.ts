@@ -1,5 +1,6 @@
 /** Image resolution against a fake registry: manifests, invalid images and mirrors. */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { lacksPlatform } from '../../../src/runtime/provision/image-source.js';
 import { ownPlatform } from '../../../src/runtime/provision/platform.js';
 import { collect, descriptorOf, digestOf, FakeRegistry, OCI } from './fake-registry.js';
 
@@ -67,7 +68,9 @@ describe('an image is resolved', () => {
     const outer = { manifests: [{ ...described, platform: null }] };
     registry.putManifest('shop/web', 'outer', outer, INDEX);
     expect((await resolve('shop/web:outer')).digest).toBe(ours?.digest);
-    registry.putManifest('shop/web', 'others', { manifests: manifests.slice(0, 3) }, INDEX);
+    const others = registry.putManifest('shop/web', 'others', { manifests: manifests.slice(0, 3) }, INDEX);
+    expect(await resolve(`shop/web:others@${digestOf(others)}`).catch(lacksPlatform)).toBe(true);
+    expect(await resolve('shop/web:others').catch(lacksPlatform)).toBe(false);
     await expect(resolve('shop/web:others')).rejects.toThrow(
       `has no manifest for this host's platform linux/${architecture}; available: linux/mips, unknown/unknown`,
     );

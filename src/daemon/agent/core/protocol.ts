@@ -148,6 +148,7 @@ export type AgentEvent =
       readonly message: string;
       readonly isUserUnknown?: boolean;
       readonly failureCause?: ReportedCause | undefined;
+      readonly lacksPlatform?: boolean | undefined;
       readonly unavailableRegistry?: string | undefined;
     }
   | { readonly kind: 'container-terminated'; readonly termination: ContainerTermination }

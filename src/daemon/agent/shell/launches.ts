@@ -9,7 +9,7 @@
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import type { ContainerCheckpoint, Containerizer, ContainerSpec } from '../../../runtime/containerizer.js';
 import { isCausedByDockerOutage } from '../../../runtime/docker/reconnect.js';
-import { unavailableRegistryOf } from '../../../runtime/provision/image-source.js';
+import { lacksPlatform, unavailableRegistryOf } from '../../../runtime/provision/image-source.js';
 import { isUnknownUserError } from '../../../runtime/users/users.js';
 import type { ReportedCause } from '../../../wire/failure-cause.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
@@ -202,6 +202,7 @@ export class ContainerLaunchQueue {
       containerId: request.containerId,
       ...failure,
       failureCause,
+      lacksPlatform: lacksPlatform(error) || undefined,
       unavailableRegistry: unavailableRegistryOf(error),
     });
   }

@@ -1,6 +1,12 @@
 /** Opens an image from a Docker or OCI v2 registry, or from one of its mirrors. */
 import { computeSha256Digest } from '../digest.js';
-import { ImageFailure, type ImageSource, type LayerDescriptor, type ResolvedImage } from '../image-source.js';
+import {
+  ImageFailure,
+  type ImageSource,
+  type LayerDescriptor,
+  MissingPlatform,
+  type ResolvedImage,
+} from '../image-source.js';
 import {
   buildLayerDescriptors,
   chooseManifestForPlatform,
@@ -125,7 +131,7 @@ class RegistryImage implements ImageSource {
           configDownload: new BlobDownload(manifest.config),
           configChunks: [],
         };
-      wanted = chooseManifestForPlatform(manifest);
+      wanted = chooseManifestForPlatform(manifest, undefined, digest === undefined ? ImageFailure : MissingPlatform);
     }
     throw new ImageFailure(`has more than ${MAX_INDEXES} nested indexes`);
   }

@@ -5,6 +5,8 @@
  */
 import { backoffMs } from '../../../base/backoff.js';
 import type { Instant } from '../../../base/clock.js';
+import { architectureOf } from '../../../wire/agent-features.js';
+import type { AgentSupport } from '../../placement/scheduler-agent.js';
 import type { FailingAgent } from '../model/view.js';
 
 /** How long an agent is avoided after a failed launch. The time doubles with each further failure, up to `max`. */
@@ -36,6 +38,8 @@ export function launchKeyOf(appId: string, configId: string): string {
 export interface FailedLaunch extends Pick<FailingAgent, 'agentId' | 'host' | 'message' | 'role'> {
   /** A run id, the result of `launchKeyOf`, or `ALL_WORK`. */
   readonly workId: string;
+  /** Selects the agents of an architecture that the image lacks. `agentId` is then the name of that architecture. */
+  readonly covers?: (agent: AgentSupport | undefined) => boolean;
 }
 
 interface LaunchEvidence {
@@ -70,6 +74,8 @@ export class LaunchFailures {
   /** Recorded launch failures, by `workId` and then by agent id. */
   readonly #failures = new Map<string, Map<string, Failure>>();
 
+  constructor(private readonly agents: ReadonlyMap<string, AgentSupport> = new Map()) {}
+
   /**
    * Records a failed launch, and returns whether the failure is attributed to the agent. Omit `evidence` for an
    * `ALL_WORK` failure, which always is.
@@ -90,7 +96,11 @@ export class LaunchFailures {
     this.#failures.set(workId, ofWork.set(agentId, failure));
     const isNewRound = !failure.isAvoided;
     if (isNewRound) failure.rounds++;
-    const isExcused = evidence === undefined || blamesAgent(failure, ofWork, evidence);
+    const hasFailed = (id: string) => {
+      const agent = this.agents.get(id);
+      return ofWork.has(id) || ofWork.get(architectureOf(agent?.features) ?? '')?.covers?.(agent) === true;
+    };
+    const isExcused = evidence === undefined || blamesAgent(failure, { has: hasFailed, size: ofWork.size }, evidence);
     failure.isExcused = isExcused;
     failure.isProven = evidence?.hasStarted ?? true;
     if (isNewRound) this.#avoid(deps, failure);
@@ -103,7 +113,7 @@ export class LaunchFailures {
   #avoid(deps: LaunchFailureDeps, failure: Failure): void {
     const { rounds } = failure;
     failure.isAvoided = true;
-    deps.after(backoffMs(AVOID_MS.first, AVOID_MS.max, rounds - 1), () => {
+    deps.after(failure.covers ? AVOID_MS.max : backoffMs(AVOID_MS.first, AVOID_MS.max, rounds - 1), () => {
       if (failure.rounds !== rounds) return;
       failure.isAvoided = false;
       deps.avoidanceChanged(failure);
@@ -147,7 +157,9 @@ export class LaunchFailures {
    * none.
    */
   avoidedBy(workId: string): ReadonlySet<string> | undefined {
-    const ids = this.#avoided(workId).map(({ agentId }) => agentId);
+    const ids = this.#avoided(workId).flatMap(({ agentId, covers }) =>
+      covers ? [...this.agents.keys()].filter((id) => covers(this.agents.get(id))) : agentId,
+    );
     return ids.length === 0 ? undefined : new Set(ids);
   }
 
@@ -156,7 +168,8 @@ export class LaunchFailures {
    */
   describe(workId: string): string | undefined {
     const avoided = [...this.#avoided(workId), ...this.#avoided(ALL_WORK)].slice(0, MAX_NAMED_AGENTS);
-    return avoided.map(({ host, message }) => `Agent ${host} is avoided for now: ${message}.`).join(' ') || undefined;
+    const subjectOf = ({ agentId, covers, host }: Failure) => (covers ? `The platform ${agentId}` : `Agent ${host}`);
+    return avoided.map((one) => `${subjectOf(one)} is avoided for now: ${one.message}.`).join(' ') || undefined;
   }
 
   #avoided(workId: string): readonly Failure[] {
@@ -173,11 +186,12 @@ export class LaunchFailures {
   }
 }
 
-function blamesAgent({ rounds }: Failure, failed: ReadonlyMap<string, Failure>, evidence: LaunchEvidence): boolean {
+function blamesAgent(failure: Failure, failed: Pick<Set<string>, 'has' | 'size'>, evidence: LaunchEvidence): boolean {
   const { hasStarted, nodes, units, usable } = evidence;
   let others = 0;
   for (const id of usable) if (!failed.has(id) && ++others === nodes) break;
   if (others < nodes) return false;
+  if (failure.covers) return true;
   for (const { place } of units) if (place !== undefined && !failed.has(place.agentId)) return true;
-  return hasStarted ? rounds <= MAX_ROUNDS : rounds === 1 && failed.size < MAX_AGENTS;
+  return hasStarted ? failure.rounds <= MAX_ROUNDS : failure.rounds === 1 && failed.size < MAX_AGENTS;
 }

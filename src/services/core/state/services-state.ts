@@ -104,7 +104,6 @@ export class ServicesState implements ServicesView {
   readonly scopes = new ScopeIndex();
   /** Definitions whose names must resolve before they are deployed, by app id. `reserveScopeNames` sets them. */
   readonly reservedNames = new Map<string, AppSpec>();
-  readonly launchFailures = new LaunchFailures();
   readonly probed = new ProbedTasks();
   readonly secrets = new SecretCatalog();
   teams = NO_TEAMS;
@@ -112,6 +111,7 @@ export class ServicesState implements ServicesView {
   usage: ReadonlyMap<string, Load> = new Map();
   readonly secretUsers = new Map<string, SecretUser>();
   readonly agents = new Map<string, KnownAgent>();
+  readonly launchFailures = new LaunchFailures(this.agents);
   /** False until the first snapshot of the agents has arrived. */
   hasAgentList = false;
   /** When each disconnected agent left. Reports consult this for every instance, so it is separate and usually empty. */

@@ -5,7 +5,7 @@
  * task was dropped deliberately.
  */
 
-import { isImageFailure, isSandboxFault, parseFailureCause } from '../../../wire/failure-cause.js';
+import { isImageFailure, isPlatformMissing, isSandboxFault, parseFailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isFailedLaunch } from '../../../wire/task-state.js';
 import { currentStreakOf } from '../../diagnosis/failure-streak.js';
@@ -417,7 +417,9 @@ function excuseLaunch(
   const hasStarted = launchBackoff.attemptsOf(configId).hasRun;
   const [ready] = instanceIndex.of(configId).ready.values();
   const work = { id: launchKeyOf(appId, configId), spec, hasStarted, units: ready === undefined ? [] : [ready] };
-  return context.launchFailed(work, place, status) && (hasStarted || isSandboxFault(status));
+  return (
+    context.launchFailed(work, place, status) && (hasStarted || isSandboxFault(status) || isPlatformMissing(status))
+  );
 }
 
 /** Classifies the end of a task. Returns undefined if the task is not to blame, as when its agent was lost. */

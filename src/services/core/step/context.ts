@@ -8,7 +8,8 @@ import { LogRateLimiter } from '../../../base/log-rate-limiter.js';
 import type { Random } from '../../../base/random.js';
 import type { Rejection } from '../../../base/rejection.js';
 import { type TimerHandle, Timers } from '../../../base/timers.js';
-import { isSandboxFault } from '../../../wire/failure-cause.js';
+import { architectureOf } from '../../../wire/agent-features.js';
+import { isPlatformMissing, isSandboxFault } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { QuotaConfig } from '../../../wire/gen/quota.js';
 import type { OfferRequestReport } from '../../../wire/offer-requests.js';
@@ -20,6 +21,7 @@ import type { App, Rollout } from '../../records/apps.js';
 import type { InstancePlacement } from '../../records/instances.js';
 import type { Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import { prefersDockerEngine } from '../../spec/images/docker-requirements.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import type { TakenPorts } from '../../spec/network/service-ports.js';
 import { projectNameOf } from '../../spec/project-spec.js';
@@ -278,14 +280,19 @@ export class ServicesContext {
   /** Records a failed launch, and returns whether the failure is attributed to the agent. */
   launchFailed(work: LaunchedWork, { agentId, host }: InstancePlacement, status: mesos.TaskStatus): boolean {
     const { hasStarted, id, nodes = 1, spec, units } = work;
-    const { launchFailures } = this.state;
+    const { agents, launchFailures } = this.state;
     const launch = { agentId, host, message: status.message ?? status.state };
     if (isSandboxFault(status)) return launchFailures.failed(this, { ...launch, workId: ALL_WORK, role: undefined });
     // A workload with a shared volume has no alternative agents, because it must run on that volume's agent.
     const usable = spec.sharedVolumes ? [] : this.capacity.presentAgentIds(resourceProfileOf(spec), this.#now.unixMs);
+    const missing = isPlatformMissing(status) && architectureOf(agents.get(agentId)?.features);
+    // Docker Engine may hold the image for a platform that it emulates.
+    const covers: FailedLaunch['covers'] = ({ features } = {}) =>
+      architectureOf(features) === missing && !(features?.docker && prefersDockerEngine(spec));
+    const architecture = missing && covers(agents.get(agentId)) && { agentId: missing, covers };
     return launchFailures.failed(
       this,
-      { ...launch, workId: id, role: spec.role },
+      { ...launch, ...architecture, workId: id, role: spec.role },
       { hasStarted, nodes, units, usable },
     );
   }

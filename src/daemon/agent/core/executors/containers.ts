@@ -94,6 +94,7 @@ export function onContainerLaunchFailed(
   {
     containerId,
     failureCause,
+    lacksPlatform,
     unavailableRegistry,
     isUserUnknown = false,
     message,
@@ -107,7 +108,7 @@ export function onContainerLaunchFailed(
   const outcome = isDropped
     ? outcomeOfUnknownUser(message, isPartitionAware(context, container))
     : resolveFailedLaunchOutcome(context, container, message);
-  markContainerTerminated(context, container, { ...outcome, failureCause, unavailableRegistry });
+  markContainerTerminated(context, container, { ...outcome, failureCause, lacksPlatform, unavailableRegistry });
 }
 
 export function onContainerTerminated(context: TaskContext, termination: ContainerTermination): void {

@@ -7,7 +7,7 @@ import { assertPresent } from '../../../../base/assert.js';
 import { shallowMerge } from '../../../../base/merged.js';
 import { usesDockerDaemon } from '../../../../runtime/containerizer-names.js';
 import { requestedNonHostNetworks } from '../../../../runtime/validation/own-networks.js';
-import { failureCauseLabel, unavailableRegistryLabel } from '../../../../wire/failure-cause.js';
+import { failureCauseLabel, MISSING_PLATFORM_LABEL, unavailableRegistryLabel } from '../../../../wire/failure-cause.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { withIgnoredFieldLabels } from '../../../../wire/ignored-fields.js';
 import { buildNoticeLabels } from '../../../../wire/task-notices.js';
@@ -38,6 +38,7 @@ export function reportTaskStatus(context: TaskContext, task: TaskRun, reported: 
     labels.push(failureCauseLabel(reported.failureCause));
   if (reported.unavailableRegistry !== undefined && status.state === 'TASK_FAILED')
     labels.push(unavailableRegistryLabel(reported.unavailableRegistry));
+  if (reported.lacksPlatform && status.state === 'TASK_FAILED') labels.push(MISSING_PLATFORM_LABEL);
   labels.push(...buildRunUsageLabels(task.taskId, reported.usage));
   if (labels.length > 0) status.labels = { labels };
   record(context, task, status);

@@ -18,6 +18,7 @@ export interface TaskOutcome {
   readonly limitation?: mesos.TaskResourceLimitation | undefined;
   readonly data?: Uint8Array | undefined;
   readonly failureCause?: ReportedCause | undefined;
+  readonly lacksPlatform?: boolean | undefined;
   readonly unavailableRegistry?: string | undefined;
   /** The grace period that expired before SIGKILL. See `TaskNotices`. */
   readonly killedAfterGraceSeconds?: number | undefined;
