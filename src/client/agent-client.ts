@@ -10,10 +10,11 @@ import { createConnectionPool } from '../net/dial.js';
 import * as agent from '../wire/gen/agent.js';
 import * as extension from '../wire/gen/mesoctl-agent.js';
 import type * as mesos from '../wire/gen/mesos.js';
+import { encodeMessage } from '../wire/message-body.js';
 import type { MessageType } from '../wire/schema.js';
 import { type Access, accessForRole, type NodeAccess } from './access.js';
 import { readBody, sendRequest } from './http-request.js';
-import { decodeMessage, encodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
+import { decodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
 import { connectionFailureToError, readResponseError } from './response-error.js';
 
 export interface AgentClientOptions {
@@ -103,7 +104,7 @@ export class AgentClient {
         address: this.#address,
         path,
         headers: { ...mediaHeaders(this.#format), ...PHYSICAL_FILES },
-        body: encodeMessage(api.call, call, this.#format),
+        body: encodeMessage(this.#format, api.call, call),
         connectTimeoutMs: CONNECT_TIMEOUT_MS,
         responseTimeoutMs,
         agent: this.#connections,

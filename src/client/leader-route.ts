@@ -109,11 +109,6 @@ export class LeaderRoute {
     this.#suspected = this.#leader;
   }
 
-  /** Clears the cached leader, so that the next request starts from the configured masters. */
-  forgetLeader(): void {
-    this.#leader = undefined;
-  }
-
   /**
    * Resolves with the leader's response. The status is never 307, and is 503 only with `takesUnavailable`. Rejects with
    * NO_MASTER, NO_LEADER, CONNECTION_LOST, OUTCOME_UNKNOWN or the signal's reason.

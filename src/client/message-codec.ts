@@ -1,19 +1,11 @@
-/** Encodes and decodes API messages as JSON or protobuf. The two formats are equivalent. */
+/** Decodes API responses from JSON or protobuf. The two formats are equivalent. */
 import type { Rejection } from '../base/rejection.js';
-import { decodeProtobuf, encodeProtobuf } from '../wire/codec.js';
-import { decodeJson, encodeJson } from '../wire/json/json.js';
+import { decodeProtobuf } from '../wire/codec.js';
+import { decodeJson } from '../wire/json/json.js';
 import { CONTENT_TYPE_OF, type MessageFormat } from '../wire/media-type.js';
 import type { MessageType } from '../wire/schema.js';
 
 export type { MessageFormat } from '../wire/media-type.js';
-
-export function encodeMessage<T extends object>(
-  type: MessageType<T>,
-  message: T,
-  format: MessageFormat,
-): Uint8Array | string {
-  return format === 'json' ? encodeJson(type, message) : encodeProtobuf(type, message);
-}
 
 export function decodeMessage<T extends object>(
   type: MessageType<T>,

@@ -13,13 +13,14 @@ import * as extension from '../wire/gen/mesoctl-api.js';
 import type * as claims from '../wire/gen/mesoctl-claims.js';
 import type * as secrets from '../wire/gen/mesoctl-secrets.js';
 import type * as mesos from '../wire/gen/mesos.js';
+import { encodeMessage } from '../wire/message-body.js';
 import type { MessageType } from '../wire/schema.js';
 import type { Access } from './access.js';
 import { isSafeToRetry, LOOKUPS, MEMBERSHIP_CHANGES } from './call-kinds.js';
 import { type HttpResponse, readBody } from './http-request.js';
 import { LeaderRoute, type LeaderRouteOptions, type RoutedRequest } from './leader-route.js';
 import { fetchMasterVersion, listMemberVersions, type MemberVersion } from './member-versions.js';
-import { decodeMessage, encodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
+import { decodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
 import { createAgentTicketAccess } from './renewed-access.js';
 import { connectionFailureToError, explainMissingExtensionApi, readResponseError } from './response-error.js';
 import { type Disconnected, type HeartbeatOptions, subscribe, subscribeInBatches } from './subscription.js';
@@ -443,12 +444,12 @@ export class OperatorClient {
   }
 
   #open(signal: AbortSignal): Promise<HttpResponse> {
-    const body = encodeMessage(master.Call, { type: 'SUBSCRIBE' }, this.#format);
+    const body = encodeMessage(this.#format, master.Call, { type: 'SUBSCRIBE' });
     return this.#openStream({ path: API_PATH, body, responseTimeoutMs: this.#timeoutMs, signal });
   }
 
   #openWatch(request: extension.Call_Subscribe, signal: AbortSignal): Promise<HttpResponse> {
-    const body = encodeMessage(extension.Call, { type: 'SUBSCRIBE', subscribe: request }, this.#format);
+    const body = encodeMessage(this.#format, extension.Call, { type: 'SUBSCRIBE', subscribe: request });
     const responseTimeoutMs = Math.min(this.#timeoutMs, WATCH_RESPONSE_TIMEOUT_MS);
     return this.#openStream({ path: EXTENSION_PATH, body, responseTimeoutMs, signal });
   }
@@ -526,7 +527,7 @@ export class OperatorClient {
       what,
       path,
       headers: mediaHeaders(this.#format),
-      body: encodeMessage(callType, call, this.#format),
+      body: encodeMessage(this.#format, callType, call),
       responseTimeoutMs: isLookup ? Math.min(LOOKUP_TIMEOUT_MS, timeoutMs) : timeoutMs,
       isRepeatable,
       takesUnavailable: MEMBERSHIP_CHANGES.has(what),

@@ -6,7 +6,7 @@
 
 import { assertPresent } from '../base/assert.js';
 import type { Random } from '../base/random.js';
-import { fromMilli, MILLI } from '../offers/resources/resource-value.js';
+import { countValuesInRanges, fromMilli, MILLI } from '../offers/resources/resource-value.js';
 import type * as mesos from '../wire/gen/mesos.js';
 
 export type ScalarName = 'cpus' | 'mem' | 'disk' | 'gpus';
@@ -75,7 +75,7 @@ export class RemainingOffer {
     }
     if (type === 'RANGES' && name === 'ports' && revocable === undefined) {
       const ranges = (resource.ranges?.range ?? []).flatMap(({ begin, end }) => [Number(begin), Number(end)]);
-      const count = countOf(ranges);
+      const count = countValuesInRanges(ranges);
       this.#ports.push({ resource, isReserved, ranges, count });
       this.#count('ports', isReserved, count);
     }
@@ -204,12 +204,6 @@ function isAccepted({ isReserved }: { readonly isReserved: boolean }, accepted: 
 
 function isScalarName(name: string): name is ScalarName {
   return name === 'cpus' || name === 'mem' || name === 'disk' || name === 'gpus';
-}
-
-function countOf(ranges: readonly number[]): number {
-  let count = 0;
-  for (let i = 0; i < ranges.length; i += 2) count += (ranges[i + 1] ?? 0) - (ranges[i] ?? 0) + 1;
-  return count;
 }
 
 /** Returns the index of the range that contains `port`, or -1. */

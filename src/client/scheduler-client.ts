@@ -23,13 +23,14 @@ import {
 } from '../wire/call-batches.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import * as scheduler from '../wire/gen/scheduler.js';
+import { encodeMessage } from '../wire/message-body.js';
 import { OFFER_REQUESTS_HEADER } from '../wire/offer-requests.js';
 import { TASK_DIGESTS_HEADER } from '../wire/task-digests.js';
 import { CallPipeline, type PipelinedResponse } from './call-pipeline.js';
 import { FailoverDetector } from './failover-detector.js';
 import type { HttpResponse } from './http-request.js';
 import { LeaderRoute, type LeaderRouteOptions } from './leader-route.js';
-import { decodeMessage, encodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
+import { decodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
 import { bufferedResponseToError, connectionFailureToError, readResponseError } from './response-error.js';
 import { type SchedulerEvent, toSchedulerEvent, type WireSchedulerEvent } from './scheduler-events.js';
 import { subscribeInBatches } from './subscription.js';
@@ -363,7 +364,7 @@ export class SchedulerClient {
     let response: PipelinedResponse;
     try {
       const headers = what === 'ACCEPT' ? this.#withLease(stream.headers) : stream.headers;
-      const request = { path: PATH, headers, body: encodeMessage(ExtendedCall, call, this.#format) };
+      const request = { path: PATH, headers, body: encodeMessage(this.#format, ExtendedCall, call) };
       const { access } = this.#route;
       const presented = access?.authorization?.();
       response = await stream.pipeline.send(request);
@@ -448,7 +449,7 @@ export class SchedulerClient {
         ...(this.#options.taskDigests === true && { [TASK_DIGESTS_HEADER]: '1' }),
         ...(this.#options.acknowledgementBatches === true && { [ACKNOWLEDGEMENT_BATCHES_HEADER]: '1' }),
       }),
-      body: encodeMessage(scheduler.Call, call, this.#format),
+      body: encodeMessage(this.#format, scheduler.Call, call),
       responseTimeoutMs: RESPONSE_TIMEOUT_MS,
       // Retrying is safe, because an abandoned subscription is dropped with its connection.
       isRepeatable: true,

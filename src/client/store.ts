@@ -14,9 +14,10 @@ import { pause } from '../base/system/pause.js';
 import { type Address, parseAddresses } from '../net/address.js';
 import * as extension from '../wire/gen/mesoctl-api.js';
 import * as wire from '../wire/gen/mesoctl-store.js';
+import { encodeMessage } from '../wire/message-body.js';
 import { LeaderRoute, type LeaderRouteOptions } from './leader-route.js';
 import { acquireLease, type Lease, type LeaseOptions } from './lease.js';
-import { decodeMessage, encodeMessage, mediaHeaders } from './message-codec.js';
+import { decodeMessage, mediaHeaders } from './message-codec.js';
 import { OperatorClient } from './operator-client.js';
 import { readResponseError } from './response-error.js';
 import { type Disconnected, subscribe } from './subscription.js';
@@ -161,7 +162,7 @@ export class Store implements StoreClient {
   /** Streams the entries under `prefix` and later changes to them, until `signal` aborts. */
   async *watch(prefix: string, signal: AbortSignal): AsyncGenerator<StoreEvent, void> {
     const { namespace } = this.#options;
-    const body = encodeMessage(extension.Call, { type: 'STORE_WATCH', store_watch: { namespace, prefix } }, 'protobuf');
+    const body = encodeMessage('protobuf', extension.Call, { type: 'STORE_WATCH', store_watch: { namespace, prefix } });
     const source = {
       open: async (opened: AbortSignal) => {
         const what = 'STORE_WATCH';

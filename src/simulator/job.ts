@@ -5,6 +5,7 @@
  * locality level).
  */
 import { assert } from '../base/assert.js';
+import { getOrInsert } from '../base/get-or-insert.js';
 import { type Random, seededRandom } from '../base/random.js';
 import type { Resources } from '../offers/resources/resources.js';
 import type { LocalitySpec } from './scenario.js';
@@ -156,11 +157,7 @@ export class SimulatedJob {
     this.#started = new Uint8Array(tasks);
     this.#nextRemote = 0;
     for (let task = 0; task < tasks; task++)
-      for (const agent of this.#drawAgents(locality.replicas)) {
-        const there = this.#tasksAt.get(agent);
-        if (there === undefined) this.#tasksAt.set(agent, [task]);
-        else there.push(task);
-      }
+      for (const agent of this.#drawAgents(locality.replicas)) getOrInsert(this.#tasksAt, agent, () => []).push(task);
   }
 
   #drawAgents(count: number): ReadonlySet<number> {

@@ -8,6 +8,7 @@
  */
 
 import { assertPresent } from '../base/assert.js';
+import { getOrInsert } from '../base/get-or-insert.js';
 import { Timers } from '../base/timers.js';
 import { AllocationSchedule } from '../offers/allocator/allocation-schedule.js';
 import type { Allocator, OfferDecision } from '../offers/allocator/allocator.js';
@@ -226,9 +227,7 @@ export class Simulation implements SimulatedCluster {
     const byFramework = new Map<string, OfferDecision[]>();
     for (const offer of offers) {
       this.#observer.onOffered(offer.resources, this.nowMs);
-      const own = byFramework.get(offer.frameworkId);
-      if (own === undefined) byFramework.set(offer.frameworkId, [offer]);
-      else own.push(offer);
+      getOrInsert(byFramework, offer.frameworkId, () => []).push(offer);
     }
     for (const [frameworkId, own] of byFramework)
       assertPresent(this.#frameworks.get(frameworkId), 'the framework of an offer must exist').onOffers(own);

@@ -3,7 +3,7 @@
  * one role's weight, and sets or clears that role's quota. Rounds do not overlap. Calls with an unknown outcome after a
  * leader failure are retried.
  */
-import { MesoError, type MesoErrorCode } from '../../base/error.js';
+import { isTransient, MesoError } from '../../base/error.js';
 import type { Random } from '../../base/random.js';
 import { pause } from '../../base/system/pause.js';
 import { OperatorClient } from '../../client/operator-client.js';
@@ -26,13 +26,6 @@ export type OperatorCallCounts = Record<'drains' | 'reactivations' | 'quotas' | 
 
 /** Maximum number of agents drained at the same time. */
 const MAX_DRAINED = 10;
-const TRANSIENT_ERRORS: ReadonlySet<MesoErrorCode> = new Set([
-  'CONNECTION_LOST',
-  'NO_LEADER',
-  'NO_MASTER',
-  'NOT_LEADER',
-  'OUTCOME_UNKNOWN',
-]);
 
 export class EmulatedOperator {
   readonly changes: OperatorCallCounts = { drains: 0, reactivations: 0, quotas: 0, weights: 0 };
@@ -66,7 +59,7 @@ export class EmulatedOperator {
         await this.#reactivate();
         await this.#changeRole();
       } catch (error) {
-        if (!signal.aborted && !(error instanceof MesoError && TRANSIENT_ERRORS.has(error.code))) throw error;
+        if (!signal.aborted && !isTransient(error, 'operator')) throw error;
       }
   }
 

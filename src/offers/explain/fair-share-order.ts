@@ -2,6 +2,8 @@
  * Computes the order in which clients receive offers (src/wire/proto/DESIGN.md#fair-shares) from the current shares. It
  * does not use the sorters, because starting a pass would reorder them or consume random numbers. Pure.
  */
+
+import { getOrInsert } from '../../base/get-or-insert.js';
 import type { FrameworkRoleClient, RoleNode } from '../allocator/allocator-state.js';
 import type { DrfSortKeys } from '../allocator/share-table.js';
 import type { ExplainContext } from './context.js';
@@ -34,11 +36,7 @@ export class FairShareOrder {
 
   /** Returns the active clients ahead of `client`, in order. With a random sorter, returns all other active clients. */
   before(client: FrameworkRoleClient): ClientsAhead {
-    const known = this.#before.get(client);
-    if (known !== undefined) return known;
-    const before = this.#findBefore(client);
-    this.#before.set(client, before);
-    return before;
+    return getOrInsert(this.#before, client, () => this.#findBefore(client));
   }
 
   #findBefore(client: FrameworkRoleClient): ClientsAhead {

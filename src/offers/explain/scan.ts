@@ -4,6 +4,8 @@
  * is evaluated for only one framework and the fair-share order is skipped. If the scan is sliced and the ledger changes
  * in between, `renewed` refreshes the result. Pure and read-only.
  */
+
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { type AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { Resources } from '../resources/resources.js';
@@ -221,9 +223,7 @@ export class ExplainScan {
     const groups = new Map<ExplainReasonCode, AgentEvaluation[]>();
     for (const evaluation of this.evaluations) {
       const code = evaluation.codes[0] ?? 'AVAILABLE';
-      const group = groups.get(code);
-      if (group === undefined) groups.set(code, [evaluation]);
-      else group.push(evaluation);
+      getOrInsert(groups, code, () => []).push(evaluation);
     }
     return groups;
   }
@@ -435,11 +435,7 @@ export class ExplainScan {
 
   /** Returns the cached tie-break score. Among filtered agents, the earliest filter expiry scores highest. */
   #score(evaluation: AgentEvaluation): number {
-    const known = this.#scores.get(evaluation);
-    if (known !== undefined) return known;
-    const score = this.#computeScore(evaluation);
-    this.#scores.set(evaluation, score);
-    return score;
+    return getOrInsert(this.#scores, evaluation, () => this.#computeScore(evaluation));
   }
 
   #computeScore(evaluation: AgentEvaluation): number {

@@ -269,7 +269,7 @@ function validateResize(volume: mesos.Resource): Rejection | undefined {
 }
 
 /** Returns the disk resource that underlies a volume. */
-function withoutVolume(resource: mesos.Resource): mesos.Resource {
+export function withoutVolume(resource: mesos.Resource): mesos.Resource {
   const { disk, shared, ...rest } = resource;
   return disk?.source === undefined ? rest : { ...rest, disk: { source: disk.source } };
 }
@@ -278,7 +278,7 @@ function milliOf(resource: mesos.Resource): number {
   return toMilli(resource.scalar?.value ?? 0);
 }
 
-function resized(resource: mesos.Resource, milli: number): mesos.Resource {
+export function resized(resource: mesos.Resource, milli: number): mesos.Resource {
   return { ...resource, scalar: { value: fromMilli(milli) } };
 }
 

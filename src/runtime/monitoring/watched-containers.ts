@@ -3,6 +3,7 @@
  * containers are charged to the top-level one, whose resources cover both.
  */
 
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { deferred } from '../../base/system/deferred.js';
 import type { ContainerResources, RunningContainer } from '../isolators/isolator.js';
 
@@ -67,9 +68,7 @@ export class WatchedContainers<Excess> {
     const inside = new Map<string, Member[]>();
     for (const { member } of this.#running.values()) {
       const top = this.#topOf(member);
-      const others = inside.get(top);
-      if (others === undefined) inside.set(top, [member]);
-      else others.push(member);
+      getOrInsert(inside, top, () => []).push(member);
     }
     return [...this.#topLevel].map(([containerId, top]) => ({
       containerId,

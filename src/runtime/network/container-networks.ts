@@ -9,6 +9,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { nextBackoffMs } from '../../base/backoff.js';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { getOrInsert } from '../../base/get-or-insert.js';
 import type { Logger } from '../../base/system/logger.js';
 import { createSharedAbortController } from '../../base/system/shared-signal.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -105,9 +106,7 @@ export class ContainerNetworks {
       for (const { interfaceName, network: name, plan } of interfaces) {
         const network = plan === undefined ? undefined : await networks.find(name, plan);
         if (network === undefined) continue;
-        const known = previous.get(network) ?? [];
-        previous.set(network, known);
-        known.push({ containerId, interfaceName, plan });
+        getOrInsert(previous, network, () => []).push({ containerId, interfaceName, plan });
       }
     for (const [network, interfaces] of previous)
       await network.recover?.(interfaces).catch((error) => {

@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { pageBytes } from '../../base/system/page-size.js';
 
 /** USER_HZ, which is 100 on every Linux architecture that Node supports. */
@@ -149,11 +150,7 @@ export function descendantsOf(
   processes: ReadonlyMap<number, ProcessStat>,
 ): ReadonlyMap<number, ProcessStat> {
   const childrenOf = new Map<number, number[]>();
-  for (const [pid, { parentPid }] of processes) {
-    const siblings = childrenOf.get(parentPid);
-    if (siblings === undefined) childrenOf.set(parentPid, [pid]);
-    else siblings.push(pid);
-  }
+  for (const [pid, { parentPid }] of processes) getOrInsert(childrenOf, parentPid, () => []).push(pid);
   const found = new Map<number, ProcessStat>();
   for (const pending = [rootPid]; pending.length > 0; )
     for (const pid of childrenOf.get(pending.pop() ?? 0) ?? []) {

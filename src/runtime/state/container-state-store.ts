@@ -7,6 +7,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { writeDurably } from '../../base/system/durable-file.js';
 import { isContainerId } from '../cgroups/root.js';
 
@@ -67,9 +68,7 @@ export class ContainerStateStore {
   }
 
   #section(name: string): Map<string, unknown> {
-    const section = this.#sections.get(name) ?? new Map<string, unknown>();
-    this.#sections.set(name, section);
-    return section;
+    return getOrInsert(this.#sections, name, () => new Map<string, unknown>());
   }
 }
 

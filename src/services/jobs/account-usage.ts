@@ -3,6 +3,7 @@
  * half-life of one day. A launch is charged at once for its first minute, and later minutes when they end.
  */
 
+import { getOrInsert } from '../../base/get-or-insert.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { UsageRecord } from '../core/protocol/job-protocol.js';
 import { buildTaskSize, SCALAR_NAMES } from '../placement/capacity.js';
@@ -105,16 +106,14 @@ export class AccountUsage {
 
   #accountOf(role: string, account: string | undefined): Account {
     const key = keyOf(role, account);
-    const known = this.#accounts.get(key) ?? {
+    return getOrInsert(this.#accounts, key, () => ({
       role,
       account,
       usage: 0,
       liveTasks: 0,
       live: NOTHING,
       launched: NOTHING,
-    };
-    this.#accounts.set(key, known);
-    return known;
+    }));
   }
 }
 

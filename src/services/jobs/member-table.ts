@@ -1,5 +1,6 @@
 /** Stores the members and outcomes of all arrays and gangs, and deletes the outcomes of finished runs when they expire. */
 import type { Instant } from '../../base/clock.js';
+import { getOrInsert } from '../../base/get-or-insert.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobRecord } from '../core/protocol/job-protocol.js';
 import { outcomePageId } from '../core/protocol/job-protocol.js';
@@ -57,9 +58,7 @@ export class MemberTable {
 
   /** Returns the members of an active array or gang. */
   of(run: Run): MemberSet {
-    const set = this.#sets.get(run.id) ?? new MemberSet(run);
-    this.#sets.set(run.id, set);
-    return set;
+    return getOrInsert(this.#sets, run.id, () => new MemberSet(run));
   }
 
   put(run: Run, member: Run, host: JobSchedulerContext): void {

@@ -3,6 +3,7 @@
  * parse it and an outcome takes about 25 bytes. The store deflates it.
  */
 
+import { getOrInsert } from '../../base/get-or-insert.js';
 import type { OutcomePage } from '../core/protocol/job-protocol.js';
 import type { OutcomeCounts, Run, RunMember, RunState } from '../records/jobs.js';
 import { formatMemberId, taskNumberOf } from '../records/run-id.js';
@@ -58,7 +59,5 @@ export function decodeOutcomePage({ runId, text }: OutcomePage): RunMember[] {
 
 function intern(known: Map<string, number>, value: Agent | Result): number {
   const text = JSON.stringify(value);
-  const position = known.get(text) ?? known.size;
-  known.set(text, position);
-  return position;
+  return getOrInsert(known, text, () => known.size);
 }

@@ -3,6 +3,7 @@
  * only in age form a group, so the cost of a placement pass depends on the number of groups and not of runs. Pure.
  */
 import { assertPresent } from '../../base/assert.js';
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { groupBy } from '../../base/group-by.js';
 import type { RoleOffers } from '../placement/capacity.js';
 import type { RoleClaim } from '../placement/placement.js';
@@ -126,9 +127,7 @@ export function selectForOffers(
   const slots = new Map<string, number>();
   const count = { positions: 0, tasks: 0, unfit: 0, maxFitting: 0 };
   const select = (current: OrderedRun) => {
-    const positions = selected.get(current) ?? [];
-    positions.push(count.positions++);
-    selected.set(current, positions);
+    getOrInsert(selected, current, () => []).push(count.positions++);
   };
   // In a full cluster most sizes fit no offer, and ordering them would cost far more than this check.
   let tooLarge = 0;

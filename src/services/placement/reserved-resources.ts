@@ -4,6 +4,7 @@
  */
 
 import { assertPresent } from '../../base/assert.js';
+import { withoutVolume } from '../../offers/resources/operations.js';
 import { FRAMEWORK_LABEL, INSTANCE_LABEL } from '../../wire/app-reservations.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { appIdFromInstanceId, uuidOf } from '../records/instance-id.js';
@@ -139,9 +140,4 @@ export function buildUnreserveOperations(
     unreserve: { resources: resources.map(withoutVolume) },
   };
   return volumes.length === 0 ? [last] : [{ type: 'DESTROY', destroy: { volumes } }, last];
-}
-
-/** Returns the plain disk resource underneath a volume. */
-export function withoutVolume({ disk, shared: _, ...resource }: mesos.Resource): mesos.Resource {
-  return disk?.source === undefined ? resource : { ...resource, disk: { source: disk.source } };
 }

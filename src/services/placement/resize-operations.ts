@@ -7,6 +7,7 @@ import {
   RemainingOffer,
   scalarToMilli,
 } from '../../client/remaining-offer.js';
+import { resized, withoutVolume } from '../../offers/resources/operations.js';
 import { fromMilli } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ResourceShortage } from '../records/reservations.js';
@@ -20,7 +21,7 @@ import {
   scalarKeyOf,
   volumeGrowthOf,
 } from './reservation-sizing.js';
-import { buildUnreserveOperations, isVolume, toVolumeResources, withoutVolume } from './reserved-resources.js';
+import { buildUnreserveOperations, isVolume, toVolumeResources } from './reserved-resources.js';
 
 /**
  * Takes the whole shortfall from the offer's unreserved resources, or returns what the offer lacks. Reserving only a
@@ -96,7 +97,7 @@ export function buildGrowOperations(
     available = rest;
     operations.push({
       type: 'GROW_VOLUME',
-      grow_volume: { volume, addition: withMilli(withoutVolume(volume), milli) },
+      grow_volume: { volume, addition: resized(withoutVolume(volume), milli) },
     });
   }
   return operations;
@@ -111,14 +112,10 @@ function takeAmounts(resources: readonly mesos.Resource[], amounts: ScalarAmount
     const wanted = isVolume(resource) ? 0 : (missing.get(key) ?? 0);
     const milli = Math.min(wanted, scalarToMilli(resource));
     if (milli === 0) return resource;
-    taken.push(withMilli(resource, milli));
+    taken.push(resized(resource, milli));
     if (milli === wanted) missing.delete(key);
     else missing.set(key, wanted - milli);
-    return withMilli(resource, scalarToMilli(resource) - milli);
+    return resized(resource, scalarToMilli(resource) - milli);
   });
   return { missing, rest, taken };
-}
-
-function withMilli(resource: mesos.Resource, milli: number): mesos.Resource {
-  return { ...resource, scalar: { value: fromMilli(milli) } };
 }

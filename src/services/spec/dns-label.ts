@@ -1,4 +1,6 @@
 /** The DNS labels of apps and jobs, built as mesos-dns builds them. Pure. */
+
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { taskNameOf } from './app-id.js';
 
 export const MAX_DNS_LABEL_LENGTH = 63;
@@ -23,10 +25,7 @@ const labels = new WeakMap<object, string>();
 
 /** Returns "web-shop" for the app "/shop/web" and for the job "shop.web". Different ids can have the same label. */
 export function appOrJobDnsLabel(spec: { readonly id: string }): string {
-  let label = labels.get(spec);
-  if (label === undefined) {
-    label = toDnsLabel(taskNameOf(spec.id.startsWith('/') ? spec.id : spec.id.replaceAll('.', '/')));
-    labels.set(spec, label);
-  }
-  return label;
+  return getOrInsert(labels, spec, () =>
+    toDnsLabel(taskNameOf(spec.id.startsWith('/') ? spec.id : spec.id.replaceAll('.', '/'))),
+  );
 }

@@ -6,6 +6,7 @@
  */
 import { createHash } from 'node:crypto';
 import { assertPresent } from '../../base/assert.js';
+import { getOrInsert } from '../../base/get-or-insert.js';
 import type { StoredRecord } from '../core/protocol/protocol.js';
 import type { App } from '../records/apps.js';
 import type { FileSpec } from '../spec/common-spec.js';
@@ -34,9 +35,10 @@ const storedFiles = new WeakMap<FileSpec, StoredFile>();
 export function toStoredFile(file: FileSpec): StoredFile {
   const { content, ...others } = file;
   if (content === undefined) return file;
-  const stored = storedFiles.get(file) ?? { ...others, sha256: createHash('sha256').update(content).digest('hex') };
-  storedFiles.set(file, stored);
-  return stored;
+  return getOrInsert(storedFiles, file, () => ({
+    ...others,
+    sha256: createHash('sha256').update(content).digest('hex'),
+  }));
 }
 
 export class FileContents {

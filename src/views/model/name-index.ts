@@ -2,6 +2,8 @@
  * Maps agent or framework IDs to names, and tracks the task and offer rows to refresh when a name changes. A name is
  * retained while any row refers to it, so a task still shows its host after its agent was removed. Pure.
  */
+import { getOrInsert } from '../../base/get-or-insert.js';
+
 interface NameEntry {
   name: string;
   displayName?: string | undefined;
@@ -76,12 +78,7 @@ export class NameIndex {
   }
 
   #ensure(id: string): NameEntry {
-    let known = this.#known.get(id);
-    if (known === undefined) {
-      known = { name: '', isPresent: false, tasks: new Set(), offers: new Set() };
-      this.#known.set(id, known);
-    }
-    return known;
+    return getOrInsert(this.#known, id, () => ({ name: '', isPresent: false, tasks: new Set(), offers: new Set() }));
   }
 
   #deleteIfUnused(id: string, known: NameEntry): void {

@@ -2,6 +2,8 @@
  * Groups tasks with the same problem into one row: same framework, app or job, ID pattern, state and cause. A group of live tasks
  * sums their resources. Finished tasks hold none. Pure.
  */
+
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { isTerminal } from '../../wire/task-state.js';
 import type { Amounts } from '../fields/amounts.js';
@@ -82,9 +84,7 @@ export class GroupedTaskView {
     let rest = from;
     for (const row of this.#tasks.window(from, Math.min(to - from, MAX_GROUPED_TASKS))) {
       if (row.severity === 'normal') break;
-      const members = byKey.get(keyOf(row));
-      if (members === undefined) byKey.set(keyOf(row), [row]);
-      else members.push(row);
+      getOrInsert(byKey, keyOf(row), () => []).push(row);
       rest++;
     }
     const lines = [...byKey].flatMap(([key, members]) => {

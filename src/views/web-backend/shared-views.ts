@@ -1,4 +1,6 @@
 /** Reference-counted table views. Clients with the same order and filter share one, as each view indexes every row. */
+
+import { getOrInsert } from '../../base/get-or-insert.js';
 import type { RowByTable, TableName } from '../fields/rows.js';
 import type { ClusterModel, SortedView, SortOrder } from '../model/cluster-model.js';
 
@@ -21,11 +23,10 @@ export class SharedViewPool {
 
   acquire<Name extends TableName>(table: Name, order: SortOrder = PROBLEMS_FIRST, filter = ''): SharedViewHandle<Name> {
     const key = JSON.stringify([table, order.column, order.descending, filter]);
-    let open = this.#open.get(key);
-    if (open === undefined) {
-      open = { view: this.model.tables[table].open({ order, filter }), users: 0 };
-      this.#open.set(key, open);
-    }
+    const open = getOrInsert(this.#open, key, () => ({
+      view: this.model.tables[table].open({ order, filter }),
+      users: 0,
+    }));
     const { view } = open;
     open.users++;
     return { view: view as SortedView<RowByTable[Name]>, release: () => this.#release(key) };

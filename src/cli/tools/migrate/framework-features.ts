@@ -2,6 +2,8 @@
  * Counts the features that each framework of a Mesos cluster uses as its tasks are streamed, and reports which ones
  * mesoctl supports.
  */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import {
   type FeatureUse,
@@ -145,15 +147,13 @@ export class FrameworkFeatureCollector {
   }
 
   #tallyOf(frameworkId: string): Tally {
-    const tally = this.#tallies.get(frameworkId) ?? {
+    return getOrInsert(this.#tallies, frameworkId, () => ({
       tasks: 0,
       agents: new Set(),
       uses: new Map(),
       usesWithin: new Map(),
       refusals: new Map(),
-    };
-    this.#tallies.set(frameworkId, tally);
-    return tally;
+    }));
   }
 }
 
@@ -172,8 +172,7 @@ function countRefusals(tally: Tally, task: MesosStateTask, uses: readonly Featur
   const inGroup = isShown ? undefined : findUnsupportedFeatureUse(task, { executor_id: EXECUTOR_ID, type: 'DEFAULT' });
   const inCustom = findUnsupportedFeatureUse(task, { executor_id: EXECUTOR_ID, command: { value: 'true' } });
   if (inGroup === undefined && inCustom === undefined) return;
-  const counts = tally.refusals.get(executorId) ?? { custom: new Map(), group: new Map() };
-  tally.refusals.set(executorId, counts);
+  const counts = getOrInsert(tally.refusals, executorId, () => ({ custom: new Map(), group: new Map() }));
   if (inGroup !== undefined) count(counts.group, inGroup);
   if (inCustom !== undefined) count(counts.custom, inCustom);
 }

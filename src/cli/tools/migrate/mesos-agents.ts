@@ -1,4 +1,6 @@
 /** Collects the agents of a Mesos cluster and their reservations from `/slaves`. */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { splitAddress } from '../../../net/address.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { scalarToString } from './framework-features.js';
@@ -49,9 +51,7 @@ export class MesosAgentCollector {
   }
 
   #usesOf(role: string): Map<string, FeatureUse> {
-    const uses = this.#ofRoles.get(role) ?? new Map<string, FeatureUse>();
-    this.#ofRoles.set(role, uses);
-    return uses;
+    return getOrInsert(this.#ofRoles, role, () => new Map<string, FeatureUse>());
   }
 }
 

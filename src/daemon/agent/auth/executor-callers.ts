@@ -3,6 +3,7 @@
  * without TLS or tokens run on a secured agent. The result is cached per connection.
  */
 import type { Socket } from 'node:net';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { unmapIpv4 } from '../../../net/ip.js';
 import { type CandidateContainer, ContainerCallerResolver } from '../../../runtime/callers/container-callers.js';
 import type { ExecutorClaims } from '../../../security/caller.js';
@@ -37,9 +38,7 @@ export class ExecutorSocketIdentifier {
    * Resolves to the executor's claims, or undefined if the peer is not an executor. Must not be called during recovery.
    */
   find(socket: Socket): Promise<ExecutorClaims | undefined> {
-    const known = this.#known.get(socket) ?? this.#find(socket);
-    this.#known.set(socket, known);
-    return known;
+    return getOrInsert(this.#known, socket, () => this.#find(socket));
   }
 
   async #find(socket: Socket): Promise<ExecutorClaims | undefined> {

@@ -5,6 +5,7 @@
  */
 import type { Database, Statement } from 'better-sqlite3';
 import { assertPresent } from '../../../base/assert.js';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { Durability } from '../core/protocol.js';
 import { type EncodedRowsByTable, KEY_COLUMNS, type RowChange, TABLE_NAMES, type TableName } from './rows.js';
 
@@ -91,11 +92,6 @@ export class CheckpointTables {
   }
 
   #prepare(sql: string): Statement {
-    let statement = this.#statements.get(sql);
-    if (statement === undefined) {
-      statement = this.#database.prepare(sql);
-      this.#statements.set(sql, statement);
-    }
-    return statement;
+    return getOrInsert(this.#statements, sql, () => this.#database.prepare(sql));
   }
 }

@@ -1,5 +1,6 @@
 /** Provides the exit status of task and executor containers to API clients. The core does not retain it. */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { type Deferred, deferred } from '../../../base/system/deferred.js';
 import type { ContainerTermination } from '../../../runtime/containerizer.js';
 import type { ContainerView } from '../core/model/view.js';
@@ -57,8 +58,6 @@ export class ContainerExitTracker {
   }
 
   #endOf(containerId: string): Deferred<ContainerExit> {
-    const end = this.#exits.get(containerId) ?? deferred<ContainerExit>();
-    this.#exits.set(containerId, end);
-    return end;
+    return getOrInsert(this.#exits, containerId, () => deferred<ContainerExit>());
   }
 }

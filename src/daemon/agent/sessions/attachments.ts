@@ -2,6 +2,8 @@
  * Connects clients to the streams of attachable tasks. Without clients only the supervisor reads the output, so a
  * client that has left never blocks a task.
  */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { Containerizer } from '../../../runtime/containerizer.js';
 import { Switchboard } from './switchboard.js';
 
@@ -18,9 +20,7 @@ export class SwitchboardRegistry {
    * NOT_FOUND if the container is gone.
    */
   find(containerId: string, hasTerminal: boolean): Promise<Switchboard> {
-    const found = this.#open.get(containerId) ?? this.#attach(containerId, hasTerminal);
-    this.#open.set(containerId, found);
-    return found;
+    return getOrInsert(this.#open, containerId, () => this.#attach(containerId, hasTerminal));
   }
 
   async #attach(containerId: string, hasTerminal: boolean): Promise<Switchboard> {

@@ -4,6 +4,7 @@
  */
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import type { Clock } from '../../../base/clock.js';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { ContainerTermination } from '../../../runtime/containerizer.js';
 import type { Load, Report_Group } from '../../../wire/gen/mesoctl-usage.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -197,9 +198,7 @@ export class UsageMeter {
   }
 
   #group(key: string): Report_Group {
-    const group = this.#groups.get(key) ?? { key, amounts: emptyAmounts() };
-    this.#groups.set(key, group);
-    return group;
+    return getOrInsert(this.#groups, key, () => ({ key, amounts: emptyAmounts() }));
   }
 
   #load(key: string): Load {

@@ -2,6 +2,8 @@
  * View authorization for HTTP handlers. `contextFor` (master/http/handler-context.ts) gives a restricted caller a filtered view, so
  * handlers need no checks of their own. Unrestricted callers get the original context and share one response cache.
  */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { Caller } from '../../../security/caller.js';
 import type { Approver } from '../../../security/rules/approver.js';
 import type { MasterView } from '../core/model/view.js';
@@ -30,11 +32,7 @@ export class VisibilityFilter {
 
   /** Returns the filtered view. It is memoized, because incremental rendering depends on stable object identities. */
   of(view: MasterView): MasterView {
-    const known = this.#clusters.get(view);
-    if (known !== undefined) return known;
-    const visible = filterCluster(view, this.authorizerOf(view));
-    this.#clusters.set(view, visible);
-    return visible;
+    return getOrInsert(this.#clusters, view, () => filterCluster(view, this.authorizerOf(view)));
   }
 
   authorizerOf(view: MasterView): ViewAuthorizer {

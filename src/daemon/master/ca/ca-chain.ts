@@ -7,6 +7,7 @@
  * offline for less than one rotation can therefore always reconnect.
  */
 import { X509Certificate } from 'node:crypto';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { CertificateAuthority } from '../../../security/certificates/certificate.js';
 import { MAX_CROSS_SIGNED_CHAIN } from '../../../security/certificates/cross-signing.js';
 import { unsealKey } from '../../../security/certificates/seal.js';
@@ -34,9 +35,7 @@ const fingerprints = new WeakMap<CertificateAuthority, string>();
 
 /** Returns the CA's fingerprint. It is cached because there are few CAs and every agent registration needs one. */
 export function caFingerprint(authority: CertificateAuthority): string {
-  const fingerprint = fingerprints.get(authority) ?? fingerprintOfPem(authority.certificate);
-  fingerprints.set(authority, fingerprint);
-  return fingerprint;
+  return getOrInsert(fingerprints, authority, () => fingerprintOfPem(authority.certificate));
 }
 
 /**

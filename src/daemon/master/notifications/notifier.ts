@@ -5,6 +5,7 @@
 
 import { backoffMs } from '../../../base/backoff.js';
 import type { Clock } from '../../../base/clock.js';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { sh } from '../../../base/text/shell-word.js';
@@ -189,9 +190,7 @@ export class Notifier {
   }
 
   #deliveryOf(key: string): Delivery {
-    const delivery = this.#deliveries.get(key) ?? new Delivery();
-    this.#deliveries.set(key, delivery);
-    return delivery;
+    return getOrInsert(this.#deliveries, key, () => new Delivery());
   }
 }
 

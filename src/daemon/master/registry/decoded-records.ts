@@ -2,6 +2,8 @@
  * Caches decoded registry records. Account records are read on every request, and all node records for every
  * certificate.
  */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { isRejection, type Rejection } from '../../../base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import type { MessageType } from '../../../wire/schema.js';
@@ -17,12 +19,7 @@ export class DecodedRecordCache<T extends object> {
 
   /** Decodes a record. `value` must be the buffer from `RecordStore`, because its identity is the cache key. */
   decode(value: Uint8Array): Readonly<T> | Rejection {
-    let found = this.#known.get(value);
-    if (found === undefined) {
-      found = decodeProtobuf(this.#type, value);
-      this.#known.set(value, found);
-    }
-    return found;
+    return getOrInsert(this.#known, value, () => decodeProtobuf(this.#type, value));
   }
 }
 

@@ -5,6 +5,8 @@
  * Invariants: a change is visible before `change` resolves. Listeners are notified once of the changed keys, after a
  * whole entry has been applied.
  */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { RegistryResult } from '../core/protocol.js';
 
 /** The kinds of the secret store (mesoctl/secrets.proto). They have their own table and log operation. */
@@ -157,12 +159,7 @@ export class RecordCache implements Pick<RecordStore, 'isUnread' | 'get' | 'all'
   }
 
   #of(kind: string): Map<string, Uint8Array> {
-    let stored = this.#kinds.get(kind);
-    if (stored === undefined) {
-      stored = new Map();
-      this.#kinds.set(kind, stored);
-    }
-    return stored;
+    return getOrInsert(this.#kinds, kind, () => new Map());
   }
 }
 

@@ -13,6 +13,7 @@ import {
 } from 'jose';
 import type { Clock } from '../../../base/clock.js';
 import { getErrorMessage } from '../../../base/error.js';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { fetchUrl } from '../../../net/outbound.js';
 import { quotedExcerpt } from '../../../wire/decode-error.js';
@@ -86,9 +87,7 @@ export class CiTokenVerifier {
   }
 
   #keysOf(issuer: string): Promise<JWTVerifyGetKey> {
-    const keys = this.#keys.get(issuer) ?? this.#discoverKeys(issuer);
-    this.#keys.set(issuer, keys);
-    return keys;
+    return getOrInsert(this.#keys, issuer, () => this.#discoverKeys(issuer));
   }
 
   #recordFailure(issuer: string, error: unknown): Rejection {

@@ -4,6 +4,7 @@ import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { getErrorMessage, MesoError, type MesoErrorOptions } from '../../../base/error.js';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { isJsonObject } from '../../../base/json-object.js';
 import { type CommandResult, runCommand } from '../../process/run-command.js';
 import { SEARCH_PATH } from '../../process/search-path.js';
@@ -60,9 +61,7 @@ export class CniPlugins {
     const path = await this.#require(type);
     const { mtimeMs, size } = await stat(path);
     const key = `${path} ${mtimeMs} ${size}`;
-    const versions = this.#versions.get(key) ?? this.#queryVersions(path);
-    this.#versions.set(key, versions);
-    return versions;
+    return getOrInsert(this.#versions, key, () => this.#queryVersions(path));
   }
 
   /**

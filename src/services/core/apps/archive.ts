@@ -4,6 +4,7 @@
  * restoring partial state.
  */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { parentGroupId } from '../../spec/app-id.js';
 import { listFiles, mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import type { ArchiveEntry, Group } from '../model/records.js';
@@ -101,9 +102,7 @@ function put({ state, outbox }: ServicesContext, key: string, entry: ArchiveEntr
 }
 
 function sizeOf(entry: ArchiveEntry): number {
-  const size = sizes.get(entry) ?? measure(entry);
-  sizes.set(entry, size);
-  return size;
+  return getOrInsert(sizes, entry, () => measure(entry));
 }
 
 /** Counts a file content once, as the store does, even if several versions have it. */

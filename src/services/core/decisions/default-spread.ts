@@ -1,5 +1,6 @@
 /** Spreads the instances of a project's service over agents, although its definition has no such constraint. Pure. */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { ServicesView } from '../model/view.js';
 
@@ -14,7 +15,5 @@ export function withDefaultSpread({ projects }: Pick<ServicesView, 'projects'>, 
   const { allAgents, constraints, id, sharedVolumes } = spec;
   if (projects.size === 0 || !projects.has(id.split('/').slice(0, -1)[1] ?? '')) return spec;
   if (allAgents || sharedVolumes?.length || constraints.some(([, operator]) => operator === 'GROUP_BY')) return spec;
-  const spread = cache.get(spec) ?? { ...spec, constraints: [...constraints, ['hostname', 'GROUP_BY']] };
-  cache.set(spec, spread);
-  return spread;
+  return getOrInsert(cache, spec, () => ({ ...spec, constraints: [...constraints, ['hostname', 'GROUP_BY']] }));
 }

@@ -4,6 +4,7 @@
  * by `killSelection`. Ties are broken by id, so the result does not depend on event order.
  */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { Instance } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { type InstanceStatus, type InstancesByStatus, instanceStatusOf } from '../state/instance-index.js';
@@ -139,9 +140,7 @@ function evenly(candidates: readonly Instance[], fields: readonly string[], coun
   for (const candidate of candidates) {
     if (candidate.place === undefined) continue;
     const key = fields.map((field) => candidate.place?.values[field] ?? '').join('\0');
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [candidate]);
-    else group.push(candidate);
+    getOrInsert(groups, key, () => []).push(candidate);
   }
   const taken = [...unplaced];
   while (taken.length < count) {

@@ -1,5 +1,6 @@
 /** What a definition contributes to scopes: its service in its named scope, and its VIPs in the default scope of its role. */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE, scopeKey, VIP_DOMAIN } from '../../../wire/scopes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -22,9 +23,7 @@ export interface ScopeClaim {
 const cache = new WeakMap<AppSpec, readonly ScopeClaim[]>();
 
 export function scopeClaimsOf(spec: AppSpec): readonly ScopeClaim[] {
-  const claims = cache.get(spec) ?? [namedScopeClaimOf(spec) ?? [], vipClaimsOf(spec)].flat();
-  cache.set(spec, claims);
-  return claims;
+  return getOrInsert(cache, spec, () => [namedScopeClaimOf(spec) ?? [], vipClaimsOf(spec)].flat());
 }
 
 export function namedScopeClaimOf(spec: AppSpec): ScopeClaim | undefined {

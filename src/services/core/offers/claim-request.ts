@@ -156,17 +156,24 @@ export function withoutAgents(pool: Pool, removed: Pool): Pool {
   return left.filter(({ id }) => !ids.has(id));
 }
 
-function pieceOf({ amounts, anyPorts, namedPorts, volumes }: ResourceProfile): mesos.Resource[] {
+function pieceOf(profile: ResourceProfile): mesos.Resource[] {
+  const { anyPorts, namedPorts } = profile;
   const scalar = (name: string, value: number): mesos.Resource[] =>
     value > 0 ? [{ name, type: 'SCALAR', scalar: { value } }] : [];
-  const volumeMb = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size : 0), 0);
   const range = namedPorts.map((port) => ({ begin: port, end: port }));
   return [
-    ...SCALAR_NAMES.flatMap((name) => scalar(name, fromMilli(amounts[name]) + (name === 'disk' ? volumeMb : 0))),
+    ...Object.entries(scalarNeedsOf(profile)).flatMap(([name, value]) => scalar(name, value)),
     ...(range.length === 0
       ? scalar('ports', anyPorts)
       : [{ name: 'ports', type: 'RANGES', ranges: { range } } as const]),
   ];
+}
+
+/** Returns the positive scalar amounts that one instance needs. Root volumes count as disk. */
+export function scalarNeedsOf({ amounts, volumes }: ResourceProfile): Readonly<Record<string, number>> {
+  const volumeMb = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size : 0), 0);
+  const all = SCALAR_NAMES.map((name) => [name, fromMilli(amounts[name]) + (name === 'disk' ? volumeMb : 0)] as const);
+  return Object.fromEntries(all.filter(([, value]) => value > 0));
 }
 
 /** Returns the constraints that mean the same in an offer constraint. Patterns and numbers are compared differently. */

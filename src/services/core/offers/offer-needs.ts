@@ -3,9 +3,7 @@
  *
  * Invariant: a need with `isComplete` matches every offer that placement would accept for its tasks.
  */
-import { fromMilli } from '../../../offers/resources/resource-value.js';
 import { OFFER_REQUEST_LIMITS, type OfferRequest } from '../../../wire/offer-requests.js';
-import { SCALAR_NAMES } from '../../placement/capacity.js';
 import { constraintFieldsOf, countedConstraintsOf } from '../../placement/counted-constraints.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { listSpreadCandidates } from '../../placement/matching/spread-candidates.js';
@@ -13,7 +11,7 @@ import type { PlacementDemand } from '../../placement/placement.js';
 import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { ConstraintValues } from '../../placement/spread.js';
 import type { ServicesContext, VolumeSearch } from '../step/context.js';
-import { listEqualities, selectorOf } from './claim-request.js';
+import { listEqualities, scalarNeedsOf, selectorOf } from './claim-request.js';
 
 /** Listing the suitable agents scans the cluster, which pays once work has rejected this many offers. */
 export const LIST_AFTER_MISSES = 16;
@@ -96,7 +94,7 @@ export function needOfTasks(
       ...named,
     },
     // The emptiest agents suit most apps, and their offers show what the others lack.
-    minimum: isThorough || isRun || profile.amounts.gpus > 0 ? minimumOf(profile) : undefined,
+    minimum: isThorough || isRun || profile.amounts.gpus > 0 ? scalarNeedsOf(profile) : undefined,
     amounts: profile.amounts,
     // Each launch changes which agents a spread prefers.
     ...(isSpreading ? { agents: 1, tasks: 1 } : count),
@@ -126,7 +124,7 @@ export function needsOfBoundTasks(
   if (others.length === 0) {
     // If most agents had room, the rest were probably on offer to another role, and deserve another round.
     if (asked.length <= limit || 2 * asked.length > history.askedAgents.size)
-      return awaitAgents(asked, limit, profile && minimumOf(profile));
+      return awaitAgents(asked, limit, profile && scalarNeedsOf(profile));
     history.askedAgents.clear();
     others = asked;
   }
@@ -172,12 +170,6 @@ function awaitAgents(ids: readonly string[], limit: number, minimum?: OfferNeed[
 function restrictTo({ state }: ServicesContext, suitable: ReadonlySet<string>) {
   if (suitable.size <= MAX_AGENT_IDS) return { agentIds: [...suitable] };
   return { excludedAgentIds: [...state.agents.keys()].filter((id) => !suitable.has(id)).slice(0, MAX_AGENT_IDS) };
-}
-
-function minimumOf({ amounts, volumes }: ResourceProfile): Readonly<Record<string, number>> {
-  const volumeMb = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size : 0), 0);
-  const all = SCALAR_NAMES.map((name) => [name, fromMilli(amounts[name]) + (name === 'disk' ? volumeMb : 0)] as const);
-  return Object.fromEntries(all.filter(([, value]) => value > 0));
 }
 
 function spreadCandidatesOf({ capacity, now, state }: ServicesContext, demand: PlacementDemand) {

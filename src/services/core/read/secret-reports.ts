@@ -1,5 +1,6 @@
 /** Derives the state of the secrets of an app or job from the view. Pure. */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { SecretReference } from '../../../security/secrets/secret-rules.js';
 import { findLastHealthyVersion } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
@@ -60,9 +61,7 @@ const runningByReference = cacheByRevision(() => new Map<string, SecretStatus['r
 function runningVersionsOf(view: ServicesView, app: App, reference: SecretReference): SecretStatus['running'] {
   const known = runningByReference(view, app.spec.id);
   const key = `${reference.name} ${reference.version}`;
-  const running = known.get(key) ?? countRunning(view, app, reference);
-  known.set(key, running);
-  return running;
+  return getOrInsert(known, key, () => countRunning(view, app, reference));
 }
 
 function countRunning(view: ServicesView, { spec }: App, reference: SecretReference): SecretStatus['running'] {

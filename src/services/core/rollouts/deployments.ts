@@ -5,6 +5,7 @@
  * Invariant: an app belongs to at most one deployment.
  */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { publishCheckChanges } from '../events/health-check-events.js';
 import { publishDeploymentEvent, publishEvent } from '../events/publish.js';
 import type { Deployment } from '../model/records.js';
@@ -29,9 +30,7 @@ export function planDeploymentSteps(
   for (const it of actions) {
     if (it.action === 'StopApplication') continue;
     const depth = depths.get(it.app) ?? 0;
-    const step = byDepth.get(depth);
-    if (step === undefined) byDepth.set(depth, [it]);
-    else step.push(it);
+    getOrInsert(byDepth, depth, () => []).push(it);
   }
   const others = [...byDepth].sort(([a], [b]) => a - b).map(([, step]) => step);
   return [stopped, started, ...others].filter(({ length }) => length > 0);

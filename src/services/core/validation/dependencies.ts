@@ -2,6 +2,8 @@
  * Resolves the dependencies that must be ready before an app starts: its own and those of its ancestor groups. A group
  * stands for all apps below it. Unknown ids are ignored.
  */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { Group } from '../model/records.js';
 
@@ -82,11 +84,7 @@ export class DependencyResolver {
     if (this.#below === undefined) {
       this.#below = new Map();
       for (const id of this.#tree.appIds())
-        for (const groupId of ancestorGroupIds(id)) {
-          const ids = this.#below.get(groupId) ?? [];
-          this.#below.set(groupId, ids);
-          ids.push(id);
-        }
+        for (const groupId of ancestorGroupIds(id)) getOrInsert(this.#below, groupId, () => []).push(id);
     }
     return this.#below.get(name) ?? [];
   }

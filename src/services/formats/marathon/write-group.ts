@@ -1,4 +1,6 @@
 /** Serializes apps and groups as Marathon's group tree. Pure. */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { isWithinGroup, parentGroupId, segmentsOf } from '../../spec/app-id.js';
 import type { GroupSettings } from './read-group.js';
 
@@ -55,9 +57,7 @@ function byGroup<Item>(items: ReadonlyMap<string, Item>, top: string): ReadonlyM
   const found = new Map<string, Item[]>();
   for (const [id, item] of items) {
     if (id === top || !isWithinGroup(id, top)) continue;
-    const siblings = found.get(parentGroupId(id));
-    if (siblings === undefined) found.set(parentGroupId(id), [item]);
-    else siblings.push(item);
+    getOrInsert(found, parentGroupId(id), () => []).push(item);
   }
   return found;
 }

@@ -3,6 +3,8 @@
  *
  * Invariant: changes are coalesced, so a slow subscriber costs only a set of keys.
  */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { systemClock } from '../../../base/system/clock.js';
 import { pause } from '../../../base/system/pause.js';
 import { unmapIpv4 } from '../../../net/ip.js';
@@ -44,9 +46,7 @@ type IngressSubscriber = Pick<Subscriber, 'permissions'> & { readonly ingress: I
 const feeds = new WeakMap<ActiveScheduler, RouteFeed>();
 
 export function routeFeedOf(services: ActiveScheduler): RouteFeed {
-  const feed = feeds.get(services) ?? new RouteFeed(services);
-  feeds.set(services, feed);
-  return feed;
+  return getOrInsert(feeds, services, () => new RouteFeed(services));
 }
 
 class RouteFeed {

@@ -7,6 +7,7 @@
  */
 
 import { once } from 'node:events';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { pause } from '../../../base/system/pause.js';
 import { randomUuid } from '../../../base/system/random.js';
 import type { EventPage } from '../../api/resources.js';
@@ -66,9 +67,7 @@ const feeds = new WeakMap<ActiveScheduler, VerdictFeed>();
 
 /** Returns the term's feed. The first call starts it, and it stops with the term. */
 export function verdictFeedOf(services: ActiveScheduler): VerdictFeed {
-  const feed = feeds.get(services) ?? new VerdictFeed(services);
-  feeds.set(services, feed);
-  return feed;
+  return getOrInsert(feeds, services, () => new VerdictFeed(services));
 }
 
 class VerdictFeed {

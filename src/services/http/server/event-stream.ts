@@ -4,6 +4,8 @@
  * Invariants: a subscriber gets only the events of apps and jobs that it may see. A stalled subscriber is disconnected
  * after `MAX_WAITING` events or `MAX_WAITING_BYTES`, and never delays the others.
  */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { StreamWriter } from '../../../http/stream-writer.js';
 import type { Permissions } from '../../auth/permissions.js';
@@ -122,11 +124,7 @@ export class EventStreams {
     const forms = new Map<boolean, Buffer>();
     for (const reader of this.#readers) {
       if (!isWanted(event, reader) || (reader !== origin && !isVisible(event, reader.permissions))) continue;
-      let bytes = forms.get(reader.isLight);
-      if (bytes === undefined) {
-        bytes = writeEvent(event, reader.isLight);
-        forms.set(reader.isLight, bytes);
-      }
+      const bytes = getOrInsert(forms, reader.isLight, () => writeEvent(event, reader.isLight));
       this.#write(reader, bytes);
     }
   }

@@ -3,6 +3,7 @@
  * The active scheduler handles requests; standbys forward them.
  */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { RouteAccess } from '../../../http/auth/access.js';
 import type { AuthenticationOutcome, RequestCredentials } from '../../../http/auth/authenticator.js';
@@ -318,9 +319,7 @@ class ServicesHttpServer {
   }
 
   #jsonCacheOf(services: ActiveScheduler): AppJsonCache {
-    const cache = this.#jsonCaches.get(services) ?? new AppJsonCache(services.view);
-    this.#jsonCaches.set(services, cache);
-    return cache;
+    return getOrInsert(this.#jsonCaches, services, () => new AppJsonCache(services.view));
   }
 
   #openEvents(request: ApiRequest, includesExtensions: boolean): Reply | undefined {

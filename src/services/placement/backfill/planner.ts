@@ -473,13 +473,11 @@ class Attempt {
     const lanes =
       this.#pools.get(agents) ??
       agents.map((agent) => {
-        const lane = this.#lanes.get(agent) ?? {
+        return getOrInsert(this.#lanes, agent, () => ({
           agent,
           timeline: this.input.timelineOf(agent),
           start: Infinity,
-        };
-        this.#lanes.set(agent, lane);
-        return lane;
+        }));
       });
     this.#pools.set(agents, lanes);
     return lanes;

@@ -3,6 +3,7 @@
  * works with a plan that predates the pass.
  */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { SCALAR_NAMES } from '../capacity.js';
 import type { PlacementDemand, PlanGuard } from '../placement.js';
 import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from '../resource-profile.js';
@@ -60,8 +61,8 @@ export class SlotGuard implements PlanGuard {
 
   constructor(private readonly input: GuardInput) {
     for (const slot of input.slots) {
-      append(this.#byWork, slot.work.id, slot);
-      for (const { id } of slot.agents) append(this.#byAgent, id, slot);
+      getOrInsert(this.#byWork, slot.work.id, () => []).push(slot);
+      for (const { id } of slot.agents) getOrInsert(this.#byAgent, id, () => []).push(slot);
     }
   }
 
@@ -98,7 +99,7 @@ export class SlotGuard implements PlanGuard {
     if (slot !== undefined) this.launched.add(slot);
     const pins = this.input.pinsOf(demand.traits?.claimKey);
     pins?.set(agentId, (pins.get(agentId) ?? 0) - 1);
-    append(this.#added, agentId, this.#toUse(demand, resourceProfileOf(demand.spec)));
+    getOrInsert(this.#added, agentId, () => []).push(this.#toUse(demand, resourceProfileOf(demand.spec)));
     this.#timelines.delete(agentId);
     for (const [key, { fits }] of this.#leavesQuota) if (fits) this.#leavesQuota.delete(key);
   }
@@ -188,10 +189,4 @@ export class SlotGuard implements PlanGuard {
     this.#timelines.set(agentId, { slots, timeline });
     return timeline;
   }
-}
-
-function append<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
-  const list = lists.get(key) ?? [];
-  list.push(item);
-  lists.set(key, list);
 }

@@ -4,6 +4,7 @@
  */
 
 import { assertPresent } from '../../../base/assert.js';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { type CountedConstraints, countedConstraintsOf, hasCountedConstraints } from '../counted-constraints.js';
 import { constraintValuesOf } from '../field-value.js';
 import { markOfferUsed, type OpenOffer, openOffer } from '../open-offer.js';
@@ -81,9 +82,7 @@ class Pass {
     if (!item.isGang) this.#competing.add(item);
     if (!item.isGang || this.#input.allowsGangs === true) this.#queue.push(item);
     if (traits === undefined || traits.claimKey !== this.#input.claims?.get(spec.role)?.key) return;
-    const claimants = this.#claimants.get(spec.role) ?? [];
-    claimants.push(item);
-    this.#claimants.set(spec.role, claimants);
+    getOrInsert(this.#claimants, spec.role, () => []).push(item);
   }
 
   /** Runs of one job are separate demands but share counters, so that constraints apply across them within a pass. */
@@ -100,9 +99,7 @@ class Pass {
 
   #poolOf({ profile: { role } }: QueueItem): OfferPool {
     const isOfRole = (offer: OpenOffer) => offer.role === role;
-    const pool = this.#pools.get(role) ?? new OfferPool(this.#offers.filter(isOfRole), this.#input);
-    this.#pools.set(role, pool);
-    return pool;
+    return getOrInsert(this.#pools, role, () => new OfferPool(this.#offers.filter(isOfRole), this.#input));
   }
 
   *place(): Slices {

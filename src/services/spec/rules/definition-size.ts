@@ -1,4 +1,6 @@
 /** Estimates the memory of definitions and the work of reading them, without validating or compiling anything. Pure. */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { isJsonObject } from '../../../base/json-object.js';
 import { mapFiles, type SpecWithFiles, withoutContent } from '../secrets/file-map.js';
 import { countPatternExpansion } from './constraint-pattern.js';
@@ -26,9 +28,7 @@ const sizes = new WeakMap<SpecWithFiles, JsonSize>();
  * and definitions share them.
  */
 export function measureDefinition(spec: SpecWithFiles): JsonSize {
-  const size = sizes.get(spec) ?? measureJson(mapFiles(spec, withoutContent));
-  sizes.set(spec, size);
-  return size;
+  return getOrInsert(sizes, spec, () => measureJson(mapFiles(spec, withoutContent)));
 }
 
 export function measureJson(json: unknown): JsonSize {

@@ -3,6 +3,7 @@
  * configuration file's volume holds the content inline. Pure.
  */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { isRejection } from '../../../base/rejection.js';
 import { formatSecretReference, parseSecretReference } from '../../../security/secrets/secret-rules.js';
 import { fileModesLabels } from '../../../wire/file-modes.js';
@@ -53,7 +54,5 @@ function regularFilesOf(files: FileMap = {}) {
 }
 
 function contentOf(file: FileSpec): mesos.Secret {
-  const content = contents.get(file) ?? { type: 'VALUE', value: { data: fileBytesOf(file) } };
-  contents.set(file, content);
-  return content;
+  return getOrInsert(contents, file, () => ({ type: 'VALUE', value: { data: fileBytesOf(file) } }));
 }

@@ -1,5 +1,6 @@
 /** Describes the versions of an app, with their differences. Pure. */
 
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { diffLines } from '../../../base/text/line-diff.js';
 import { formatAppSpecDiff } from '../../../services/api/messages/describe-change.js';
 import { formatFileDiff } from '../../../services/api/messages/describe-files.js';
@@ -53,9 +54,7 @@ export function describeVersionChange(before: App | undefined, app: App): string
 const yamlBySpec = new WeakMap<AppSpec, string>();
 
 function yamlOf(spec: AppSpec): string {
-  const yaml = yamlBySpec.get(spec) ?? formatDefinition(mapFiles(spec, withoutContent));
-  yamlBySpec.set(spec, yaml);
-  return yaml;
+  return getOrInsert(yamlBySpec, spec, () => formatDefinition(mapFiles(spec, withoutContent)));
 }
 
 function diffDefinitions(before: AppSpec, after: AppSpec): readonly string[] {

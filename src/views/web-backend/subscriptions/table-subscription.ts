@@ -2,6 +2,8 @@
  * Subscription for a range of table rows. While it is on hold, rows keep their positions and update in place, and new
  * rows are only counted. Pure.
  */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { RowByTable, TableName, TaskRow } from '../../fields/rows.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
 import {
@@ -123,12 +125,10 @@ export class TableSubscription<Name extends TableName> implements BrowserSubscri
   }
 
   #asGroupRow(row: TableRow, tasks: number): TableRow {
-    const known = this.#written.get(row) ?? {
+    return getOrInsert(this.#written, row, () => ({
       ...row,
       fold: { tasks, isOpen: this.#request.openFolds?.includes(row.key) === true },
-    };
-    this.#written.set(row, known);
-    return known;
+    }));
   }
 
   /** Returns the current version of a frozen row, or the frozen row itself if its entity was removed. */

@@ -8,6 +8,7 @@
  */
 
 import { nextBackoffMs } from '../../../../base/backoff.js';
+import { getOrInsert } from '../../../../base/get-or-insert.js';
 import { sameBytes } from '../../../../base/same-bytes.js';
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
@@ -154,21 +155,16 @@ export class UpdateStreams {
 
   #open(frameworkId: string, taskId: string, durable: boolean): Stream {
     const key = keyOf(frameworkId, taskId);
-    let stream = this.#streams.get(key);
-    if (stream === undefined) {
-      stream = {
-        frameworkId,
-        taskId,
-        durable,
-        pending: [],
-        nextPosition: 0,
-        latestState: 'TASK_STAGING',
-        retryTimer: undefined,
-        intervalMs: UPDATE_RETRY_MIN_BACKOFF_MS,
-      };
-      this.#streams.set(key, stream);
-    }
-    return stream;
+    return getOrInsert(this.#streams, key, () => ({
+      frameworkId,
+      taskId,
+      durable,
+      pending: [],
+      nextPosition: 0,
+      latestState: 'TASK_STAGING',
+      retryTimer: undefined,
+      intervalMs: UPDATE_RETRY_MIN_BACKOFF_MS,
+    }));
   }
 
   #sendHead(stream: Stream): void {

@@ -3,6 +3,8 @@
  * before the allocator sees the agent. Unknown frameworks are adopted from the agent's report. Tasks and executors of
  * removed frameworks are not added; they are shut down. See src/wire/proto/DESIGN.md#agent-re-registration.
  */
+
+import { getOrInsert } from '../../../../base/get-or-insert.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import { publishChange } from '../events/publish.js';
@@ -120,10 +122,6 @@ function sumByFramework(
   users: readonly [FrameworkRecord, ExecutorRecord | TaskRecord][],
 ): ReadonlyMap<FrameworkRecord, Resources> {
   const parts = new Map<FrameworkRecord, Resources[]>();
-  for (const [framework, { resources }] of users) {
-    const known = parts.get(framework);
-    if (known === undefined) parts.set(framework, [resources]);
-    else known.push(resources);
-  }
+  for (const [framework, { resources }] of users) getOrInsert(parts, framework, () => []).push(resources);
   return new Map(Array.from(parts, ([framework, list]) => [framework, Resources.sum(list)]));
 }

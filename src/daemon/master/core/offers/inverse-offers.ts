@@ -3,6 +3,7 @@
  * is removed from all of them together. See src/wire/proto/DESIGN.md#inverse-offers.
  */
 import { assert, assertPresent } from '../../../../base/assert.js';
+import { getOrInsert } from '../../../../base/get-or-insert.js';
 import type { InverseOfferDecision } from '../../../../offers/allocator/allocator.js';
 import type * as allocator from '../../../../wire/gen/allocator.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -25,9 +26,7 @@ export function sendInverseOffers(context: Context, decisions: readonly InverseO
     );
     const agent = assertPresent(context.state.agents.get(decision.agentId), 'the agent of an inverse offer must exist');
     const { message } = make(context, framework, agent, decision.unavailability);
-    const messages = byFramework.get(framework);
-    if (messages === undefined) byFramework.set(framework, [message]);
-    else messages.push(message);
+    getOrInsert(byFramework, framework, () => []).push(message);
   }
   for (const [framework, messages] of byFramework)
     for (let from = 0; from < messages.length; from += MAX_OFFERS_PER_EVENT)

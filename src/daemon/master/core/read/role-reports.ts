@@ -6,6 +6,8 @@
  * The inputs are immutable per-role summaries of frameworks and agents, so a later request recomputes only those that
  * changed.
  */
+
+import { getOrInsert } from '../../../../base/get-or-insert.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { listRoleAndAncestors, parentRole } from '../../../../offers/resources/roles.js';
 import { DEFAULT_ROLE } from '../../../../wire/validation/roles.js';
@@ -46,11 +48,8 @@ export function reservationsByRole(agents: readonly AgentView[]): ByRole {
   for (const { total } of agents) {
     const reserved = total.reserved();
     for (const role of new Set(reserved.entries.map(({ kind }) => kind.reservationRole)))
-      for (const above of listRoleAndAncestors(role)) {
-        const known = parts.get(above) ?? [];
-        known.push(reserved.reservedTo(role));
-        parts.set(above, known);
-      }
+      for (const above of listRoleAndAncestors(role))
+        getOrInsert(parts, above, () => []).push(reserved.reservedTo(role));
   }
   return new Map(Array.from(parts, ([role, amounts]) => [role, Resources.sum(amounts)]));
 }

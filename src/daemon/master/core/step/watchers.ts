@@ -2,6 +2,8 @@
  * State of the extension event stream: subscribers, the event being batched, and changed usage. Only `events/` and
  * `watchers/` modify it. Nothing is tracked for a kind that has no subscriber.
  */
+
+import { getOrInsert } from '../../../../base/get-or-insert.js';
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { Counters } from '../metrics/counters.js';
@@ -96,11 +98,7 @@ export class SubscriberGroup {
 
   add(watcher: Watcher): void {
     this.#members.add(watcher);
-    for (const interest of followedBy(watcher)) {
-      const known = this.#byInterest.get(interest);
-      if (known === undefined) this.#byInterest.set(interest, new Set([watcher]));
-      else known.add(watcher);
-    }
+    for (const interest of followedBy(watcher)) getOrInsert(this.#byInterest, interest, () => new Set()).add(watcher);
   }
 
   /** Removes a subscriber and drops the state of kinds that have no subscribers left. */

@@ -5,6 +5,7 @@
  */
 
 import { assert, assertPresent } from '../../../../base/assert.js';
+import { getOrInsert } from '../../../../base/get-or-insert.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
@@ -297,9 +298,7 @@ export function moveToUnreachable(context: Context, framework: FrameworkRecord, 
   framework.unreachableTasks.set(task.id, task);
   publishChange(context, { type: 'task-moved', task });
   const { unreachableTasksByAgent } = context.state;
-  const ofAgent = unreachableTasksByAgent.get(task.agentId);
-  if (ofAgent === undefined) unreachableTasksByAgent.set(task.agentId, new Set([task]));
-  else ofAgent.add(task);
+  getOrInsert(unreachableTasksByAgent, task.agentId, () => new Set()).add(task);
   const dropped = trimOldest(framework.unreachableTasks, context.config.maxUnreachableTasksPerFramework);
   for (const oldest of dropped) {
     unindexUnreachable(context, oldest);

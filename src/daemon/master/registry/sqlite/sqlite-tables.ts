@@ -1,6 +1,7 @@
 /** Implements the registry state machine's table interface with SQLite prepared statements. */
 import { crc32 } from 'node:zlib';
 import type { Database, Statement } from 'better-sqlite3';
+import { getOrInsert } from '../../../../base/get-or-insert.js';
 import { isRejection } from '../../../../base/rejection.js';
 import { corruptFileError } from '../../../../raft/sqlite/log-error.js';
 import type { StateMachineOptions } from '../../../../raft/sqlite/protocol.js';
@@ -249,12 +250,7 @@ export class SqliteRegistryTables implements RegistryTables {
   }
 
   #prepared(sql: string): Statement {
-    let statement = this.#statements.get(sql);
-    if (statement === undefined) {
-      statement = this.#database.prepare(sql);
-      this.#statements.set(sql, statement);
-    }
-    return statement;
+    return getOrInsert(this.#statements, sql, () => this.#database.prepare(sql));
   }
 }
 
