@@ -197,6 +197,11 @@ export type RaftEvent =
   | { readonly kind: 'applied'; readonly index: number }
   /** Storage has deleted the entries up to `index`, which must be applied. */
   | { readonly kind: 'compacted'; readonly index: number }
+  | StorageReadResult
+  /** Advances the clock. */
+  | { readonly kind: 'tick' };
+
+export type StorageReadResult =
   /** Response to `read-log`. Empty if the entries are no longer in the log. */
   | { readonly kind: 'log-read'; readonly to: MemberId; readonly entries: readonly Entry[] }
   /** Response to `open-snapshot`. `snapshot` is undefined on failure, and the core retries later. */
@@ -208,9 +213,7 @@ export type RaftEvent =
       readonly snapshotId: string;
       readonly offset: number;
       readonly data: Uint8Array;
-    }
-  /** Advances the clock. */
-  | { readonly kind: 'tick' };
+    };
 
 /* ---------------------------------------------------------------- effects */
 

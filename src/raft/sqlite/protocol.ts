@@ -11,7 +11,7 @@ import type { Database } from 'better-sqlite3';
 import type { PlainError } from '../../base/plain-error.js';
 import type { BootstrapState } from '../core/bootstrap/protocol.js';
 import type { Configuration, MemberId } from '../core/configuration.js';
-import type { Entry, PersistBatch, SnapshotInfo, StoredState } from '../core/protocol.js';
+import type { PersistBatch, SnapshotInfo, StorageReadResult, StoredState } from '../core/protocol.js';
 
 /** Maximum time that applied entries stay in an open transaction when nothing else is written. */
 export const APPLY_COMMIT_MAX_DELAY_MS = 50;
@@ -156,15 +156,7 @@ export type LogWorkerReply =
       readonly shared?: Uint8Array | undefined;
     }
   | { readonly kind: 'bootstrap-state-saved' }
-  | { readonly kind: 'log-read'; readonly to: MemberId; readonly entries: readonly Entry[] }
-  | { readonly kind: 'snapshot-opened'; readonly to: MemberId; readonly snapshot: SnapshotInfo | undefined }
-  | {
-      readonly kind: 'snapshot-read';
-      readonly to: MemberId;
-      readonly snapshotId: string;
-      readonly offset: number;
-      readonly data: Uint8Array;
-    }
+  | StorageReadResult
   /** The log exceeded its retention limits and was compacted up to `index`. */
   | { readonly kind: 'compacted'; readonly index: number }
   | { readonly kind: 'state'; readonly requestId: number; readonly index: number; readonly state: Uint8Array }

@@ -13,9 +13,11 @@ import { decodeJsonValue, encodeJson } from '../../wire/json/json.js';
 import { fetchAppUsage } from '../control/app-usage.js';
 import { changeApp, changeJob, changeProject } from '../control/change-services.js';
 import { findEntity } from '../control/find-entity.js';
+import { findSandbox } from '../control/sandbox-location.js';
+import { buildRelaunchCommandLine } from '../fields/entities/launch-command.js';
 import { type TaskFindMatch, taskDetailRecord } from '../fields/entities/task-detail.js';
+import type { RelaunchCommandResponse } from '../web/protocol.js';
 import { GroupedTaskView } from './grouped-task-view.js';
-import { fetchRelaunchCommandLine } from './launch-again.js';
 import { deployDefinition, fetchDefinition } from './operations/definitions.js';
 import { deleteSecret, setSecret } from './operations/secrets.js';
 import { fetchTimeline } from './operations/timeline.js';
@@ -24,7 +26,7 @@ import type { ValidatedBrowserRequest } from './read-message.js';
 import { describeTableFields, RowSerializer } from './row-serializer.js';
 import { listFiles, readSandboxText } from './sandbox-files.js';
 import type { BrowserClientContext } from './subscriptions/subscription.js';
-import { fetchUsagePoints } from './subscriptions/task-subscriptions.js';
+import { fetchUsagePoints, waitForTaskRow } from './subscriptions/task-subscriptions.js';
 
 const MAX_RESPONSE_CHARS = 8 * 1024 * 1024;
 /** Timeout for extension API calls. It exceeds the minute for which the leader waits when a master is being added. */
@@ -123,4 +125,36 @@ function toPlainJson<Response extends object>(
   if (text.length > MAX_RESPONSE_CHARS)
     throw new MesoError('OVERLOADED', `the response is too large for the web UI (${formatBytes(text.length)})`);
   return JSON.parse(text);
+}
+
+/**
+ * Returns the command line that relaunches a task. Only the agent knows what a command task runs, and it reports that
+ * through the standard GET_EXECUTORS call. Throws NOT_FOUND if the task is unknown or uses a custom executor.
+ */
+async function fetchRelaunchCommandLine(
+  context: BrowserClientContext,
+  key: string,
+  signal: AbortSignal,
+): Promise<RelaunchCommandResponse> {
+  await waitForTaskRow(context, key, signal);
+  const row = context.model.tables.tasks.get(key);
+  const { task_detail } = await findEntity(context.client, { table: 'tasks', key }, signal);
+  if (row === undefined || task_detail === undefined) throw new MesoError('NOT_FOUND', 'task not found');
+  const client = context.connect(findSandbox(context.model, row).agent);
+  try {
+    const { get_executors } = await client.call({ type: 'GET_EXECUTORS' }, signal);
+    const all = [...(get_executors?.executors ?? []), ...(get_executors?.completed_executors ?? [])];
+    const { framework_id, role = '*', task_id } = row.task;
+    const own = all.find(
+      ({ executor_info: one }) =>
+        one.framework_id?.value === framework_id.value &&
+        one.executor_id.value === task_id.value &&
+        one.source === task_id.value,
+    )?.executor_info;
+    if (own?.command === undefined) throw new MesoError('NOT_FOUND', "the agent has no record of the task's command");
+    const { text, ...rest } = buildRelaunchCommandLine({ ...task_detail, container: own.container }, own.command, role);
+    return { command: text, ...rest };
+  } finally {
+    client.close();
+  }
 }

@@ -7,6 +7,8 @@
  * - Integers are truncated towards zero, as in Mesos, and then range-checked.
  * - If several members of a oneof are set, the alphabetically last wins, because Mesos iterates over sorted keys.
  */
+
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { quotedExcerpt, WireDecodeError } from '../decode-error.js';
 import { canonicalInt64 } from '../int64.js';
 import type { EnumType, Field, MessageType, ScalarName } from '../schema.js';
@@ -34,11 +36,7 @@ const decoders = new WeakMap<object, ValueReader>();
 
 /** Returns the JSON decoder of `type`, compiled on first use and cached. */
 export function getJsonDecoder(type: MessageType<object>): ValueReader {
-  const known = decoders.get(type);
-  if (known !== undefined) return known;
-  const decoder = compile(type);
-  decoders.set(type, decoder);
-  return decoder;
+  return getOrInsert(decoders, type, () => compile(type));
 }
 
 function compile(type: MessageType<object>): ValueReader {

@@ -7,6 +7,7 @@
  * The output is one line of ASCII, for clients that read lines or count characters instead of bytes.
  */
 import { assertPresent } from '../../base/assert.js';
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { throwMissingRequired, throwUnknownEnumValue } from '../required.js';
 import type { Field, MessageType, ScalarName } from '../schema.js';
 import { adaptFieldForJson, isWrittenWhenEmpty } from './json-state-fields.js';
@@ -31,11 +32,7 @@ const encoders = new WeakMap<object, ValueWriter>();
 
 /** Returns the JSON encoder of `type`, compiled on first use and cached. */
 export function getJsonEncoder(type: MessageType<object>): ValueWriter {
-  const known = encoders.get(type);
-  if (known !== undefined) return known;
-  const encoder = compile(type);
-  encoders.set(type, encoder);
-  return encoder;
+  return getOrInsert(encoders, type, () => compile(type));
 }
 
 /** Encodes one field with a leading comma. Returns '' if the field is omitted. */

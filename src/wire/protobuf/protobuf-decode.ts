@@ -4,6 +4,7 @@
  * dropped, as are unknown enum numbers without a fallback. Only fields present on the wire are set. Throws `WireDecodeError`.
  */
 
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { WireDecodeError } from '../decode-error.js';
 import { byFieldNumber, type EnumType, type Field, type MessageType, type ScalarName } from '../schema.js';
 import type { ProtobufReader } from './protobuf-reader.js';
@@ -49,11 +50,7 @@ const decoders = new WeakMap<object, MessageDecoder>();
 
 /** Returns the decoder of `type`, compiled on first use and cached. */
 export function getProtobufDecoder(type: MessageType<object>): MessageDecoder {
-  const known = decoders.get(type);
-  if (known !== undefined) return known;
-  const decoder = compile(type);
-  decoders.set(type, decoder);
-  return decoder;
+  return getOrInsert(decoders, type, () => compile(type));
 }
 
 function compile(type: MessageType<object>): MessageDecoder {

@@ -5,6 +5,7 @@
  */
 
 import { assertPresent } from '../../base/assert.js';
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { throwMissingRequired, throwUnknownEnumValue } from '../required.js';
 import {
   byFieldNumber,
@@ -37,11 +38,7 @@ const encoders = new WeakMap<object, MessageEncoder>();
 
 /** Returns the encoder of `type`, compiled on first use and cached. */
 export function getProtobufEncoder(type: MessageType<object>): MessageEncoder {
-  const known = encoders.get(type);
-  if (known !== undefined) return known;
-  const encoder = compile(type);
-  encoders.set(type, encoder);
-  return encoder;
+  return getOrInsert(encoders, type, () => compile(type));
 }
 
 /** Writes one field, unless its value is undefined. */

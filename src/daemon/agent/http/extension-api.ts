@@ -1,8 +1,13 @@
 /** Handles `POST /api/mesoctl/v1`, the agent calls that the Mesos API lacks. See docs/extension-api.md. */
+
+import { lstat, realpath } from 'node:fs/promises';
 import { getErrorMessage } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { StoredImage } from '../../../runtime/provision/images.js';
+import { mayHaveChangedSince } from '../../../runtime/sandbox/log-marks.js';
+import { frameworkDir, isPathComponent } from '../../../runtime/sandbox/paths.js';
+import { entriesOf } from '../../../runtime/util/optional-files.js';
 import * as api from '../../../wire/gen/mesoctl-agent.js';
 import { validateAgentExtensionCall } from '../../../wire/validation/agent-extension-call.js';
 import type { CallApiDefinition } from '../../http/handle-call.js';
@@ -12,7 +17,6 @@ import type { ImageProgress } from '../images/container-images.js';
 import { pruneImages } from '../images/prune-images.js';
 import type { UsagePoint } from '../usage/usage-curve.js';
 import type { AgentHandlerContext } from './handler-context.js';
-import { listSandboxes } from './list-sandboxes.js';
 import { NOT_RECOVERED_REJECTION } from './operator-api.js';
 
 export function createAgentExtensionApi(context: AgentHandlerContext): CallApiDefinition<api.Call, api.Response> {
@@ -135,4 +139,34 @@ function describePoint({ at, cpus, memBytes }: UsagePoint): api.UsagePoint {
 
 function describePull({ bytes, name, totalBytes }: ImageProgress): api.Pull {
   return { name, size: bytes, total_size: totalBytes };
+}
+
+/**
+ * Handles LIST_SANDBOXES. It reads the disk, because the agent evicts terminated tasks long before it deletes their
+ * sandboxes.
+ */
+async function listSandboxes(
+  context: AgentHandlerContext,
+  { executor_id_prefix = '', framework_id: { value: frameworkId }, since = 0 }: api.Call_ListSandboxes,
+  exchange: Exchange,
+): Promise<api.Sandbox[]> {
+  const agentId = context.findView()?.agentInfo.id?.value;
+  if (agentId === undefined || !isPathComponent(frameworkId)) return [];
+  const allows = context.fileAuthorizerFor(exchange);
+  const parent = `${frameworkDir(await realpath(context.config.workDir), { agentId, frameworkId })}/executors`;
+  const sandboxes: api.Sandbox[] = [];
+  for (const executorId of await entriesOf(parent)) {
+    if (!executorId.startsWith(executor_id_prefix)) continue;
+    const run = `${parent}/${executorId}/runs/latest`;
+    const [link, path] = await Promise.all([lstat(run), realpath(run)]).catch(() => []);
+    if (link === undefined || path === undefined || allows?.(path) === false) continue;
+    const mayHaveOutput = (name: string) => mayHaveChangedSince(`${path}/${name}`, since * 1000);
+    const is_live = context.findView()?.frameworks.get(frameworkId)?.executors.has(executorId) === true;
+    // Skips executors that exited before `since`, using the directory's mtime, which is updated on exit. The log check
+    // below cannot exclude a task group, whose executor has no logs of its own.
+    if (!is_live && !(await mayHaveChangedSince(`${parent}/${executorId}`, since * 1000))) continue;
+    if (!(await mayHaveOutput('stdout')) && !(await mayHaveOutput('stderr'))) continue;
+    sandboxes.push({ executor_id: { value: executorId }, created_at: link.mtimeMs / 1000, is_live });
+  }
+  return sandboxes;
 }

@@ -2,9 +2,11 @@
  * Manages exec sessions in task containers (LAUNCH_NESTED_CONTAINER_SESSION). A session is killed when its client
  * disconnects. Recent exit statuses are retained for later wait calls. See docs/protocol.md#agent-calls.
  */
-import { getErrorMessage } from '../../../base/error.js';
+
+import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { Containerizer, ExecUserScope } from '../../../runtime/containerizer.js';
+import { exitStatusForExecFailure } from '../../../runtime/launcher/failure.js';
 import type { ContainerStreams } from '../../../runtime/streams/container-streams.js';
 import { findUnsupportedExecField } from '../../../runtime/validation/support.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -16,8 +18,13 @@ import type { ExecProcesses, ExecSpec } from '../shell/exec-processes.js';
 import { commandEnvironment } from '../shell/task-environment.js';
 import { SwitchboardRegistry } from './attachments.js';
 import type { ExecTarget } from './exec-target.js';
-import { simulateFailedExecSession } from './failed-start.js';
-import { Switchboard } from './switchboard.js';
+import { type ProgramStreams, Switchboard } from './switchboard.js';
+
+interface FailedExecSession {
+  readonly streams: ProgramStreams;
+  /** A raw wait(2) status. */
+  readonly waitStatus: number;
+}
 
 /** Maximum number of concurrent sessions per task. */
 const MAX_SESSIONS = 64;
@@ -203,5 +210,29 @@ function execSpec({ command, container }: SessionRequest): ExecSpec | Rejection 
     environment: commandEnvironment(command),
     user: command.user,
     streams: { isDetachable: false, terminal: findTtyWindowSize(container) },
+  };
+}
+
+/**
+ * Simulates a session whose command is missing or not executable. Like a shell, it prints the error and exits with 127
+ * or 126, so every client shows the reason. Returns undefined for launch failures other than exec errors.
+ */
+function simulateFailedExecSession(error: unknown, hasTerminal: boolean): FailedExecSession | undefined {
+  const exitStatus = error instanceof MesoError ? exitStatusForExecFailure(error) : undefined;
+  if (!(error instanceof MesoError) || exitStatus === undefined) return undefined;
+  const nothing = () => Promise.resolve();
+  const data = Buffer.from(`mesoctl: ${error.message}${hasTerminal ? '\r' : ''}\n`);
+  return {
+    waitStatus: exitStatus << 8,
+    streams: {
+      async *read() {
+        yield { name: hasTerminal ? 'stdout' : 'stderr', data };
+      },
+      write: nothing,
+      endInput: nothing,
+      resize: () => undefined,
+      leave: () => undefined,
+      close: () => undefined,
+    },
   };
 }

@@ -3,7 +3,9 @@
  * left or the step's budget is used up.
  */
 
-import { isResidentApp } from '../../spec/app-traits.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { effectiveRolloutPolicy, effectiveUnreachableStrategy, isResidentApp } from '../../spec/app-traits.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { reconcileSecrets } from '../changes/secret-updates.js';
 import { withDefaultSpread } from '../decisions/default-spread.js';
@@ -15,6 +17,8 @@ import type { KillReason, ReconcileDecision } from '../model/records.js';
 import { advanceDeployment, removeApp } from '../rollouts/deployments.js';
 import { advanceRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
+import { updateReadiness } from '../status/health.js';
+import { startUnreachableTimers } from '../status/status-updates.js';
 import type { ServicesContext } from '../step/context.js';
 import { keepOldestHomes, recordHomes, withRoomAtHome } from '../volumes/host-paths.js';
 import { queueResidentInstances, scaleDownByData, syncResidentInstances } from '../volumes/residents.js';
@@ -22,7 +26,6 @@ import { withSafeFallback } from '../volumes/safe-fallback.js';
 import { changeVolumeKind } from '../volumes/volume-kinds.js';
 import { withHeldInstances } from './held-instances.js';
 import { reconcileAllAgentsApp } from './reconcile-all-agents.js';
-import { applyTimerSettings } from './timer-settings.js';
 
 /** Maximum number of launches, and of kills, in one reconciliation of an app. */
 const MAX_ACTIONS_PER_APP = 500;
@@ -128,4 +131,30 @@ function checkDeployments(context: ServicesContext): void {
     context.checked.delete(id);
     advanceDeployment(context, id);
   }
+}
+
+/**
+ * Applies settings that change in place to the timers that are already running. Otherwise a corrected value would
+ * affect only later events.
+ */
+function applyTimerSettings(context: ServicesContext, appEntry: AppEntry): void {
+  const { spec, lastConfigChangeAt } = appEntry.app;
+  const before = appEntry.timerSettings;
+  if (before === spec) return;
+  appEntry.timerSettings = spec;
+  if (!isDeepEqual(backOffOf(before), backOffOf(spec))) appEntry.launchBackoff.reset();
+  if (!isDeepEqual(effectiveUnreachableStrategy(before), effectiveUnreachableStrategy(spec)))
+    for (const instance of [...appEntry.instances.values()])
+      if (instance.phase === 'unreachable' || instance.phase === 'replaced')
+        startUnreachableTimers(context, appEntry, instance);
+  if (effectiveRolloutPolicy(before).minHealthySeconds === effectiveRolloutPolicy(spec).minHealthySeconds) return;
+  for (const instance of [...appEntry.instanceIndex.of(lastConfigChangeAt).unready.values()]) {
+    if (!context.hasInstanceTimer(instance.id)) continue;
+    context.cancelInstanceTimer(instance.id);
+    updateReadiness(context, appEntry, instance);
+  }
+}
+
+function backOffOf({ backoffSeconds, backoffFactor, maxLaunchDelaySeconds }: AppSpec): readonly number[] {
+  return [backoffSeconds, backoffFactor, maxLaunchDelaySeconds];
 }

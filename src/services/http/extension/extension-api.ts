@@ -1,19 +1,27 @@
-/** Route table of `/mesoctl/v1`, the extension API for everything that Marathon's lacks. The CLI and the UIs use it. */
+/** Routes of `/mesoctl/v1`, the extension API for everything that Marathon's lacks. The CLI and the UIs use it. */
 
-import type { WorkloadNeeds } from '../../api/reports.js';
+import { isRejection } from '../../../base/rejection.js';
+import { parseSecretName } from '../../../security/secrets/secret-rules.js';
+import { isClusterImage } from '../../../wire/cluster-images.js';
+import type { ClusterImageUse, SecretUse, WorkloadNeeds } from '../../api/reports.js';
+import { appSecretStatuses, jobSecretStatuses } from '../../core/read/secret-reports.js';
+import type { App } from '../../records/apps.js';
+import { isRunFinished, type Job } from '../../records/jobs.js';
 import { absoluteId } from '../../spec/app-id.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { type ImageDigests, imagesOf, pinnedName } from '../../spec/image-digests.js';
+import type { JobSpec } from '../../spec/job-spec.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { supportedDefinitionFeatures } from '../../spec/rules/definition-features.js';
 import type { ApiRequest } from '../api-request.js';
 import { change } from '../change.js';
-import { forEachInTimeSlices } from '../in-slices.js';
+import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
 import { updateApps } from '../marathon/app-changes.js';
 import { matchRoute, type RouteTable } from '../match-route.js';
 import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
 import { listApps, showApp, showHistory } from './apps.js';
 import { controlEvacuation, showEvacuation } from './evacuations.js';
 import { listUsedFeatures } from './features.js';
-import { listImageUses } from './image-uses.js';
 import {
   listJobs,
   listRunMembers,
@@ -27,7 +35,6 @@ import {
 import { listProblems } from './problems.js';
 import { listQueue } from './queue.js';
 import { listRoutes } from './routes.js';
-import { listSecretUses } from './secrets.js';
 import {
   createReservation,
   deleteOrphan,
@@ -38,6 +45,11 @@ import {
   listVolumes,
   markRestore,
 } from './volumes.js';
+
+interface Definition {
+  readonly spec: AppSpec | JobSpec;
+  readonly imageDigests?: ImageDigests | undefined;
+}
 
 const ACTIONS = ['promote', 'pause', 'resume', 'abort'] as const;
 
@@ -116,4 +128,64 @@ async function listNeeds({ permissions, services: { jobs, view } }: ApiRequest):
     if (permissions.maySee(spec)) workloads.push({ name, role: spec.role, needs: permissions.needsOf(spec), routes });
   });
   return jsonReply({ workloads });
+}
+
+/**
+ * GET /mesoctl/v1/image-uses: lists the apps and jobs that use images from `cluster.internal`. The scheduler serves
+ * this, because the masters do not know the definitions. The list includes definitions that a rollback or a retry can
+ * start again.
+ */
+async function listImageUses({ permissions, services: { jobs, view } }: ApiRequest): Promise<Reply> {
+  const uses = new Map<string, ClusterImageUse>();
+  const add = ({ imageDigests, spec }: Definition, isCurrent: boolean) => {
+    const workload = 'run' in spec ? spec.run : spec;
+    for (const { name } of imagesOf(workload)) {
+      const image = pinnedName(imageDigests, name);
+      if (isClusterImage(name) && permissions.maySee(workload))
+        uses.set(`${spec.id} ${image}`, { image, id: spec.id, isCurrent });
+    }
+  };
+  const runs = [...jobs.jobs.keys()].flatMap((id) => jobs.runsOf(id));
+  const current = [...view.apps.values(), ...jobs.jobs.values(), ...runs.filter((run) => !isRunFinished(run))];
+  const earlier: readonly Definition[] = [
+    ...[...view.apps.keys()].flatMap((id) => view.versionsOf(id)),
+    ...[...view.archive.values()].flatMap(({ versions }) => versions),
+    ...runs,
+    ...[...view.projects.values()]
+      .flat()
+      .flatMap(({ plan }) => [...Object.values(plan.spec.services), ...Object.values(plan.before ?? {})])
+      .filter((service) => service !== null),
+  ];
+  await forEachInTimeSlices(earlier, (definition) => add(definition, false));
+  await forEachInTimeSlices(current, (definition) => add(definition, true));
+  return jsonReply({ uses: [...uses.values()] });
+}
+
+/**
+ * GET /mesoctl/v1/secret-uses: the apps and jobs that name secrets. The masters, which store the secrets, do not know
+ * them.
+ */
+async function listSecretUses({ permissions, query, services: { jobs, view } }: ApiRequest): Promise<Reply> {
+  const given = query.get('name');
+  const name = given === null ? undefined : parseSecretName(given);
+  if (isRejection(name)) return new ErrorReply(422, name.message);
+  const usesOfApp = (app: App): readonly SecretUse[] => {
+    const { id, instances, role } = app.spec;
+    const statuses = !app.isDeleting && permissions.maySee(app.spec) ? appSecretStatuses(view, app) : undefined;
+    return (statuses ?? []).map((status) => ({
+      kind: 'app',
+      id,
+      role,
+      restarts: status.onChange === 'restart' && instances > 0,
+      ...status,
+    }));
+  };
+  const usesOfJob = ({ spec: { id, run } }: Job): readonly SecretUse[] => {
+    const statuses = permissions.maySee(run) ? jobSecretStatuses(view.secrets, run) : undefined;
+    return (statuses ?? []).map((status) => ({ kind: 'job', id, role: run.role, restarts: false, ...status }));
+  };
+  const write = (user: App | Job) =>
+    ('isDeleting' in user ? usesOfApp(user) : usesOfJob(user)).filter((use) => use.name === (name ?? use.name));
+  const users = [...view.apps.values(), ...jobs.jobs.values()];
+  return { status: 200, body: await toJsonArrayInTimeSlices(users, write, { before: '{"uses":[', after: ']}' }) };
 }

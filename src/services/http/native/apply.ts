@@ -3,6 +3,7 @@ import { getErrorMessage, isUnknownCall, MesoError } from '../../../base/error.j
 import { systemClock } from '../../../base/system/clock.js';
 import type { SecretInfo } from '../../../wire/gen/mesoctl-secrets.js';
 import type { ApplyRequest, ApplyResponse, PlanRequest, PlanResponse } from '../../api/changes.js';
+import { canUpdateWithoutRestart } from '../../api/messages/describe-change.js';
 import type { AppChange } from '../../core/protocol/protocol.js';
 import { assessmentOf } from '../../core/read/app-facts.js';
 import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
@@ -12,13 +13,16 @@ import { type Plan, Planner } from '../../plan/planner.js';
 import type { Definition } from '../../plan/read-documents.js';
 import { requireUsableSecrets, secretNamesOf } from '../../plan/require-secrets.js';
 import { isFailing } from '../../plan/superseding.js';
+import { withPins } from '../../plan/with-pins.js';
+import { findLastHealthyVersion } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
 import { segmentsOf } from '../../spec/app-id.js';
+import { selectPins } from '../../spec/image-digests.js';
 import type { ApiRequest } from '../api-request.js';
 import { buildAppReport } from '../extension/apps.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import type { Reply } from '../reply.js';
-import { pinPlan } from './pin-plan.js';
+import { type PinOptions, pinImages, type WorkloadToPin } from './pin-images.js';
 import { type AppsChange, outcomeOfApp, submit } from './submit.js';
 
 export function planDocuments(request: ApiRequest, body: PlanRequest): Promise<Reply> {
@@ -197,4 +201,35 @@ export function resolveLocks(
     return !ids.has(spec.id) && isUnfinished && mayChange(app) ? { id: spec.id, spec, basedOn: version } : [];
   });
   return { apps: [...apps, ...continuing], force: true };
+}
+
+/** Pins the images of apps and jobs that are deployed without a project. */
+async function pinPlan(request: ApiRequest, plan: Plan, options: Omit<PinOptions, 'isProject'>): Promise<Plan> {
+  const workloads = plan.objects.map((planned) => toWorkload(request, planned));
+  const { digests, warnings } = await pinImages(request, workloads, { ...options, isProject: false });
+  const objects = plan.objects.map((planned, i) =>
+    // Do not pin a job's image with `pull: always`. Each run expects the newest image, even months after the
+    // deployment.
+    withPins(
+      planned,
+      (planned.kind === 'job' ? selectPins(planned.spec.run, digests[i], { omitsAlwaysPulled: true }) : digests[i]) ??
+        {},
+    ),
+  );
+  return { ...plan, objects, warnings: [...plan.warnings, ...warnings] };
+}
+
+/**
+ * Builds the input of `pinImages`. An app that matches its current or last healthy version reuses that version's
+ * digests, so that those tasks keep running.
+ */
+function toWorkload(
+  { services: { view } }: ApiRequest,
+  { before, change, definition: { at }, kind, spec }: PlannedObject,
+): WorkloadToPin {
+  if (kind === 'job') return { spec, at, pinned: before?.imageDigests, isUnchanged: change === 'none' };
+  const healthy = before && findLastHealthyVersion(view.versionsOf(spec.id));
+  const same = [before, healthy].find((app) => app !== undefined && canUpdateWithoutRestart(app.spec, spec));
+  const pinned = same === undefined ? { ...healthy?.imageDigests, ...before?.imageDigests } : same.imageDigests;
+  return { spec, at, pinned, isUnchanged: same !== undefined };
 }

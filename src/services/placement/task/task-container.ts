@@ -35,7 +35,7 @@ export function buildContainerInfo(
     return hostPath === containerPath ? [] : { containerPath, hostPath, mode };
   });
   if (container === undefined && shared.length === 0 && isOnHostNetwork(spec) && tty !== true) return undefined;
-  // Persistent volumes are passed as resources instead. `task-secrets.ts` adds the secret volumes.
+  // Persistent volumes are passed as resources instead. `task-info.ts` adds the secret volumes.
   const volumes = [...shared, ...(container?.volumes ?? [])].flatMap(volumeOf);
   const common: Partial<mesos.ContainerInfo> = {
     ...(volumes.length === 0 ? {} : { volumes }),

@@ -8,7 +8,13 @@ import { taskNameOf } from '../../spec/app-id.js';
 import type { TaskTemplate } from '../../spec/app-spec.js';
 import { effectiveKillGraceSeconds, isOnHostNetwork, isPrivatePort } from '../../spec/app-traits.js';
 import { serviceNameOf } from '../../spec/network/scope.js';
-import { buildFileModeLabels } from '../../spec/secrets/secret-volumes.js';
+import type { SecretVersions } from '../../spec/secrets/secret-references.js';
+import {
+  buildFileModeLabels,
+  buildFileVolumes,
+  buildSecretReference,
+  secretVolume,
+} from '../../spec/secrets/secret-volumes.js';
 import type { PlacementDemand, WaitingTask } from '../placement.js';
 import type { AgentSupport } from '../scheduler-agent.js';
 import { withClaimLabels } from './claim-labels.js';
@@ -17,7 +23,6 @@ import { buildContainerInfo, toMesosLabels } from './task-container.js';
 import { buildTaskEnvironment } from './task-environment.js';
 import { buildImageLaunchSettings, withPinnedImage } from './task-image.js';
 import { resolveTaskPorts, type TaskPort } from './task-ports.js';
-import { withSecretsAndFiles } from './task-secrets.js';
 
 export interface TaskBuildInput extends Pick<AgentSupport, 'features'> {
   readonly demand: Pick<
@@ -179,4 +184,38 @@ function limitsOf(limits: NonNullable<TaskTemplate['resourceLimits']>): Record<s
     limit === undefined ? [] : [[name, { value: limit === 'unlimited' ? Number.POSITIVE_INFINITY : limit }] as const],
   );
   return Object.fromEntries(given);
+}
+
+/**
+ * Adds the secret volumes, the files and the pull secret to a task. A secret is only a reference, which the master
+ * resolves. A configuration file is a secret volume with its value. Creates a container if the task needs one only for
+ * its files.
+ */
+function withSecretsAndFiles(
+  container: mesos.ContainerInfo | undefined,
+  spec: TaskTemplate,
+  versions: SecretVersions | undefined,
+): mesos.ContainerInfo | undefined {
+  const { docker, volumes = [] } = spec.container ?? {};
+  const secrets = volumes.filter((volume) => 'secret' in volume);
+  if (spec.files === undefined && secrets.length === 0 && docker?.pullConfig === undefined) return container;
+  const result: mesos.ContainerInfo = {
+    type: 'MESOS',
+    ...container,
+    // Files come last, because they may be inside other volumes.
+    volumes: [
+      ...(container?.volumes ?? []),
+      ...secrets.map(({ containerPath, secret }) =>
+        secretVolume(containerPath, buildSecretReference(spec, secret, versions)),
+      ),
+      ...buildFileVolumes(spec, versions),
+    ],
+  };
+  if (docker?.pullConfig === undefined) return result;
+  // DockerInfo has no field for credentials, so the agent reads them from here for both container types.
+  const config = buildSecretReference(spec, docker.pullConfig.secret, versions);
+  return {
+    ...result,
+    mesos: { image: { ...result.mesos?.image, type: 'DOCKER', docker: { name: docker.image, config } } },
+  };
 }

@@ -6,15 +6,22 @@
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { withSecretValues } from '../../../../wire/secret-references.js';
 import { MAX_PENDING_CHECK_UPDATES, MIN_CHECK_INTERVAL_MS } from '../limits.js';
-import { createTaskCheckState } from '../model/task-checks.js';
+import { createTaskCheckState, type TaskCheckState } from '../model/task-checks.js';
 import type { TaskRun } from '../model/task-run.js';
 import type { CheckKind, TaskCheckResult } from '../protocol.js';
 import { buildTaskContainerContext } from '../step/task-location.js';
 import { buildCheckStatusInfo, isSameCheckStatus } from '../tasks/check-status.js';
 import type { TaskContext } from '../tasks/context.js';
 import { reportAmendedStatus } from '../tasks/report.js';
-import { evaluateFailedHealthCheck, evaluatePassedHealthCheck } from './health.js';
-import { resolveCheckTiming, resolveHealthThresholds } from './timing.js';
+import { type HealthThresholds, resolveCheckTiming, resolveHealthThresholds } from './timing.js';
+
+/** Whether a health check result is ignored, is reported or kills the task. */
+interface HealthDecision {
+  readonly checks: TaskCheckState;
+  /** The health to report to the scheduler. Undefined if no update is needed. */
+  readonly healthy?: boolean | undefined;
+  readonly kill: boolean;
+}
 
 const KINDS: readonly CheckKind[] = ['check', 'health'];
 
@@ -178,4 +185,26 @@ function describeCheckResult(result: TaskCheckResult): string {
     default:
       return result.message;
   }
+}
+
+/** Handles a passed check. `lastReported` is the health in the task's latest status. */
+function evaluatePassedHealthCheck(checks: TaskCheckState, lastReported: boolean | undefined): HealthDecision {
+  const healthy = lastReported === true ? undefined : true;
+  return { checks: { ...checks, failures: 0, hasBeenHealthy: true }, healthy, kill: false };
+}
+
+/**
+ * Handles a failed check. Every failure outside the grace period is reported. `elapsedMs` is the time since the task
+ * started running.
+ */
+function evaluateFailedHealthCheck(
+  checks: TaskCheckState,
+  thresholds: HealthThresholds,
+  elapsedMs: number,
+): HealthDecision {
+  const isStarting = !checks.hasBeenHealthy && thresholds.graceMs > 0 && elapsedMs <= thresholds.graceMs;
+  if (isStarting) return { checks, kill: false };
+  const failures = checks.failures + 1;
+  const kill = failures >= thresholds.consecutiveFailures && (checks.hasBeenHealthy || !thresholds.awaitsFirstSuccess);
+  return { checks: { ...checks, failures, killed: kill }, healthy: false, kill };
 }

@@ -2,22 +2,26 @@
 
 import { type EffectiveTask, effectiveTask } from '../../../../runtime/validation/effective-task.js';
 import { findTaskRejection } from '../../../../runtime/validation/task-rejection.js';
+import { ALLOW_ALL_APPROVER } from '../../../../security/rules/approver.js';
+import { isRootUser } from '../../../../security/rules/root-user.js';
+import { parseDockerSemantics } from '../../../../wire/docker-semantics.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { formatIgnoredField } from '../../../../wire/ignored-fields.js';
 import { findUnresolvedReference, secretConsumerOf } from '../../../../wire/secret-references.js';
-import { hasCapability } from '../../../../wire/validation/framework-info.js';
+import { isDockerEngineContainer } from '../../../../wire/system-container.js';
+import { hasCapability, rolesOfFramework } from '../../../../wire/validation/framework-info.js';
+import { usersOfTask } from '../../../../wire/validation/task-users.js';
 import { launchGroupTasks } from '../executors/groups.js';
 import { sendExecutorExited, UNKNOWN_WAIT_STATUS } from '../executors/send.js';
 import { isBuiltInExecutor } from '../model/executor-run.js';
 import { createFramework, type FrameworkRecord } from '../model/framework.js';
-import { type AgentState, freshContainerId } from '../step/context.js';
+import { type AgentState, type AgentStepContext, freshContainerId } from '../step/context.js';
 import { listLiveExecutorTasks } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import type { TaskOutcome } from '../tasks/task-outcome.js';
 import { reportUnknownTask, type UnknownTask } from '../tasks/unknown.js';
 import { admitTask, findExecutorConflict } from './admit-task.js';
-import { authorizeTaskLaunch } from './authorize-task.js';
 
 export function runTasks(context: TaskContext, message: link.RunTasks): void {
   const { out, state } = context;
@@ -201,5 +205,38 @@ function failed(why: string): TaskOutcome {
     source: 'SOURCE_AGENT',
     reason: 'REASON_CONTAINER_LAUNCH_FAILED',
     message: `Failed to launch container: ${why}`,
+  };
+}
+
+/**
+ * Checks whether the agent's ACLs let a framework run a task as the requested user. The master has already checked its
+ * own. Returns the outcome of an unauthorized task, or undefined if it is authorized.
+ */
+function authorizeTaskLaunch(
+  { options: { approver = ALLOW_ALL_APPROVER }, state: { forbidsRoot = false } }: AgentStepContext,
+  { executor, framework_info: framework, group }: link.RunTasks,
+  task: mesos.TaskInfo,
+): TaskOutcome | undefined {
+  if (approver === ALLOW_ALL_APPROVER && !forbidsRoot) return undefined;
+  // The principal is treated as unauthenticated, because the agent does not know the masters' accounts.
+  const { principal } = framework;
+  const caller = { proof: 'none', principal: principal === '' ? undefined : principal } as const;
+  const belonging = { owner: principal ?? '', roles: rolesOfFramework(framework) };
+  const users = [...usersOfTask({ ...task, executor }, framework)];
+  // Docker Engine uses no user namespace to confine the image to its host user's privileges, so root must be authorized
+  // too.
+  if (isDockerEngineContainer(task.container) && parseDockerSemantics(task) !== undefined) users.push('root');
+  // A task without a user would inherit the agent's, which is usually root.
+  const forbidden = users.find(
+    (value) =>
+      (forbidsRoot && (value === '' || isRootUser(value))) ||
+      !approver.approves(caller, 'run_tasks', { ...belonging, value }),
+  );
+  if (forbidden === undefined) return undefined;
+  return {
+    state: 'TASK_ERROR',
+    source: 'SOURCE_AGENT',
+    reason: group ? 'REASON_TASK_GROUP_UNAUTHORIZED' : 'REASON_TASK_UNAUTHORIZED',
+    message: `Task '${task.task_id.value}' is not authorized to launch as user '${forbidden}'`,
   };
 }

@@ -2,6 +2,7 @@
  * Dispatches the frames received from agents. An unregistered sender is asked once to re-register. See
  * src/wire/proto/DESIGN.md#agent-re-registration and mesoctl/link.proto.
  */
+
 import { Resources } from '../../../../offers/resources/resources.js';
 import { validateResources } from '../../../../offers/resources/validation.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
@@ -9,8 +10,10 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { sendToAgent } from '../events/agent.js';
 import { sendStatusUpdate, sendToFramework } from '../events/framework.js';
+import { publishChange } from '../events/publish.js';
 import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import type { AgentRecord } from '../model/agent.js';
+import { rescindOffer } from '../offers/outstanding-offers.js';
 import { handleOperationUpdate } from '../operations/lifecycle.js';
 import { updateAgentTotal } from '../operations/totals.js';
 import type { MasterEvent } from '../protocol.js';
@@ -27,7 +30,6 @@ import { handleSignOfLife } from './liveness.js';
 import { handleRegister } from './registration.js';
 import { handleReregister } from './reregistration.js';
 import { handleTaskResized } from './resizes.js';
-import { updateResourcePressure } from './resource-pressure.js';
 import { handleUsageReport } from './usage-reports.js';
 
 type FrameEvent = Extract<MasterEvent, { kind: 'agent-frame' }>;
@@ -181,4 +183,31 @@ function handleUpdateAgent(context: Context, agent: AgentRecord, update: link.Up
   updateAgentTotal(context, agent, Resources.of(given));
   updateResourcePressure(context, agent, update.full);
   agent.firewallBlock = update.firewall_block;
+}
+
+/**
+ * Handles an agent's report that its machine has run out of a resource that tasks need, or has recovered. Meanwhile the
+ * agent is not offered, and its tasks keep running. The condition is not persisted, because the agent reports it again
+ * when it registers.
+ */
+function updateResourcePressure(context: Context, agent: AgentRecord, full: string | undefined): void {
+  if (agent.full === full) return;
+  const wasActive = agent.active;
+  agent.setFull(full);
+  agent.fullSinceUnixMs = full === undefined ? undefined : context.now.unixMs;
+  if (full === undefined)
+    context.outbox.log('info', 'agent is no longer under resource pressure', { agentId: agent.id, reason: full });
+  else
+    context.outbox.log('warn', 'agent is under resource pressure; pausing its offers', {
+      agentId: agent.id,
+      reason: full,
+    });
+  if (wasActive && !agent.active) {
+    context.allocator.deactivateAgent(agent.id);
+    for (const offer of agent.offers.values()) rescindOffer(context, offer);
+  } else if (agent.active && !wasActive) {
+    context.allocator.activateAgent(agent.id);
+    context.allocation.requestNow(context.now.monotonicMs, agent.id);
+  }
+  publishChange(context, { type: 'agent-changed', agentId: agent.id, reason: 'CHANGED' });
 }
