@@ -13,3 +13,12 @@ export interface Core<Event, Effect> {
    */
   nextDeadlineMs(): number | undefined;
 }
+
+/** Asks the shell to write a log record. */
+export interface LogEffect {
+  readonly type: 'now';
+  readonly kind: 'log';
+  readonly level: 'debug' | 'info' | 'warn' | 'error';
+  readonly message: string;
+  readonly fields: Readonly<Record<string, unknown>>;
+}

@@ -60,3 +60,8 @@ export class Timers<T> {
     return first.payload;
   }
 }
+
+/** Runs the callbacks that are due, including those that they schedule. */
+export function runDueTimers(timers: { pop(nowMs: number): (() => void) | undefined }, nowMs: number): void {
+  for (let run = timers.pop(nowMs); run !== undefined; run = timers.pop(nowMs)) run();
+}

@@ -9,7 +9,7 @@
 
 import { assertPresent } from '../base/assert.js';
 import { getOrInsert } from '../base/get-or-insert.js';
-import { Timers } from '../base/timers.js';
+import { runDueTimers, Timers } from '../base/timers.js';
 import { AllocationSchedule } from '../offers/allocator/allocation-schedule.js';
 import type { Allocator, OfferDecision } from '../offers/allocator/allocator.js';
 import { createAllocator } from '../offers/allocator/hierarchical-allocator.js';
@@ -57,7 +57,7 @@ export class Simulation implements SimulatedCluster {
     const endMs = Math.min(untilMs, this.scenario.durationMs);
     for (let next = this.#timers.nextDeadlineMs(); next !== undefined && next <= endMs; ) {
       this.nowMs = next;
-      for (let fire = this.#timers.pop(next); fire !== undefined; fire = this.#timers.pop(next)) fire();
+      runDueTimers(this.#timers, next);
       this.#allocateWhatIsDue();
       next = this.#timers.nextDeadlineMs();
     }

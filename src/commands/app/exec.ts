@@ -1,6 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
+import { execFlags } from '../../cli/shared/args/client-flags.js';
 import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppExec extends BaseCommand {
@@ -26,13 +27,7 @@ export default class AppExec extends BaseCommand {
   static override strict = false;
   static override args = { app: Args.string({ description: 'APP, or APP/INSTANCE', required: true }) };
   static override flags = {
-    interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command' }),
-    tty: Flags.boolean({ char: 't', summary: 'allocate a terminal for the command' }),
-    user: Flags.string({
-      char: 'u',
-      summary: "run as this user instead of the task's; in an image NAME|UID[:GROUP]",
-      helpValue: 'USER',
-    }),
+    ...execFlags,
     container: Flags.string({ summary: 'pod container to run the command in', helpValue: 'NAME' }),
   };
 

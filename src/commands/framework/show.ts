@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { Args, Flags } from '../../cli/oclif.js';
-import { clientFlagsWithTimeout, listFlags } from '../../cli/shared/args/client-flags.js';
+import { Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, frameworkArgs, listFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class FrameworkShow extends BaseCommand {
   static override summary = 'Show a framework: connection state, resources and recent tasks.';
@@ -15,9 +15,7 @@ export default class FrameworkShow extends BaseCommand {
     exits: '3 no such framework, or ambiguous · 5 no master',
   };
   static override baseFlags = clientFlagsWithTimeout;
-  static override args = {
-    framework: Args.string({ description: 'framework name, ID, or ID prefix or suffix', required: true }),
-  };
+  static override args = frameworkArgs;
   static override flags = {
     output: listFlags.output,
     calls: Flags.boolean({ summary: 'show recent scheduler calls with their results and reasons' }),

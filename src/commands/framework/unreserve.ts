@@ -1,6 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { Args } from '../../cli/oclif.js';
-import { clientFlagsWithTimeout, confirmAndDryRunFlags } from '../../cli/shared/args/client-flags.js';
+import { clientFlagsWithTimeout, confirmAndDryRunFlags, frameworkArgs } from '../../cli/shared/args/client-flags.js';
 
 export default class FrameworkUnreserve extends BaseCommand {
   static override summary = 'Free the reservations of a removed framework.';
@@ -17,9 +16,7 @@ export default class FrameworkUnreserve extends BaseCommand {
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = clientFlagsWithTimeout;
-  static override args = {
-    framework: Args.string({ description: 'framework name, ID, or ID prefix or suffix', required: true }),
-  };
+  static override args = frameworkArgs;
   static override flags = confirmAndDryRunFlags;
 
   async run(): Promise<void> {

@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { Args, Flags } from '../../cli/oclif.js';
-import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
+import { Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, taskArgs } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskAttach extends BaseCommand {
   static override summary = 'Attach to the terminal of a running task.';
@@ -15,9 +15,7 @@ export default class TaskAttach extends BaseCommand {
   };
   static override changes = 'unless --no-stdin' as const;
   static override baseFlags = clientFlagsWithTimeout;
-  static override args = {
-    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
-  };
+  static override args = taskArgs;
   static override flags = {
     'no-stdin': Flags.boolean({ summary: 'attach to output only, leaving stdin free for another client' }),
     framework: Flags.string({ summary: 'the framework that the task belongs to', helpValue: 'FRAMEWORK' }),

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { Args, Flags } from '../../cli/oclif.js';
+import { Flags } from '../../cli/oclif.js';
 import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
-import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
+import { clientFlagsWithTimeout, execFlags, taskArgs } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskExec extends BaseCommand {
   static override summary = 'Run a command in a running task.';
@@ -24,17 +24,9 @@ export default class TaskExec extends BaseCommand {
   static override changes = true as const;
   static override baseFlags = clientFlagsWithTimeout;
   static override strict = false;
-  static override args = {
-    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
-  };
+  static override args = taskArgs;
   static override flags = {
-    interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command' }),
-    tty: Flags.boolean({ char: 't', summary: 'allocate a terminal for the command' }),
-    user: Flags.string({
-      char: 'u',
-      summary: "run as this user instead of the task's; in an image NAME|UID[:GROUP]",
-      helpValue: 'USER',
-    }),
+    ...execFlags,
     framework: Flags.string({ summary: 'the framework that the task belongs to', helpValue: 'FRAMEWORK' }),
   };
 

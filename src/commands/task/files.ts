@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
+import { clientFlagsWithTimeout, showFlags, taskArgs } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskFiles extends BaseCommand {
   static override summary = 'List the sandbox files of a running or finished task.';
@@ -15,7 +15,7 @@ export default class TaskFiles extends BaseCommand {
   };
   static override baseFlags = clientFlagsWithTimeout;
   static override args = {
-    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
+    ...taskArgs,
     path: Args.string({ description: 'directory or file in the sandbox (default: the sandbox root)' }),
   };
   static override flags = {

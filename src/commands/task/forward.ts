@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
+import { clientFlagsWithTimeout, taskArgs } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskForward extends BaseCommand {
   static override summary = 'Forward local ports to a running task.';
@@ -18,7 +18,7 @@ export default class TaskForward extends BaseCommand {
   static override baseFlags = clientFlagsWithTimeout;
   static override strict = false;
   static override args = {
-    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
+    ...taskArgs,
     port: Args.string({ description: 'PORT, or LOCAL:PORT; a LOCAL of 0 picks a free port', required: true }),
   };
   static override flags = {

@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
+import { clientFlagsWithTimeout, taskArgs } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskGet extends BaseCommand {
   static override summary = 'Copy files and directories from the sandbox of a task to this machine.';
@@ -24,7 +24,7 @@ export default class TaskGet extends BaseCommand {
   static override baseFlags = clientFlagsWithTimeout;
   static override strict = false;
   static override args = {
-    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
+    ...taskArgs,
     path: Args.string({ description: 'files and directories in the sandbox', required: true }),
   };
   static override flags = {

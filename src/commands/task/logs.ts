@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { Args, Flags } from '../../cli/oclif.js';
-import { clientFlagsWithTimeout, logSinceFlag } from '../../cli/shared/args/client-flags.js';
+import { Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, logSinceFlag, taskArgs } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskLogs extends BaseCommand {
   static override summary = 'Print the stdout or stderr of a running or finished task.';
@@ -19,9 +19,7 @@ export default class TaskLogs extends BaseCommand {
     exits: '3 no such task, or sandbox deleted · 5 no master, or its agent is unreachable · 130 Ctrl-C',
   };
   static override baseFlags = clientFlagsWithTimeout;
-  static override args = {
-    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
-  };
+  static override args = taskArgs;
   static override flags = {
     follow: Flags.boolean({ char: 'f', summary: 'stream the logs until the task exits' }),
     stdout: Flags.boolean({ summary: 'print stdout (default)' }),

@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { Args, Flags } from '../../cli/oclif.js';
-import { clientFlagsWithTimeout, showFlags } from '../../cli/shared/args/client-flags.js';
+import { Flags } from '../../cli/oclif.js';
+import { clientFlagsWithTimeout, showFlags, taskArgs } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskShow extends BaseCommand {
   static override summary = 'Show a task: state and reason, resources and status history.';
@@ -14,9 +14,7 @@ export default class TaskShow extends BaseCommand {
     exits: '3 no such task, or ambiguous · 5 no master',
   };
   static override baseFlags = clientFlagsWithTimeout;
-  static override args = {
-    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
-  };
+  static override args = taskArgs;
   static override flags = {
     ...showFlags,
     framework: Flags.string({ summary: 'the framework that the task belongs to', helpValue: 'FRAMEWORK' }),

@@ -7,6 +7,7 @@
 import { assert, unreachable } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
+import { runDueTimers } from '../../base/timers.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { handleAgentReturns } from './agents/agent-returns.js';
 import { applyAgentUpdates } from './agents/maintenance-drain.js';
@@ -67,7 +68,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     context.now = now;
     for (const event of events) this.#handle(event);
     if (!context.state.isLoaded) return context.outbox.take();
-    this.#runTimers(now.monotonicMs);
+    runDueTimers(this.#context.timers, now.monotonicMs);
     context.options.jobs?.run(context.jobsHost);
     context.portCooldown.expireUntil(now.monotonicMs);
     const hasWork = context.incrementalWork.run();
@@ -106,14 +107,6 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     if (!state.haveRolesChanged()) return;
     const roles = [...state.roles].sort();
     outbox.push({ type: 'now', kind: 'roles', roles: roles.length === 0 ? ['*'] : roles });
-  }
-
-  #runTimers(nowMs: number): void {
-    for (;;) {
-      const run = this.#context.timers.pop(nowMs);
-      if (run === undefined) return;
-      run();
-    }
   }
 
   #handle(event: ServicesEvent): void {

@@ -2,6 +2,8 @@
  * Constraints that depend only on the agent: LIKE, UNLIKE, IS, and CLUSTER with a value. Results are cached per value
  * for the lifetime of the constraint. Patterns run in re2js, which matches in linear time.
  */
+
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { formatScalar } from '../../offers/resources/value-text.js';
 import type { Constraint } from '../spec/common-spec.js';
 import { compilePattern } from '../spec/rules/constraint-pattern.js';
@@ -33,11 +35,7 @@ export function agentMeetsConstraint(constraint: Constraint, agentProperties: Ag
 /** Whether `value` satisfies the constraint. A missing value satisfies only UNLIKE. */
 export function valueMeetsConstraint(constraint: Constraint, value: string | undefined): boolean {
   if (value === undefined) return constraint[1] === 'UNLIKE';
-  let predicate = predicates.get(constraint);
-  if (predicate === undefined) {
-    predicate = memoize(predicateOf(constraint));
-    predicates.set(constraint, predicate);
-  }
+  const predicate = getOrInsert(predicates, constraint, () => memoize(predicateOf(constraint)));
   return predicate(value);
 }
 

@@ -32,6 +32,14 @@ export const agentArgs = {
   agent: Args.string({ description: 'hostname or id, or its last part, prefix or suffix', required: true }),
 };
 
+export const frameworkArgs = {
+  framework: Args.string({ description: 'framework name, ID, or ID prefix or suffix', required: true }),
+};
+
+export const taskArgs = {
+  task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
+};
+
 /** Flags of commands that query agents directly. */
 export const agentSelectorFlags = {
   agent: Flags.string({
@@ -166,3 +174,13 @@ export function parseDurationFlag(flag: string, text: string): number {
   if (isRejection(ms)) throw new MesoError('BAD_INPUT', `${flag}: ${ms.message}`);
   return ms;
 }
+
+export const execFlags = {
+  interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command' }),
+  tty: Flags.boolean({ char: 't', summary: 'allocate a terminal for the command' }),
+  user: Flags.string({
+    char: 'u',
+    summary: "run as this user instead of the task's; in an image NAME|UID[:GROUP]",
+    helpValue: 'USER',
+  }),
+};

@@ -3,6 +3,8 @@
  * updates, registration and their timers; the shell owns the link, the containerizer and the checkpoint file. Effects
  * keep their order within their kind; see base/core.ts.
  */
+
+import type { LogEffect } from '../../../base/core.js';
 import type { Rejection } from '../../../base/rejection.js';
 import type {
   ContainerCheckpoint,
@@ -336,13 +338,7 @@ export type AgentEffect =
       readonly containerId: string;
       readonly over: 'run' | 'executor' | 'framework';
     }
-  | {
-      readonly type: 'now';
-      readonly kind: 'log';
-      readonly level: 'debug' | 'info' | 'warn' | 'error';
-      readonly message: string;
-      readonly fields: Readonly<Record<string, unknown>>;
-    };
+  | LogEffect;
 
 /** An AgentFrame without its envelope: exactly one member is set. */
 export type AgentToMasterMessage = Omit<link.AgentFrame, 'channel' | 'sequence' | 'term' | 'last_received'>;

@@ -7,6 +7,7 @@
 import { assert, unreachable } from '../../../base/assert.js';
 import type { Instant } from '../../../base/clock.js';
 import type { Core } from '../../../base/core.js';
+import { runDueTimers } from '../../../base/timers.js';
 import { handleLinkClosed } from './agents/connection.js';
 import { completeDrains } from './agents/drain.js';
 import { handleAgentFrame } from './agents/frames.js';
@@ -75,7 +76,7 @@ class MasterSteps implements MasterCore {
     const context = this.#context;
     context.now = now;
     for (const event of events) this.#handle(event);
-    this.#runTimers(now.monotonicMs);
+    runDueTimers(this.#context.timers, now.monotonicMs);
     const hasJobs = context.work.run(this.#stepBudget);
     completeDrains(context);
     schedulePrivatePortUpdates(context);
@@ -92,14 +93,6 @@ class MasterSteps implements MasterCore {
   nextDeadlineMs(): number | undefined {
     if (this.#hasMore) return this.#context.now.monotonicMs;
     return this.#context.timers.nextDeadlineMs();
-  }
-
-  #runTimers(nowMs: number): void {
-    for (;;) {
-      const run = this.#context.timers.pop(nowMs);
-      if (run === undefined) return;
-      run();
-    }
   }
 
   #handle(event: MasterEvent): void {

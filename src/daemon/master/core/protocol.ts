@@ -4,6 +4,7 @@
  * base/core.ts.
  */
 
+import type { LogEffect } from '../../../base/core.js';
 import type { Rejection } from '../../../base/rejection.js';
 import type { Caller } from '../../../security/caller.js';
 import type { Teams } from '../../../security/rules/teams.js';
@@ -259,13 +260,7 @@ export type MasterEffect =
       readonly connectionId: ConnectionId;
       readonly channel: number;
     }
-  | {
-      readonly type: 'now';
-      readonly kind: 'log';
-      readonly level: 'debug' | 'info' | 'warn' | 'error';
-      readonly message: string;
-      readonly fields: Readonly<Record<string, unknown>>;
-    }
+  | LogEffect
   | { readonly type: 'now'; readonly kind: 'usage-report'; readonly agentId: string; readonly report: Report }
   /** Writes to the audit log that a task is preempted for the claim of `caller`. */
   | {
