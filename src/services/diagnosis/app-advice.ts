@@ -292,7 +292,9 @@ function adviseOnRequirements(spec: AppSpec, missing: AgentFeature | undefined):
       : 'Add an agent that meets its constraints, or loosen them.',
     engine && `Its ${engine}.`,
     missing && missing !== 'docker' && describeFeatureRemedy(missing),
-    !missing && spec.scope && 'Its scope needs an agent that runs as root with the built-in bridge.',
+    !missing &&
+      spec.scope &&
+      'Its scope needs an agent that runs as root (locally: sudo mesoctl dev) with the built-in bridge.',
     !missing && needsUpgrade && 'An agent that has not been upgraded may lack features that it uses.',
   ];
   const commands = ['mesoctl agent list', ...(needsUpgrade ? ['mesoctl upgrade check'] : [])];
