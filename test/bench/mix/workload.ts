@@ -97,8 +97,10 @@ export function generateApps(size: MixSize): Record<'everywhere' | 'ordinary' | 
   const cpus = UTILIZATION * MEAN_CPUS * size.agents - batchTasksPerSecond(size) * MEAN_TASK_SECONDS * BATCH_CPUS;
   const unit = cpus / drafts.reduce((sum, { instances, weight }) => sum + instances * weight, 0);
   const ports = { http: 0 };
+  // The seeded failures among so many instances would otherwise raise their app's launch backoff to minutes.
+  const marathon = { backoffFactor: 1 };
   return {
-    everywhere: times(EVERYWHERE_APPS, (at) => ({ ...plainApp(size, 'everywhere', at, 'all', 0.05), ports })),
+    everywhere: times(EVERYWHERE_APPS, (at) => ({ ...plainApp(size, 'everywhere', at, 'all', 0.05), ports, marathon })),
     oversized: times(OVERSIZED_APPS, (at) => ({ ...plainApp(size, 'oversized', at, 1, 128 + at), ports })),
     ordinary: drafts.map(({ hasVolume, instances, profile, weight }, at) => ({
       ...plainApp(size, 'app', at, instances, Math.min(unit * weight, MAX_APP_CPUS)),

@@ -11,6 +11,8 @@ import type { ServicesContext } from '../step/context.js';
 import type { AgentLoads } from './agent-loads.js';
 
 const OUTLAST_MS = 86_400_000;
+/** The agents that one plan refreshes in a large cluster, where each pass causes a plan. */
+const REFRESHED_AGENTS = 32;
 
 export class WithheldResources {
   readonly #byAgent = new Map<string, { readonly amounts: ScalarMilliAmounts; readonly since: number }>();
@@ -71,7 +73,8 @@ export class WithheldResources {
 
   /** Caps the withheld resources at what the scheduler's own tasks leave free, for the next agents in rotation. */
   refresh(): void {
-    let left = Math.min(SWEEP_AGENTS, this.#byAgent.size);
+    const isLarge = this.context.state.agents.size > SWEEP_AGENTS;
+    let left = Math.min(isLarge ? REFRESHED_AGENTS : Infinity, this.#byAgent.size);
     for (const [agentId, known] of this.#byAgent) {
       if (left-- === 0) break;
       this.#byAgent.delete(agentId);
