@@ -52,6 +52,12 @@ const OFFER_COST = 200;
 /** Number of offer requests that an offer is compared with at the cost of one agent-client pair. */
 const REQUESTS_PER_COST_UNIT = 16;
 
+/**
+ * A search passes over a framework that takes ordinary offers and has this many unanswered. If it is ahead in the
+ * fair-share order, it would otherwise take every agent that the search finds. Ordinary runs still serve it.
+ */
+const MAX_OFFERS_AHEAD_OF_SEARCH = 128;
+
 export class AllocationRun {
   readonly #agentSlots: Int32Array;
   #stage: 1 | 2;
@@ -59,6 +65,7 @@ export class AllocationRun {
   #cost = 0;
   /** Whether the agent that is being visited may match an offer request. */
   #servesRequests = false;
+  #isSearch = false;
   #offers: OfferDecision[] = [];
   /** Offer decisions not yet returned to the caller: agent slot -> client slot -> tagged resources. */
   readonly #held = new Map<number, Map<number, Resources>>();
@@ -101,6 +108,7 @@ export class AllocationRun {
   /** Takes an agent that the search of an offer request has found through both stages. This adds to `offers` and `cost`. */
   visit(agent: AgentState): void {
     this.#servesRequests = true;
+    this.#isSearch = true;
     this.context.sorterRandom?.beginVisit();
     this.#serveGuarantees(agent);
     this.#serveFairShare(agent);
@@ -360,6 +368,8 @@ export class AllocationRun {
       const isEligible = this.#servesRequests && findAgentClientMismatch(agent, client) === undefined;
       return isEligible ? resourcesVisibleToClient(agent, client, traits, undefined) : undefined;
     }
+    const unanswered = this.#isSearch ? (this.context.ledger.frameworks.get(client.frameworkId)?.offers ?? 0) : 0;
+    if (unanswered >= MAX_OFFERS_AHEAD_OF_SEARCH) return undefined;
     let visible: Resources | undefined;
     if (findAgentClientMismatch(agent, client) === undefined) {
       const offeredShared = traits.hasShared ? this.#offeredShared.get(agent.slot) : undefined;

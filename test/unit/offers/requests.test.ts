@@ -242,3 +242,12 @@ it('serves a request while the review of a claim is still examining agents', () 
   cluster.update([{ id: 1 }]);
   expect(cluster.slice(1_000, NO_AGENTS)).toMatchObject({ more: true, offers: [{ requestId: 1 }] });
 });
+
+it('serves a request once a framework that is ahead has 128 unanswered offers, and still offers it the rest', () => {
+  const cluster = new Cluster(400);
+  for (let i = 0; i < 200; i++) cluster.start(OWN, `n${i}`, SIZE);
+  cluster.addOther();
+  const owners = cluster.ask({}).map(({ frameworkId }) => frameworkId);
+  expect(owners).toEqual([...Array(128).fill(OTHER.frameworkId), OWN.frameworkId]);
+  expect(cluster.run()).toHaveLength(200 - owners.length);
+});
