@@ -10,7 +10,7 @@ import type { NodeIdentity } from '../security/identity.js';
 import type { ExpiringAuthorization } from './renewed-access.js';
 import type { AccessMessageFromServices, AccessMessageToServices, AccessSettings } from './services-access-channel.js';
 
-export interface ServicesSettings {
+export interface ServicesSettings extends SchedulerSettings {
   /** Address of the parent master, through which the other masters are discovered. */
   readonly master: Address;
   /** Lease holder name of this process. Unique in the cluster and stable across restarts. */
@@ -21,20 +21,6 @@ export interface ServicesSettings {
   readonly isPortWanted: boolean;
   /** Undefined disables the DNS server. */
   readonly dnsPort?: number | undefined;
-  /** The advertised host name of this machine. */
-  readonly hostname: string;
-  /** Additional names accepted in the Host header. */
-  readonly ownNames: readonly string[];
-  /** Default user for tasks that specify none. */
-  readonly user: string;
-  /** The value of --task-launch-timeout. */
-  readonly launchTimeoutMs?: number | undefined;
-  /** The value of --stability-period. */
-  readonly stabilityPeriodMs?: number | undefined;
-  /** The value of --scope-subnet. */
-  readonly scopeSubnet?: string | undefined;
-  /** The value of --max-service-port. */
-  readonly maxServicePort?: number | undefined;
   /** Delay before the process tries to become the active scheduler. */
   readonly delayMs: number;
   readonly logLevel: LogLevel;
@@ -79,3 +65,21 @@ export type MessageFromServices =
       readonly fields: object;
       readonly message: string;
     };
+
+/** The settings that reach the scheduler unchanged. */
+export interface SchedulerSettings {
+  /** The advertised host name of this machine. */
+  readonly hostname: string;
+  /** Additional names accepted in the Host header. */
+  readonly ownNames: readonly string[];
+  /** Default user for tasks that specify none. */
+  readonly user: string;
+  /** The value of --task-launch-timeout. */
+  readonly launchTimeoutMs?: number | undefined;
+  /** The value of --stability-period. */
+  readonly stabilityPeriodMs?: number | undefined;
+  /** The value of --scope-subnet. */
+  readonly scopeSubnet?: string | undefined;
+  /** The value of --max-service-port. */
+  readonly maxServicePort?: number | undefined;
+}

@@ -2,7 +2,8 @@
  * Identifies the process that listens on a TCP port, for port-in-use errors. Reads only /proc. Returns undefined
  * instead of throwing if /proc is missing or the process belongs to another user.
  */
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { readlinkSync } from 'node:fs';
+import { entriesOfSync, readOrEmptySync } from '../base/system/optional-files.js';
 
 export interface ListeningProcess {
   readonly pid: number;
@@ -15,9 +16,9 @@ const TCP_LISTEN = '0A';
 export function findListeningProcess(port: number): ListeningProcess | undefined {
   const inodes = new Set(['/proc/net/tcp', '/proc/net/tcp6'].flatMap((table) => listeningInodes(table, port)));
   if (inodes.size === 0) return undefined;
-  for (const entry of listDirectory('/proc')) {
+  for (const entry of entriesOfSync('/proc')) {
     if (!/^\d+$/.test(entry) || !holdsSocket(entry, inodes)) continue;
-    const command = readText(`/proc/${entry}/comm`).trim();
+    const command = readOrEmptySync(`/proc/${entry}/comm`).trim();
     return { pid: Number(entry), text: `${command === '' ? 'a process' : command} (pid ${entry})` };
   }
   return undefined;
@@ -29,7 +30,7 @@ export function findListeningProcess(port: number): ListeningProcess | undefined
  */
 function listeningInodes(table: string, port: number): string[] {
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  return readText(table)
+  return readOrEmptySync(table)
     .split('\n')
     .map((line) => line.trim().split(/\s+/))
     .filter((columns) => columns[3] === TCP_LISTEN && columns[1]?.endsWith(suffix))
@@ -37,7 +38,7 @@ function listeningInodes(table: string, port: number): string[] {
 }
 
 function holdsSocket(pid: string, inodes: ReadonlySet<string>): boolean {
-  return listDirectory(`/proc/${pid}/fd`).some((fd) => {
+  return entriesOfSync(`/proc/${pid}/fd`).some((fd) => {
     try {
       const inode = /^socket:\[(\d+)\]$/.exec(readlinkSync(`/proc/${pid}/fd/${fd}`))?.[1];
       return inode !== undefined && inodes.has(inode);
@@ -45,20 +46,4 @@ function holdsSocket(pid: string, inodes: ReadonlySet<string>): boolean {
       return false;
     }
   });
-}
-
-function listDirectory(path: string): string[] {
-  try {
-    return readdirSync(path);
-  } catch {
-    return [];
-  }
-}
-
-function readText(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
 }

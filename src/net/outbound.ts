@@ -1,6 +1,7 @@
 /** HTTP requests to servers outside the cluster. The callers' security rules differ, so no rule has a default. */
 import type { LookupAddress } from 'node:dns';
 import type { ClientRequest, IncomingMessage } from 'node:http';
+import { readStreamUpTo } from '../base/system/read-bytes.js';
 import { type HttpProxy, startUrlRequest, type UrlOptions } from './dial.js';
 import { findProxy } from './proxy.js';
 import { trustedCertificates } from './trusted-certificates.js';
@@ -63,18 +64,6 @@ export async function sendWithRedirects(
   return undefined;
 }
 
-/** Reads a whole body. Stops and returns undefined as soon as it exceeds `maxBytes`. */
-export async function readBoundedBody(body: AsyncIterable<Buffer>, maxBytes: number) {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of body) {
-    size += chunk.length;
-    if (size > maxBytes) return undefined;
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
-}
-
 /** Returns the delay that Retry-After asks for, or 0. A date is compared with the server's own clock. */
 export function retryAfterMsOf({ headers }: IncomingMessage): number {
   const value = headers['retry-after'] ?? '';
@@ -98,7 +87,7 @@ export async function fetchUrl(target: string, request: UrlRequest = {}): Promis
   const rules = { proxy: findProxy(url, process.env), addresses: 'any' } as const;
   const started = startOutboundRequest(url, rules, { headers, method, signal, tls: trustedCertificates() });
   const response = await finishRequest(started, body instanceof URLSearchParams ? body.toString() : undefined);
-  const data = await readBoundedBody(response, MAX_BODY_BYTES);
+  const data = await readStreamUpTo(response, MAX_BODY_BYTES);
   if (data === undefined) throw new Error(`the response of ${url.host} is larger than ${MAX_BODY_BYTES} bytes`);
   return new Response(data.length === 0 ? null : data, {
     status: response.statusCode ?? 502,

@@ -6,6 +6,7 @@ import { systemClock } from '../base/system/clock.js';
 import type { Logger } from '../base/system/logger.js';
 import { createBufferedRandom, randomUuid } from '../base/system/random.js';
 import type { Access } from '../client/access.js';
+import type { SchedulerSettings } from '../client/services-channel.js';
 import { Store } from '../client/store.js';
 import type { Address } from '../net/address.js';
 import type { TlsListenerConfig } from '../net/secure-port.js';
@@ -21,27 +22,13 @@ import { matchOffersInTimeSlices } from './placement/matching/match-offers.js';
 import { assignServicePorts } from './spec/network/service-ports.js';
 import { nextDue } from './spec/schedule/next-due.js';
 
-export interface ServicesDepsOptions {
+export interface ServicesDepsOptions extends SchedulerSettings {
   readonly masters: readonly Address[];
   /** Credentials and CAs for calls to the masters. Undefined in an unsecured cluster. */
   readonly access: Access | undefined;
   readonly ip: string;
-  /** The advertised hostname of this machine. */
-  readonly hostname: string;
-  /** Additional hostnames accepted in the Host header. */
-  readonly ownNames: readonly string[];
   /** TLS settings of the listener. Undefined for plain HTTP. */
   readonly secure?: TlsListenerConfig | undefined;
-  /** Unix user for tasks that specify none. */
-  readonly user: string;
-  /** The value of --task-launch-timeout. */
-  readonly launchTimeoutMs?: number | undefined;
-  /** The value of --stability-period. */
-  readonly stabilityPeriodMs?: number | undefined;
-  /** The value of --scope-subnet. */
-  readonly scopeSubnet?: string | undefined;
-  /** The value of --max-service-port. */
-  readonly maxServicePort?: number | undefined;
   /** DNS server settings. Undefined disables DNS. */
   readonly dns?: Pick<DnsOptions, 'port' | 'waitsForPort'> | undefined;
   /** Access control of the master that started this process. Undefined for a standalone process. */

@@ -2,8 +2,9 @@
  * File ownership in a master's work directory. A master often runs as a dedicated user while root administers it. Files
  * that root creates are therefore chowned to the directory's owner, and the master reports files that it cannot access.
  */
-import { accessSync, constants, existsSync, lchownSync, readFileSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, lchownSync, statSync } from 'node:fs';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { readOrEmptySync } from '../../base/system/optional-files.js';
 import { shellQuote } from '../../base/text/shell-word.js';
 import { LOCK_FILES } from '../../raft/sqlite/lock-files.js';
 import { findPasswdEntry } from '../../runtime/users/account-files.js';
@@ -96,9 +97,5 @@ function ownerOfDenied(path: string, access: number): number | undefined {
 
 /** Returns the user name for `uid`, or the uid as a string if /etc/passwd has no entry. `chown` accepts both. */
 function nameOf(uid: number): string {
-  try {
-    return findPasswdEntry(readFileSync('/etc/passwd', 'utf8'), String(uid))?.name ?? String(uid);
-  } catch {
-    return String(uid);
-  }
+  return findPasswdEntry(readOrEmptySync('/etc/passwd'), String(uid))?.name ?? String(uid);
 }

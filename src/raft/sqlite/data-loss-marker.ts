@@ -6,7 +6,7 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { MesoError } from '../../base/error.js';
-import { syncDirectory } from './publish-file.js';
+import { syncDirectorySync } from '../../base/system/durable-file.js';
 
 const NAME = 'forgotten-entries';
 
@@ -18,7 +18,7 @@ export function writeDataLossMarker(directory: string, why: string): void {
   } finally {
     closeSync(descriptor);
   }
-  syncDirectory(directory);
+  syncDirectorySync(directory);
 }
 
 /** Throws WORK_DIR_CORRUPT if the directory has a data-loss marker. */

@@ -11,9 +11,10 @@ import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { MesoError } from '../../base/error.js';
+import { syncDirectorySync } from '../../base/system/durable-file.js';
 import { LOCK_FILES } from './lock-files.js';
 import { corruptFileError, isSqliteError, newerFormatError, translateFileError } from './log-error.js';
-import { moveFileWithoutOverwrite, syncDirectory } from './publish-file.js';
+import { moveFileWithoutOverwrite } from './publish-file.js';
 import { RAFT_TABLE_PREFIX, RaftTables } from './raft-tables.js';
 import { findWalDamage } from './wal-check.js';
 
@@ -78,7 +79,7 @@ export function openLogDatabase({ file, migrations }: LogDatabaseOptions): LogDa
     const format = requireSupportedFormat(database, file, migrations.length);
     checkIntegrity(database, file, format);
     migrate(database, file, migrations);
-    syncDirectory(directory);
+    syncDirectorySync(directory);
     const tables = new RaftTables(database, file);
     checkSchema(database, tables, file, readFormatVersion(database));
     // Empty the WAL. The WAL check assumes that no stale frames of an unfinished transaction follow a later one.

@@ -12,6 +12,7 @@ import { dirname, join } from 'node:path';
 import { assert, assertPresent } from '../../base/assert.js';
 import { BYTES_PER_MB } from '../../base/byte-units.js';
 import { MesoError } from '../../base/error.js';
+import { syncDirectorySync } from '../../base/system/durable-file.js';
 import type { BootstrapState } from '../core/bootstrap/protocol.js';
 import { type Configuration, EMPTY_CONFIGURATION } from '../core/configuration.js';
 import type { Entry, PersistBatch, SnapshotInfo } from '../core/protocol.js';
@@ -27,7 +28,7 @@ import type {
   StateMachineOptions,
   StoredMemberIdentity,
 } from './protocol.js';
-import { moveFileWithoutOverwrite, syncDirectory } from './publish-file.js';
+import { moveFileWithoutOverwrite } from './publish-file.js';
 import { entrySizeOnDisk, type LastAppliedEntry, type LastCompactedEntry, putInitialRaftRows } from './raft-tables.js';
 import { SnapshotCache } from './snapshot-cache.js';
 import { replaceStateTables, SnapshotReceiver } from './snapshot-receiver.js';
@@ -569,5 +570,5 @@ function removeLeftovers(directory: string): void {
     (name) => SnapshotCache.isLeftover(name) || SnapshotReceiver.isLeftover(name),
   );
   for (const name of names) rmSync(join(directory, name), { force: true });
-  if (names.length > 0) syncDirectory(directory);
+  if (names.length > 0) syncDirectorySync(directory);
 }

@@ -1,7 +1,8 @@
 /** Atomically moves a complete, synced file to its final name without overwriting an existing file. */
-import { closeSync, fsyncSync, linkSync, lstatSync, openSync, renameSync, rmSync } from 'node:fs';
+import { linkSync, lstatSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { MesoError } from '../../base/error.js';
+import { syncDirectorySync } from '../../base/system/durable-file.js';
 import { translateFileError } from './log-error.js';
 
 /** Errors from link(2) on file systems without hard links: FAT, and many network and FUSE file systems. */
@@ -19,7 +20,7 @@ export function moveFileWithoutOverwrite(part: string, path: string): void {
   } finally {
     rmSync(part, { force: true });
   }
-  syncDirectory(dirname(path));
+  syncDirectorySync(dirname(path));
 }
 
 /** Creates a hard link. Returns false if the error may mean that hard links are unsupported. */
@@ -44,13 +45,4 @@ function moveToFreeName(part: string, path: string): void {
 
 function taken(path: string): MesoError {
   return new MesoError('REFUSED', `${path} already exists`, { suggestions: ['choose another file name'] });
-}
-
-export function syncDirectory(directory: string): void {
-  const descriptor = openSync(directory, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }

@@ -2,9 +2,9 @@
  * Discovers NVIDIA GPUs without NVIDIA's libraries. Sources: /proc/driver/nvidia (driver README, "The /proc
  * Interface"), sysfs-bus-pci.
  */
-import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MesoError } from '../../base/error.js';
+import { entriesOfSync, readOrEmptySync } from '../../base/system/optional-files.js';
 import { runCommand } from '../process/run-command.js';
 import { findDevice, type HostDevice } from './allowed-devices.js';
 
@@ -110,7 +110,7 @@ export async function initializeNvidiaDriver(indexes?: readonly number[]): Promi
 
 /** Parses a GPU's information file. Returns nothing for an excluded GPU. */
 function readGpu(path: string): readonly (Omit<Gpu, 'device'> & { readonly name: string })[] {
-  const text = readOrEmpty(path);
+  const text = readOrEmptySync(path);
   const fieldOf = (name: string) => new RegExp(`^${name}:\\s*(\\S+)`, 'm').exec(text)?.[1];
   const [minor, uuid] = [fieldOf('Device Minor'), fieldOf('GPU UUID')];
   const model = /^Model:[ \t]*(\S.*)/m.exec(text)?.[1];
@@ -119,7 +119,7 @@ function readGpu(path: string): readonly (Omit<Gpu, 'device'> & { readonly name:
 }
 
 function diagnoseMissingDriver(root: string): NvidiaUnavailable {
-  const attributeOf = (device: string, name: string) => readOrEmpty(join(root, PCI, device, name)).trim();
+  const attributeOf = (device: string, name: string) => readOrEmptySync(join(root, PCI, device, name)).trim();
   const cards = listDirectorySorted(join(root, PCI)).filter(
     (device) => attributeOf(device, 'vendor') === VENDOR && DISPLAY_CLASS.test(attributeOf(device, 'class')),
   );
@@ -133,17 +133,5 @@ function diagnoseMissingDriver(root: string): NvidiaUnavailable {
 
 /** Lists a directory sorted by name, which is bus order. Empty if it is missing. */
 export function listDirectorySorted(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory).sort();
-  } catch {
-    return [];
-  }
-}
-
-function readOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
+  return entriesOfSync(directory).sort();
 }

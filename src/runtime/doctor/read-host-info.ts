@@ -3,6 +3,7 @@ import { constants } from 'node:fs';
 import { hostname, release } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
+import { canAccess, readOrEmpty } from '../../base/system/optional-files.js';
 import { parseSocketEndpointOrPath } from '../../net/socket-endpoint.js';
 import { DockerEngineClient } from '../docker/engine/engine-client.js';
 import { checkDockerEngine, type DockerCheckResult } from '../docker/engine-check.js';
@@ -16,7 +17,6 @@ import { cniNetworks } from '../network/cni/cni-networks.js';
 import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../network/cni-defaults.js';
 import { describePlatform, ownPlatform } from '../provision/platform.js';
 import { getSupervisorPath } from '../supervisor-path.js';
-import { canAccess, readOrEmpty } from '../util/optional-files.js';
 import type { DoctorHostInfo, DoctorNetworkInfo } from './host-info.js';
 
 /** Short timeouts, because the command is interactive. */

@@ -4,9 +4,10 @@
  *
  * Invariant: the total size of all entries never exceeds the limit.
  */
-import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Deferred, deferred } from '../../base/system/deferred.js';
+import { entriesOfSync } from '../../base/system/optional-files.js';
 
 /** Cache file names contain the agent's pid, because two agents may share the directory. */
 const FILE_NAME = /^c\d+-\d+$/;
@@ -58,7 +59,7 @@ export class FetchCache {
 
   /** Deletes cache files from before an agent restart, and no other files. */
   clear(): void {
-    for (const name of namesIn(this.#directory))
+    for (const name of entriesOfSync(this.#directory))
       if (FILE_NAME.test(name)) rmSync(join(this.#directory, name), { force: true });
   }
 
@@ -173,14 +174,6 @@ export class FetchCache {
     } catch {
       // The file is deleted at the next agent start.
     }
-  }
-}
-
-function namesIn(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return [];
   }
 }
 

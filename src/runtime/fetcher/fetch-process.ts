@@ -125,9 +125,6 @@ function sendToWorker(child: ChildProcess, command: FetchWorkerCommand): void {
 }
 
 function environmentOf(own: NodeJS.ProcessEnv): Readonly<Record<string, string>> {
-  return Object.fromEntries(
-    Object.entries(own).flatMap(([name, value]) =>
-      value !== undefined && INHERITED_VARIABLES.test(name) ? [[name, value]] : [],
-    ),
-  );
+  const names = Object.keys(own).filter((name) => INHERITED_VARIABLES.test(name));
+  return Object.fromEntries(names.map((name) => [name, own[name] ?? '']));
 }

@@ -2,8 +2,8 @@
  * Detects the host's cgroup hierarchies for display and advice (cgroups(7)). Isolators do not depend on it; they run
  * their own probes.
  */
+import { readOrEmpty } from '../../base/system/optional-files.js';
 import { type CgroupHierarchy, findCgroupHierarchy } from '../cgroups/hierarchy.js';
-import { readOrEmpty } from '../util/optional-files.js';
 
 export interface CgroupLayout {
   /**

@@ -2,11 +2,11 @@
  * Reads the host's capacity and descriptive information. A value that cannot be read is undefined and causes no
  * failure.
  */
-import { readFileSync } from 'node:fs';
 import { readFile, statfs } from 'node:fs/promises';
 import { hostname, release, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { tryReadSync } from '../../base/system/optional-files.js';
 import { findCgroupHierarchy, findWritableAncestor } from '../cgroups/hierarchy.js';
 import type { MachineCapacity } from './capacity.js';
 import { countCpus, parseCpuList } from './cpu-list.js';
@@ -45,15 +45,7 @@ export async function readTaskLimits(cgroupsRoot: string, cpusetCpus?: string): 
   const hierarchy = await findCgroupHierarchy().catch(() => undefined);
   const containersDir = hierarchy && join(hierarchy.mount, cgroupsRoot);
   const isWritable = containersDir !== undefined && (await findWritableAncestor(containersDir)) !== undefined;
-  return findTaskLimits({ readText, containersDir: isWritable ? containersDir : undefined, cpusetCpus });
-}
-
-function readText(path: string): string | undefined {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return undefined;
-  }
+  return findTaskLimits({ readText: tryReadSync, containersDir: isWritable ? containersDir : undefined, cpusetCpus });
 }
 
 export async function readHostDescription(): Promise<HostDescription> {

@@ -7,6 +7,7 @@ import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { shallowMerge } from '../../base/merged.js';
+import { readOrEmptySync } from '../../base/system/optional-files.js';
 import { isSystemContainer } from '../../wire/system-container.js';
 import type { Cgroup } from '../cgroups/cgroup.js';
 import { isExecSession } from '../cgroups/oom-groups.js';
@@ -314,11 +315,7 @@ function parseVariables(stored: unknown): Readonly<Record<string, string>> | und
 }
 
 function hasHighestOomScore(pid: number): boolean {
-  try {
-    return readFileSync(`/proc/${pid}/oom_score_adj`, 'utf8').trim() === '1000';
-  } catch {
-    return false;
-  }
+  return readOrEmptySync(`/proc/${pid}/oom_score_adj`).trim() === '1000';
 }
 
 /** Reads a process's id maps. Returns undefined if it has exited, so the join will fail anyway. */

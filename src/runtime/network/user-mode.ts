@@ -7,10 +7,10 @@ import { addAbortSignal } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { canAccess } from '../../base/system/optional-files.js';
 import { dialUnixSocket } from '../../net/dial.js';
 import { SEARCH_PATH } from '../process/search-path.js';
 import { type ChildProcess, killGroup, startProcess } from '../process/start-process.js';
-import { canAccess } from '../util/optional-files.js';
 import type { PortMapping } from './network.js';
 
 /** Default addresses of slirp4netns. All containers use the same ones, because each has a private network. */

@@ -8,6 +8,7 @@ import { DiskFullError } from '../archive/disk-reserve.js';
 import { type ChildProcess, captureStderrTail, killGroup, startWorkerProcess } from '../process/start-process.js';
 import { ImageFailure, ImageRefusal, MissingPlatform } from './image-source.js';
 import type { CopyJob } from './layers/copy-layers.js';
+import type { PullJobCallbacks } from './pull-job.js';
 import type { PulledImage, PullJob, PullWorkerCommand, PullWorkerMessage } from './pull-messages.js';
 
 /** Timeout for a silent worker. It reports twice a second unless a system call blocks. */
@@ -18,19 +19,10 @@ const MAX_STDERR_CHARS = 500;
 /** The agent's environment variables that the worker inherits. */
 const INHERITED_VARIABLES = /^(PATH|LANG|LC_.*|TZ|(https?|no|all)_proxy|SSL_CERT_(FILE|DIR)|NODE_EXTRA_CA_CERTS)$/i;
 
-export interface PullProcessCallbacks {
-  onProgress(bytes: number, totalBytes: number | undefined): void;
-  /** Resolves to true if the layer is stored, and to false if this pull must download it. */
-  claim(diffId: string): Promise<boolean>;
-  onStored(diffId: string): void;
-  /** Tries to free disk space. Resolves to false if it freed none. */
-  freeDiskSpace(packedBytes: number): Promise<boolean>;
-}
-
 /** Runs a pull in a worker process. Throws ImageFailure, or the abort reason soon after `signal` is aborted. */
 export async function runPullProcess(
   job: PullJob,
-  watcher: PullProcessCallbacks | undefined,
+  watcher: PullJobCallbacks | undefined,
   signal: AbortSignal,
 ): Promise<PulledImage> {
   const image = await runProcess({ command: { kind: 'pull', job }, watcher, signal });
@@ -74,7 +66,7 @@ function endOf(child: ChildProcess): Promise<ImageFailure> {
 interface JobContext {
   readonly command: PullWorkerCommand;
   /** The callbacks of a pull. Undefined for a job that downloads no layers. */
-  readonly watcher?: PullProcessCallbacks | undefined;
+  readonly watcher?: PullJobCallbacks | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -138,9 +130,6 @@ function failureOf({
 }
 
 function environmentOf(own: NodeJS.ProcessEnv): Readonly<Record<string, string>> {
-  return Object.fromEntries(
-    Object.entries(own).flatMap(([name, value]) =>
-      value !== undefined && INHERITED_VARIABLES.test(name) ? [[name, value]] : [],
-    ),
-  );
+  const names = Object.keys(own).filter((name) => INHERITED_VARIABLES.test(name));
+  return Object.fromEntries(names.map((name) => [name, own[name] ?? '']));
 }

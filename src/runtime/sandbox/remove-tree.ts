@@ -5,9 +5,11 @@
  * open directory (see opened-node.ts). Trees too deep for the kernel's path limit are flattened, which also limits open
  * descriptors. Deletion continues after errors and reports the first.
  */
+
 import { constants, type Dirent, type OpenDirOptions } from 'node:fs';
 import { chmod, type FileHandle, open, opendir, rename, rmdir, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
+import { findErrno } from '../../base/error.js';
 import { joinPathBytes, O_PATH, procFdPath } from './opened-node.js';
 
 const MAX_DEPTH = 64;
@@ -32,7 +34,7 @@ export async function removeTreeByRawName(directory: string, name: Buffer): Prom
   try {
     parent = await open(directory, constants.O_RDONLY | constants.O_DIRECTORY);
   } catch (error) {
-    return codeOf(error) === 'ENOENT' ? { state: 'missing' } : { state: 'failed', error };
+    return findErrno(error) === 'ENOENT' ? { state: 'missing' } : { state: 'failed', error };
   }
   try {
     return await new TreeRemover().run(parent, name);
@@ -67,7 +69,7 @@ class TreeRemover {
         await rmdir(path);
       }
     } catch (error) {
-      if (codeOf(error) === 'ENOENT') return { state: 'missing' };
+      if (findErrno(error) === 'ENOENT') return { state: 'missing' };
       this.#note(error);
     }
     return this.#failed ? { state: 'failed', error: this.#firstError } : { state: 'removed' };
@@ -122,7 +124,7 @@ class TreeRemover {
   }
 
   #note(error: unknown): void {
-    if (codeOf(error) === 'ENOENT') return;
+    if (findErrno(error) === 'ENOENT') return;
     if (!this.#failed) this.#firstError = error;
     this.#failed = true;
   }
@@ -133,11 +135,7 @@ async function openDirectory(path: Buffer): Promise<FileHandle | undefined> {
   try {
     return await open(path, O_PATH | constants.O_DIRECTORY | constants.O_NOFOLLOW);
   } catch (error) {
-    if (codeOf(error) === 'ENOTDIR') return undefined;
+    if (findErrno(error) === 'ENOTDIR') return undefined;
     throw error;
   }
-}
-
-function codeOf(error: unknown): string | undefined {
-  return (error as NodeJS.ErrnoException).code;
 }

@@ -26,7 +26,7 @@ export function requestedVolumes(spec: ContainerSpec): readonly RequestedVolume[
   const all = (spec.containerInfo?.volumes ?? []).map((requestedInfo) => {
     return {
       requestedInfo,
-      containerPath: accept(mountPointOf(spec, requestedInfo)),
+      containerPath: orFailLaunch(mountPointOf(spec, requestedInfo)),
       readOnly: requestedInfo.mode === 'RO',
     };
   });
@@ -37,7 +37,7 @@ export function requestedVolumes(spec: ContainerSpec): readonly RequestedVolume[
   const mayNest = (inner: string, outer: string) =>
     !secrets.includes(outer) && (secrets.includes(inner) || (spec.docker !== undefined && inner.startsWith('/')));
   if (all.length > 0)
-    accept(validateNoMountOverlap([...(spec.volumes ?? []), ...all], `${FIELD}.container_path`, mayNest));
+    orFailLaunch(validateNoMountOverlap([...(spec.volumes ?? []), ...all], `${FIELD}.container_path`, mayNest));
   const usesStaging = all.find(({ containerPath }) => isAtOrBelow(containerPath, STAGING_DIR));
   if (usesStaging !== undefined)
     throw new MesoError('LAUNCH_FAILED', `${FIELD}.container_path '${usesStaging.containerPath}' is reserved`);
@@ -76,11 +76,11 @@ export function resolveSandboxVolume(
   if (host_path !== undefined && !host_path.startsWith('/'))
     return {
       ...mount,
-      ...directoryOf(spec, accept(parseRelativePath(host_path, `${FIELD}.host_path`)), mount.readOnly),
+      ...directoryOf(spec, orFailLaunch(parseRelativePath(host_path, `${FIELD}.host_path`)), mount.readOnly),
     };
   if (source?.sandbox_path === undefined) return undefined;
   const field = `${FIELD}.source.sandbox_path`;
-  const inside = accept(parseRelativePath(source.sandbox_path.path, `${field}.path`));
+  const inside = orFailLaunch(parseRelativePath(source.sandbox_path.path, `${field}.path`));
   if (source.sandbox_path.type !== 'PARENT') return { ...mount, ...directoryOf(spec, inside, mount.readOnly) };
   // Sandboxes are nested like their containers.
   const above = dirname(spec.sandboxDir);
@@ -125,7 +125,7 @@ function directoryOf(
   };
 }
 
-function accept<T>(value: T | Rejection): T {
+export function orFailLaunch<T>(value: T | Rejection): T {
   if (isRejection(value)) throw new MesoError('LAUNCH_FAILED', value.message);
   return value;
 }

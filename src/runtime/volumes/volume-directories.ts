@@ -10,7 +10,7 @@
 import type { Dirent } from 'node:fs';
 import { chmod, lstat, mkdir, readdir, rename, rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { getErrorMessage, MesoError } from '../../base/error.js';
+import { findErrno, getErrorMessage, MesoError } from '../../base/error.js';
 import { isDiskFull } from '../../base/system/disk-full.js';
 import type { Logger } from '../../base/system/logger.js';
 import { removeTree, removeTreeByRawName } from '../sandbox/remove-tree.js';
@@ -228,7 +228,7 @@ async function makeDirectory(path: string): Promise<void> {
     await mkdir(path, { mode: VOLUME_MODE });
     await chmod(path, VOLUME_MODE);
   } catch (error) {
-    if (codeOf(error) !== 'EEXIST' || !(await lstat(path)).isDirectory()) throw error;
+    if (findErrno(error) !== 'EEXIST' || !(await lstat(path)).isDirectory()) throw error;
   }
   // Sync all parents up to the disk root, because they may be new too.
   for (let above = parent, level = 0; level < 4; above = dirname(above), level++) await syncDirectory(above);
@@ -239,7 +239,7 @@ async function moveAway(from: string, to: string): Promise<void> {
   if (!(await exists(from))) return;
   // Avoid `recursive`, with which mkdir would report a full disk as ENOENT.
   await mkdir(dirname(to), { mode: 0o700 }).catch((error: unknown) => {
-    if (codeOf(error) !== 'EEXIST') throw error;
+    if (findErrno(error) !== 'EEXIST') throw error;
   });
   await rename(from, to);
   await syncDirectory(dirname(to));
@@ -281,8 +281,4 @@ async function entriesOf(path: string): Promise<readonly Dirent[]> {
 
 function diskError(message: string, cause?: unknown): MesoError {
   return new MesoError('DISK', message, { cause });
-}
-
-function codeOf(error: unknown): string | undefined {
-  return (error as NodeJS.ErrnoException).code;
 }

@@ -1,4 +1,5 @@
 /** Indexes tasks by DNS name. Records are built on demand, so an update takes constant time. Pure. */
+import { addToCount } from '../../base/group-by.js';
 import { MAX_DNS_LABEL_LENGTH, toDnsLabel } from '../spec/dns-label.js';
 import type { DnsTask, DnsTaskChange } from './dns-task.js';
 import { uniqueTaskLabelSuffix } from './labels.js';
@@ -92,9 +93,7 @@ export class TaskIndex {
   #countParentDomains(name: string, change: 1 | -1): void {
     for (let dot = name.indexOf('.'); dot !== -1; dot = name.indexOf('.', dot + 1)) {
       const end = name.slice(dot + 1);
-      const count = (this.#parentDomains.get(end) ?? 0) + change;
-      if (count === 0) this.#parentDomains.delete(end);
-      else this.#parentDomains.set(end, count);
+      addToCount(this.#parentDomains, end, change);
     }
   }
 }

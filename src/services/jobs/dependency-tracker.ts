@@ -2,6 +2,7 @@
  * Reacts to the end of a run: starts the jobs that depend on its job, and releases or skips the runs that wait for it.
  * All of that happens in the step that stores the end, so a crash neither loses nor repeats it. Pure.
  */
+import { deleteFromGroup } from '../../base/group-by.js';
 import type { Random } from '../../base/random.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import { isRunBlocked, type Job, type Run } from '../records/jobs.js';
@@ -37,7 +38,7 @@ export class DependencyTracker {
   }
 
   jobChanged(id: string, before: JobSpec | undefined, after: JobSpec | undefined): void {
-    for (const parent of before?.dependencies ?? []) unlink(this.#childJobs, parent, id);
+    for (const parent of before?.dependencies ?? []) deleteFromGroup(this.#childJobs, parent, id);
     for (const parent of after?.dependencies ?? []) link(this.#childJobs, parent, id);
   }
 
@@ -53,7 +54,7 @@ export class DependencyTracker {
   flush(host: JobSchedulerContext): void {
     // The loop also visits the runs that it skips, so a chain of any length needs no recursion.
     for (const run of this.#ended) {
-      for (const { runId } of run.blockedBy ?? []) unlink(this.#blockedRuns, runId, run.id);
+      for (const { runId } of run.blockedBy ?? []) deleteFromGroup(this.#blockedRuns, runId, run.id);
       // Children come first, because a released run of the same job would become its newest run.
       if (run.blockedBy === undefined) this.#updateChildJobs(run, host);
       this.#updateBlockedRuns(run, host);
@@ -116,10 +117,4 @@ export class DependencyTracker {
 
 function link(index: IdsByParent, parent: string, id: string): void {
   index.set(parent, (index.get(parent) ?? new Set<string>()).add(id));
-}
-
-function unlink(index: IdsByParent, parent: string, id: string): void {
-  const ids = index.get(parent);
-  ids?.delete(id);
-  if (ids?.size === 0) index.delete(parent);
 }

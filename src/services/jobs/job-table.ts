@@ -1,5 +1,6 @@
 /** In-memory state of jobs and runs. Every record change goes through this class, which also stores it. */
 
+import { addToCount, deleteFromGroup } from '../../base/group-by.js';
 import { secretsNamedBy } from '../core/model/secret-catalog.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobRecord, JobsView } from '../core/protocol/job-protocol.js';
@@ -197,9 +198,7 @@ export class JobTable implements JobsView {
   #countWaiting(run: Run | undefined, change: 1 | -1): void {
     if (run?.state !== 'waiting') return;
     const { role } = run.spec.run;
-    const count = (this.#waitingByRole.get(role) ?? 0) + change;
-    if (count === 0) this.#waitingByRole.delete(role);
-    else this.#waitingByRole.set(role, count);
+    addToCount(this.#waitingByRole, role, change);
   }
 
   #addActive(run: Run): void {
@@ -212,9 +211,7 @@ export class JobTable implements JobsView {
 
   #removeActive({ id, jobId }: Run): void {
     this.#countWaiting(this.run(id), -1);
-    const runs = this.#live.get(jobId);
-    runs?.delete(id);
-    if (runs?.size === 0) this.#live.delete(jobId);
+    deleteFromGroup(this.#live, jobId, id);
     this.#jobOfRun.delete(id);
   }
 }

@@ -59,3 +59,23 @@ export function formatAmountList(amounts: api.Amounts = {}): string {
 export function formatSizeOrDash(mb = 0): string {
   return mb <= 0 ? '-' : formatMegabytes(mb);
 }
+
+/** The sums over a cluster that `top` and the web UI show. */
+export interface ClusterSums {
+  /** Total resources of the agents that are ACTIVE, DRAINING, DRAINED, DEACTIVATED or DISCONNECTED. */
+  readonly total: Amounts;
+  readonly allocated: Amounts;
+  readonly offered: Amounts;
+  /** Resources allocated or offered to frameworks that the user may not see. Zero if all are visible. */
+  readonly others: Amounts;
+  /** `total - allocated - offered - others`. Never negative, and the five values always add up. */
+  readonly free: Amounts;
+  /** The part of `free` that is held for claims. */
+  readonly held: Amounts;
+  readonly agentCount: number;
+  readonly frameworkCount: number;
+  /** Total number of LIVE and UNREACHABLE tasks. */
+  readonly taskCount: number;
+  readonly offerCount: number;
+  readonly roleCount: number;
+}

@@ -7,7 +7,7 @@
  */
 
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import type { Amounts } from '../fields/amounts.js';
+import type { ClusterSums } from '../fields/amounts.js';
 import type { EventRow, ProblemList, RowByTable, TableName } from '../fields/rows.js';
 import type { ServicesOverview, ServicesStatus } from '../fields/services/service-rows.js';
 import type { AgentNameLookup } from './agent-display-names.js';
@@ -73,27 +73,11 @@ export interface ClusterSummary {
   readonly visibility: string;
 }
 
-export interface ClusterTotals {
-  /** Total resources of the agents that are ACTIVE, DRAINING, DRAINED, DEACTIVATED or DISCONNECTED. */
-  readonly total: Amounts;
-  readonly allocated: Amounts;
-  readonly offered: Amounts;
-  /** Resources allocated or offered to frameworks that the user may not see. Zero if all are visible. */
-  readonly others: Amounts;
-  /** `total - allocated - offered - others`. Never negative, and the five values always add up. */
-  readonly free: Amounts;
-  /** The part of `free` that is held for claims. */
-  readonly held: Amounts;
+export interface ClusterTotals extends ClusterSums {
   readonly agents: ReadonlyMap<api.Agent_State, number>;
-  readonly agentCount: number;
   readonly frameworks: ReadonlyMap<api.Framework_State, number>;
-  readonly frameworkCount: number;
   /** Number of LIVE and UNREACHABLE tasks in each task state. */
   readonly tasks: ReadonlyMap<string, number>;
-  /** Total number of LIVE and UNREACHABLE tasks. */
-  readonly taskCount: number;
-  readonly offerCount: number;
-  readonly roleCount: number;
   readonly oldestOffer: { readonly madeAt: number; readonly frameworkName: string } | undefined;
 }
 

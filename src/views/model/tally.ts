@@ -1,4 +1,5 @@
 /** Counts items by kind. Kinds with a count of zero are omitted from `counts`. Pure. */
+import { addToCount } from '../../base/group-by.js';
 export class Tally<Kind> {
   readonly #counts = new Map<Kind, number>();
 
@@ -12,9 +13,7 @@ export class Tally<Kind> {
   }
 
   add(kind: Kind, by: number): void {
-    const count = (this.#counts.get(kind) ?? 0) + by;
-    if (count === 0) this.#counts.delete(kind);
-    else this.#counts.set(kind, count);
+    addToCount(this.#counts, kind, by);
   }
 
   sum(): number {

@@ -12,7 +12,7 @@
 
 import type * as mesos from '../../wire/gen/master.js';
 import type * as mesoctl from '../../wire/gen/mesoctl-api.js';
-import type { Amounts } from '../fields/amounts.js';
+import type { Amounts, ClusterSums } from '../fields/amounts.js';
 import type { Details } from '../fields/details/details.js';
 import type { FieldKind } from '../fields/field.js';
 import type { EventRow, Problem, Severity, TableName } from '../fields/rows.js';
@@ -207,25 +207,12 @@ export type LeaderConnectionState =
   /** The connection is lost. All data reflects the cluster at time `since`. */
   | { readonly kind: 'stale'; readonly reason: string; readonly since: number; readonly retryAt: number };
 
-/** Cluster totals: allocated + offered + others + free = total. `others` belongs to frameworks hidden from the user. */
-export interface TotalsPayload {
-  readonly total: Amounts;
-  readonly allocated: Amounts;
-  readonly offered: Amounts;
-  readonly others: Amounts;
-  readonly free: Amounts;
-  /** The part of `free` that is held for claims. */
-  readonly held: Amounts;
+export interface TotalsPayload extends ClusterSums {
   /** Number of agents in each state. States without agents are omitted. */
   readonly agents: Readonly<Record<string, number>>;
-  readonly agentCount: number;
   readonly frameworks: Readonly<Record<string, number>>;
-  readonly frameworkCount: number;
   /** Number of active and unreachable tasks, keyed by state, such as `TASK_RUNNING`. */
   readonly tasks: Readonly<Record<string, number>>;
-  readonly taskCount: number;
-  readonly offerCount: number;
-  readonly roleCount: number;
   readonly oldestOffer: { readonly madeAt: number; readonly frameworkName: string } | null;
 }
 

@@ -1,10 +1,10 @@
 /** Implements `store set` and `store delete`. Each is a single atomic write that is never retried. */
 import { MesoError } from '../../../base/error.js';
+import { readStreamUpTo } from '../../../base/system/read-bytes.js';
 import { formatCount, formatCountWithNoun } from '../../../base/text/format.js';
 import type { Change } from '../../../wire/gen/mesoctl-store.js';
 import { MAX_READ_KEYS, MAX_VALUE_BYTES, SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import { confirm } from '../../shared/input/confirm.js';
-import { readStreamUpTo } from '../../shared/input/read-bytes.js';
 import { formatJsonOrYaml } from '../../shared/output/output-format.js';
 import { fetchClusterDisplayName } from '../../shared/sessions/cluster-name.js';
 import { keyNotFoundError, readEntries, type StoreKey, type StoreSession } from './read-store.js';

@@ -3,10 +3,10 @@ import { existsSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { getErrorMessage } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
+import { readFileUpTo } from '../../../base/system/read-bytes.js';
 import { readTextFileSync } from '../../../base/system/read-text.js';
 import type { UserFiles } from '../../../compose/user-files.js';
 import { SECRET_LIMITS } from '../../../security/secrets/secret-rules.js';
-import { readFileUpTo } from '../input/read-bytes.js';
 import { FileInliner } from './inline-files.js';
 import { readLocalFiles } from './local-files.js';
 

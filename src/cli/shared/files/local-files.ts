@@ -3,10 +3,10 @@
 import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { getErrorMessage } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
+import { readFileUpTo } from '../../../base/system/read-bytes.js';
 import { isText } from '../../../services/api/messages/describe-files.js';
 import type { FileEntry } from '../../../services/spec/common-spec.js';
 import { directoryPrefix, MAX_FILE_CONTENT_BYTES, MAX_FILES } from '../../../services/spec/secrets/file-map.js';
-import { readFileUpTo } from '../input/read-bytes.js';
 
 /** Ends the traversal of a tree that has many directories but few files. */
 const MAX_DIRECTORIES = 1_000;

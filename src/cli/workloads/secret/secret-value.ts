@@ -1,11 +1,11 @@
 /** Reads the value of `secret set` from a prompt, stdin or a file, or generates it. No error contains the value. */
 import { randomBytes } from 'node:crypto';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { readFileUpTo, readStreamUpTo } from '../../../base/system/read-bytes.js';
 import { byteOrderMarkOf } from '../../../base/text/decode-text.js';
 import { SECRET_LIMITS } from '../../../security/secrets/secret-rules.js';
 import { invalidFlagFileError, STDIN } from '../../shared/input/flag-file.js';
 import { promptHiddenLine } from '../../shared/input/prompt-secret.js';
-import { readFileUpTo, readStreamUpTo } from '../../shared/input/read-bytes.js';
 import type { Console } from '../../shared/output/console.js';
 
 export interface SecretValueFlags {

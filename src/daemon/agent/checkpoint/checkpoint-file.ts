@@ -5,10 +5,11 @@
  * The lock is SQLite's file lock, which is released however the process exits. The pid file is used only in the error
  * message.
  */
-import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { MesoError } from '../../../base/error.js';
+import { syncDirectorySync } from '../../../base/system/durable-file.js';
 import { corruptCheckpointError, toCheckpointError } from './checkpoint-error.js';
 import { checkpointFile } from './location.js';
 import { restorePreservedWalFile } from './reserved-space.js';
@@ -36,8 +37,8 @@ export function openCheckpointFile(directory: string): Database {
     database = new Sqlite(file, { timeout: 0 });
     lock(database, file);
     prepare(database, file);
-    syncDirectory(directory);
-    syncDirectory(dirname(directory));
+    syncDirectorySync(directory);
+    syncDirectorySync(dirname(directory));
     return database;
   } catch (error) {
     database?.close();
@@ -124,13 +125,4 @@ function upgrade(database: Database): void {
     createTables(database);
     database.pragma(`user_version = ${CHECKPOINT_FORMAT}`);
   })();
-}
-
-function syncDirectory(directory: string): void {
-  const descriptor = openSync(directory, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }

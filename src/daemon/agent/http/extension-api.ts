@@ -3,11 +3,11 @@
 import { lstat, realpath } from 'node:fs/promises';
 import { getErrorMessage } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
+import { entriesOf } from '../../../base/system/optional-files.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { StoredImage } from '../../../runtime/provision/images.js';
 import { mayHaveChangedSince } from '../../../runtime/sandbox/log-marks.js';
 import { frameworkDir, isPathComponent } from '../../../runtime/sandbox/paths.js';
-import { entriesOf } from '../../../runtime/util/optional-files.js';
 import * as api from '../../../wire/gen/mesoctl-agent.js';
 import { validateAgentExtensionCall } from '../../../wire/validation/agent-extension-call.js';
 import type { CallApiDefinition } from '../../http/handle-call.js';

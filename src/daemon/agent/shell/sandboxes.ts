@@ -8,6 +8,7 @@ import type { Clock } from '../../../base/clock.js';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
+import { entriesOf } from '../../../base/system/optional-files.js';
 import { Poller } from '../../../runtime/monitoring/poller.js';
 import type { SandboxCollector } from '../../../runtime/sandbox/collector.js';
 import { createAgentDir, createSandbox, createTaskSandbox } from '../../../runtime/sandbox/create.js';
@@ -21,7 +22,6 @@ import {
   frameworkDir,
   runDir,
 } from '../../../runtime/sandbox/paths.js';
-import { entriesOf } from '../../../runtime/util/optional-files.js';
 import type { ActionObject } from '../../../security/rules/approver.js';
 import { recordSandboxOwner } from '../auth/sandbox-owner.js';
 import type { AgentView } from '../core/model/view.js';

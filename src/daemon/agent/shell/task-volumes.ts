@@ -6,11 +6,11 @@
 
 import { posix } from 'node:path';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
-import { isRejection, type Rejection } from '../../../base/rejection.js';
 import { upgradeResource } from '../../../offers/resources/validation.js';
 import type { Containerizer, ContainerVolume } from '../../../runtime/containerizer.js';
 import { launchesWithDockerSemantics } from '../../../runtime/docker-semantics/run-options.js';
 import type { Owner } from '../../../runtime/sandbox/mkdir-beneath.js';
+import { orFailLaunch } from '../../../runtime/volumes/requested-volumes.js';
 import { volumesToAttachForTask } from '../../../runtime/volumes/task-volume-uses.js';
 import { parseVolumeUses, type VolumeUse, volumeDirectory, volumeKey } from '../../../runtime/volumes/volume.js';
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
@@ -65,7 +65,7 @@ export class TaskVolumes {
     if (executor === undefined)
       return own.map((volume) => (unfilled?.includes(volume.containerPath) ? { ...volume, isUnfilled: true } : volume));
     // As in Mesos, the first task's volumes are attached before the executor starts.
-    const ofTask = await this.#acquire(accepted(volumesToAttachForTask(executor, task)), containerId, owner, user);
+    const ofTask = await this.#acquire(orFailLaunch(volumesToAttachForTask(executor, task)), containerId, owner, user);
     return [...own, ...ofTask.map((volume) => ({ ...volume, isDetachable: true }))];
   }
 
@@ -108,7 +108,7 @@ export class TaskVolumes {
     const taskIds = new Map<ContainerVolume, string>();
     for (const { info: task, isNew } of tasks) {
       try {
-        const uses = accepted(volumesToAttachForTask(executor, task));
+        const uses = orFailLaunch(volumesToAttachForTask(executor, task));
         const user = commandOrFrameworkUser({ executor, framework, task });
         // Do not reacquire a running task's volume: the task keeps it even if the directory cannot be opened now, and
         // may have changed its owner.
@@ -192,7 +192,7 @@ export function listAttachedTaskVolumes(
   if (executor === undefined) return [];
   return [...tasks.values()]
     .filter(({ delivery, state }) => delivery === 'sent' && !isTerminal(state))
-    .flatMap(({ info }) => accepted(volumesToAttachForTask(executor, info)))
+    .flatMap(({ info }) => orFailLaunch(volumesToAttachForTask(executor, info)))
     .map((use) => volumeIn(workDir, use));
 }
 
@@ -216,10 +216,5 @@ export function requireUriOutputsNotShadowed({ executor, task }: Pick<LaunchRequ
 }
 
 function usesOf({ resources }: Pick<mesos.TaskInfo, 'resources'>): readonly VolumeUse[] {
-  return accepted(parseVolumeUses((resources ?? []).map(upgradeResource)));
-}
-
-function accepted(uses: readonly VolumeUse[] | Rejection): readonly VolumeUse[] {
-  if (isRejection(uses)) throw new MesoError('LAUNCH_FAILED', uses.message);
-  return uses;
+  return orFailLaunch(parseVolumeUses((resources ?? []).map(upgradeResource)));
 }

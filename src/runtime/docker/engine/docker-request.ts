@@ -3,9 +3,9 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../../base/error.js';
+import { readStreamUpTo } from '../../../base/system/read-bytes.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { dialEndpoint, requestOverSocket } from '../../../net/dial.js';
-import { readBoundedBody } from '../../../net/outbound.js';
 import { formatSocketEndpoint, type SocketEndpoint } from '../../../net/socket-endpoint.js';
 import { describeSystemError } from '../../util/system-error.js';
 
@@ -77,7 +77,7 @@ export class DockerRequest {
   }
 
   async readWhole(maxBytes: number): Promise<string> {
-    const body = await readBoundedBody(this.read(), maxBytes);
+    const body = await readStreamUpTo(this.read(), maxBytes);
     if (body === undefined) throw new MesoError('PROTOCOL', `the Docker daemon's response exceeds ${maxBytes} bytes`);
     return body.toString();
   }

@@ -3,8 +3,8 @@
  * processes in the container's cgroups are inspected, since reading the environment of a hung process can block
  * forever.
  */
-import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { tryReadSync } from '../../../base/system/optional-files.js';
 import { pidBatches } from '../../process/process-tree.js';
 import { sendSignalToAll } from '../../process/send-signal.js';
 import type { ContainerIdAndInitPid } from '../container-init.js';
@@ -49,9 +49,5 @@ async function findMarked(
 
 /** Reads /proc/PID/cgroup. The read is synchronous because it takes only microseconds. */
 function cgroupsOf(pid: number): string | undefined {
-  try {
-    return readFileSync(`/proc/${pid}/cgroup`, 'latin1');
-  } catch {
-    return undefined;
-  }
+  return tryReadSync(`/proc/${pid}/cgroup`, 'latin1');
 }

@@ -8,6 +8,7 @@
  */
 import type { Socket } from 'node:net';
 import { getErrorMessage } from '../../../base/error.js';
+import { addToCount } from '../../../base/group-by.js';
 import {
   gatewayOf,
   ipv4ToNumber,
@@ -117,8 +118,8 @@ export class DnsForwarder {
   }
 
   #count(client: string, role: string | undefined, change: 1 | -1): void {
-    addTo(this.#pendingByClient, client, change);
-    addTo(this.#pendingByRole, role, change);
+    addToCount(this.#pendingByClient, client, change);
+    addToCount(this.#pendingByRole, role, change);
     this.#pending += change;
   }
 
@@ -158,12 +159,6 @@ export class DnsForwarder {
     clearTimeout(deadline);
     server?.destroy();
   }
-}
-
-function addTo<Key>(counts: Map<Key, number>, key: Key, change: number): void {
-  const count = (counts.get(key) ?? 0) + change;
-  if (count === 0) counts.delete(key);
-  else counts.set(key, count);
 }
 
 function connectTo(host: string): Promise<Socket | undefined> {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { MesoError } from '../../../base/error.js';
 import { formatSubnet, parseSubnet, type Subnet, subnetContains, subnetsOverlap } from '../../../base/subnet.js';
 import { writeDurably } from '../../../base/system/durable-file.js';
-import { readOrEmpty } from '../../util/optional-files.js';
+import { readOrEmpty } from '../../../base/system/optional-files.js';
 import { chooseSubnet } from './choose-subnet.js';
 
 /** Routes with a shorter prefix are treated as default routes, which the bridge may overlap. */

@@ -1,16 +1,11 @@
 /** HTTP requests to a registry and to the servers that it refers to. Every wait for a response or for its next bytes has a timeout. */
 
 import type { IncomingMessage } from 'node:http';
+import { readStreamUpTo } from '../../../base/system/read-bytes.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { clampTimerDelay } from '../../../base/timer-delay.js';
 import { type ExternalTlsOptions, UrlConnectionPools } from '../../../net/dial.js';
-import {
-  finishRequest,
-  MAX_REDIRECTS,
-  readBoundedBody,
-  sendWithRedirects,
-  startOutboundRequest,
-} from '../../../net/outbound.js';
+import { finishRequest, MAX_REDIRECTS, sendWithRedirects, startOutboundRequest } from '../../../net/outbound.js';
 import { findProxy } from '../../../net/proxy.js';
 import type { ByteStream } from '../../archive/byte-reader.js';
 import { decompress } from '../../archive/compression.js';
@@ -176,7 +171,7 @@ export async function readResponseBody(
   maxBytes: number,
   limits: RequestLimits,
 ): Promise<Buffer> {
-  const body = await readBoundedBody(streamDecodedResponseBody(response, limits), maxBytes);
+  const body = await readStreamUpTo(streamDecodedResponseBody(response, limits), maxBytes);
   if (body === undefined) throw new ImageFailure(`cannot be pulled: the registry's response exceeds ${maxBytes} bytes`);
   return body;
 }

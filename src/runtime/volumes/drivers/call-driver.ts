@@ -1,9 +1,10 @@
 /** Makes one JSON call of the Docker plugin protocol, with a timeout and a response size limit. */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
+import { readStreamUpTo } from '../../../base/system/read-bytes.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { dialEndpoint, requestOverSocket } from '../../../net/dial.js';
-import { finishRequest, readBoundedBody } from '../../../net/outbound.js';
+import { finishRequest } from '../../../net/outbound.js';
 import { formatSocketEndpoint, type SocketEndpoint } from '../../../net/socket-endpoint.js';
 import { describeSystemError } from '../../util/system-error.js';
 import { DriverFailure } from './driver-failure.js';
@@ -30,7 +31,7 @@ export async function callDriver(
   const signal = AbortSignal.timeout(deadlineMs);
   try {
     const response = await send(socket, call, JSON.stringify(payload), signal);
-    const body = await readBoundedBody(response, MAX_RESPONSE_BYTES);
+    const body = await readStreamUpTo(response, MAX_RESPONSE_BYTES);
     if (body === undefined) throw new Error(`the driver's response exceeds ${MAX_RESPONSE_BYTES} bytes`);
     return parseResponse(call, response.statusCode ?? 0, body.toString());
   } catch (error) {

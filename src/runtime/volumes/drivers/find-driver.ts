@@ -4,9 +4,9 @@
  */
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { entriesOf } from '../../../base/system/optional-files.js';
 import { parseSocketEndpoint, type SocketEndpoint } from '../../../net/socket-endpoint.js';
 import { isPathComponent } from '../../sandbox/paths.js';
-import { entriesOf } from '../../util/optional-files.js';
 import { DriverFailure } from './driver-failure.js';
 
 const FILE_PATTERN = /^(.+)\.(sock|spec|json)$/;

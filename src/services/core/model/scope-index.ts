@@ -4,6 +4,7 @@
  * An address is unique only within its scope, because agents translate it only for that scope's tasks. A task is in at
  * most one named scope and one default scope, which use different halves of the subnet.
  */
+import { deleteFromGroup } from '../../../base/group-by.js';
 import { numberToIpv4, type Subnet, subnetSize } from '../../../base/subnet.js';
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE, SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
@@ -76,12 +77,12 @@ export class ScopeIndex {
 
   #remove(appId: string): void {
     for (const claim of this.claimsOf(appId)) {
-      deleteFrom(this.privateClaims, scopeKey(claim.scope), claim);
+      deleteFromGroup(this.privateClaims, scopeKey(claim.scope), claim);
       const scope = this.#scopes.get(scopeKey(claim.scope));
       if (scope === undefined) continue;
       scope.apps.delete(appId);
-      deleteFrom(scope.byService, claim.service, claim);
-      deleteFrom(scope.byAddress, claim.address, claim);
+      deleteFromGroup(scope.byService, claim.service, claim);
+      deleteFromGroup(scope.byAddress, claim.address, claim);
       if (scope.apps.size === 0) this.#scopes.delete(scopeKey(claim.scope));
     }
     this.#claims.delete(appId);
@@ -119,10 +120,4 @@ function allocate(
 
 function addTo(index: Map<string, Set<AddressedClaim>>, key: string, claim: AddressedClaim): void {
   index.set(key, (index.get(key) ?? new Set<AddressedClaim>()).add(claim));
-}
-
-function deleteFrom(index: Map<string, Set<AddressedClaim>>, key: string, claim: AddressedClaim): void {
-  const claims = index.get(key);
-  claims?.delete(claim);
-  if (claims?.size === 0) index.delete(key);
 }

@@ -2,6 +2,7 @@
  * Indexes the instances of one app by configuration, then by status. The index is updated incrementally, so the cost of
  * a reconciler decision does not grow with the number of instances.
  */
+import { addToCount } from '../../../base/group-by.js';
 import { type Instance, isCompleted } from '../../records/instances.js';
 
 export type InstanceStatus =
@@ -143,9 +144,7 @@ export class InstanceIndex {
 
 function addTo(counts: Map<string, number>, value: string | undefined, change: 1 | -1): void {
   if (value === undefined) return;
-  const count = (counts.get(value) ?? 0) + change;
-  if (count === 0) counts.delete(value);
-  else counts.set(value, count);
+  addToCount(counts, value, change);
 }
 
 function isSameBucket(before: Instance, after: Instance | undefined): boolean {

@@ -7,6 +7,7 @@
  *
  * After a takeover the first results come from the apps with the shortest intervals. A kill waits while the missing results could trip the guard.
  */
+import { addToCount } from '../../../base/group-by.js';
 import { appIdFromInstanceId } from '../../records/instance-id.js';
 import type { Instance } from '../../records/instances.js';
 
@@ -51,7 +52,7 @@ export class ProbedTasks {
   inherit(instanceId: string): void {
     this.#wasGood.add(instanceId);
     this.#pending.add(instanceId);
-    count(this.#apps, appIdFromInstanceId(instanceId), 1);
+    addToCount(this.#apps, appIdFromInstanceId(instanceId), 1);
   }
 
   begin(instanceId: string, checksPerSecond: number): void {
@@ -70,7 +71,7 @@ export class ProbedTasks {
   end(instanceId: string): boolean {
     this.#clearFailure(instanceId);
     for (const set of [this.#unanswered, this.#neverReached, this.#pending]) set.delete(instanceId);
-    if (this.#wasGood.delete(instanceId)) count(this.#apps, appIdFromInstanceId(instanceId), -1);
+    if (this.#wasGood.delete(instanceId)) addToCount(this.#apps, appIdFromInstanceId(instanceId), -1);
     this.#resetIfRecovered();
     this.#checksPerSecond -= this.#probed.get(instanceId) ?? 0;
     return this.#probed.delete(instanceId);
@@ -82,7 +83,7 @@ export class ProbedTasks {
       if (outcome !== 'passed' && hasBeenReady !== true) return;
       this.#wasGood.add(id);
       this.#neverReached.add(id);
-      count(this.#apps, appIdFromInstanceId(id), 1);
+      addToCount(this.#apps, appIdFromInstanceId(id), 1);
       if (outcome === 'passed' && hasBeenReady !== true && this.#trialAppId !== undefined) {
         this.#trialAppId = undefined;
         this.#nextTrialAtMs = 0;
@@ -145,19 +146,13 @@ export class ProbedTasks {
   #addFailure(instanceId: string, agentId: string): void {
     if (this.#failing.has(instanceId)) return;
     this.#failing.set(instanceId, agentId);
-    count(this.#failingAgents, agentId, 1);
+    addToCount(this.#failingAgents, agentId, 1);
   }
 
   #clearFailure(instanceId: string): void {
     const agentId = this.#failing.get(instanceId);
     if (agentId === undefined) return;
     this.#failing.delete(instanceId);
-    count(this.#failingAgents, agentId, -1);
+    addToCount(this.#failingAgents, agentId, -1);
   }
-}
-
-function count(counts: Map<string, number>, key: string, change: number): void {
-  const left = (counts.get(key) ?? 0) + change;
-  if (left === 0) counts.delete(key);
-  else counts.set(key, left);
 }

@@ -1,5 +1,6 @@
 /** Index of all reservations, including those of deleted apps. Records are immutable. */
 
+import { deleteFromGroup } from '../../../base/group-by.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { uuidOf } from '../../records/instance-id.js';
 import { type AgentObstacle, dataVersionOf, type Reservation } from '../../records/reservations.js';
@@ -108,9 +109,7 @@ export class ReservationIndex {
   delete({ appId, instanceId }: Reservation): void {
     this.#all.delete(uuidOf(instanceId));
     for (const [index, key] of this.#groupsOf(appId)) {
-      const group = index.get(key);
-      group?.delete(instanceId);
-      if (group?.size === 0) index.delete(key);
+      deleteFromGroup(index, key, instanceId);
     }
   }
 

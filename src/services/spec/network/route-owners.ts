@@ -3,6 +3,7 @@
  * to one role. Ownership is derived from the definitions, so it ends with the last route of a host.
  */
 
+import { addToCount } from '../../../base/group-by.js';
 import { type BoundRoles, isBoundTo } from '../../../security/rules/shares.js';
 import { NO_TEAMS, type Teams, teamOf } from '../../../security/rules/teams.js';
 import type { AppSpec } from '../app-spec.js';
@@ -16,9 +17,7 @@ class RoleCounts {
 
   add(name: string, role: string, change: 1 | -1): void {
     const roles = this.#counts.get(name) ?? new Map<string, number>();
-    const count = (roles.get(role) ?? 0) + change;
-    if (count === 0) roles.delete(role);
-    else roles.set(role, count);
+    addToCount(roles, role, change);
     if (roles.size === 0) this.#counts.delete(name);
     else this.#counts.set(name, roles);
   }
