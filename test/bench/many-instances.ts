@@ -2,7 +2,7 @@
  * Starts APPS apps of INSTANCES instances each through the built-in scheduler, on one master with default settings and
  * AGENTS emulated agents. An agent has room for 800 instances, and starts no processes.
  *
- *   node --import tsx test/bench/many-instances.ts AGENTS APPS INSTANCES [--takeover] [--everyday] [--build mesoctl]
+ *   npm run bench -- many-instances AGENTS APPS INSTANCES [--takeover] [--everyday] [--build mesoctl]
  *     [--limit-seconds 1800] [--profile DIR]
  *
  * --takeover       Then kills the scheduler, and after that the master, with SIGKILL. The restarted master is a new leader:

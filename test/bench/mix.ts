@@ -2,7 +2,7 @@
  * Runs a seeded mix of services and batch work through the built-in scheduler, on emulated agents. README.md describes
  * the mix and its phases.
  *
- *   node --import tsx test/bench/mix.ts AGENTS [OPTION...] [-- MASTER_FLAG...]
+ *   npm run bench -- mix AGENTS [OPTION...] [-- MASTER_FLAG...]
  *
  * --apps 10000       The number of apps.
  * --roles 10         The number of roles that apps and jobs use.

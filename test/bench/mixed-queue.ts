@@ -1,7 +1,7 @@
 /**
  * Replays one queue of CPU, GPU and multi-node jobs on mesoctl and on Slurm with backfill. See docs/performance.md#a-mixed-queue.
  *
- *   node --import tsx test/bench/mixed-queue.ts [--systems mesoctl,slurm] [--jobs 300] [--seed 1]
+ *   npm run bench -- mixed-queue [--systems mesoctl,slurm] [--jobs 300] [--seed 1]
  *
  * The jobs only sleep, so both systems run at the same time and meet the same conditions. Each job records its own start
  * and end. The benchmark fails unless every job ran exactly once. It takes about 20 minutes.

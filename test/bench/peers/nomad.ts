@@ -2,6 +2,7 @@
  * One Nomad server and one client that runs real processes with `raw_exec`, both with their state on disk. They run as
  * `nobody` on their default ports, so the caller must have called `enterNetworkNamespace`. Written for Nomad 1.11.
  */
+import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../../src/base/assert.js';
@@ -155,4 +156,14 @@ function startNomad(home: string, settings: string): StartedProcess {
     env: { PATH: process.env.PATH, HOME: home, TMPDIR: home, DOCKER_HOST: `unix://${join(home, 'no-docker')}` },
     cwd: home,
   });
+}
+
+/** Returns the first line of `program --version`. Throws if the program is missing. */
+export function versionOf(program: string): string {
+  const { error, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
+  if (error === undefined) return stdout.split('\n')[0] ?? '';
+  throw new Error(
+    `cannot run ${program} (${error.message}). To get it: micromamba create -p FOLDER -c conda-forge ${program}; ` +
+      'then put FOLDER/bin in PATH',
+  );
 }
