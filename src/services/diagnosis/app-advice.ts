@@ -53,7 +53,7 @@ const AGENT_STEPS: Readonly<Record<RestartBlocker['obstacle'], string>> = {
   away: 'Restart or reconnect that agent, or start it on another machine that has its disks.',
   draining: 'Reactivate that agent.',
   maintenance: 'Wait until the maintenance is over.',
-  unsupported: 'Upgrade that agent and enable what it lacks, or abort the deployment.',
+  unsupported: 'Upgrade that agent, enable what "mesoctl agent show" lists as missing, or abort the deployment.',
 };
 
 const RESIZE_STEPS: Readonly<Record<ResizeObstacle['kind'], string>> = {

@@ -147,6 +147,8 @@ function judgeFailure(release: Release, failure: ReleaseFailure): Verdict {
   const commands = [
     service === '' ? sh`mesoctl project history ${project}` : sh`mesoctl project logs ${project}` + service,
   ];
+  // After a rollback, the service's log is that of the restored version.
+  if (state === 'rolled-back' && failure.taskId) commands.unshift(sh`mesoctl task logs ${failure.taskId}`);
   const canReturn = state === 'failed' && plan.before !== undefined && kept.length > 0;
   if (canReturn)
     commands.push(

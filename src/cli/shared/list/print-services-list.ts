@@ -56,7 +56,7 @@ export function createListPrinter<Row extends { readonly severity: Severity }>(
     const table = new ListTable(rows, context, { columns, available, color: console.color });
     const lines = [...(flags['no-header'] ? [] : [table.header()]), ...rows.map((row) => table.line(row, context))];
     await console.print(`${lines.join('\n')}\n`);
-    const name = known[0]?.key === 'job' ? workloadName(nameOf(first)) : nameOf(first);
+    const name = known.some(({ key }) => key === 'job' || key === 'run') ? workloadName(nameOf(first)) : nameOf(first);
     if (first.severity === 'bad' && explain !== undefined) console.hint(`\nNext: ${explain} ${sh`${name}`}`);
   };
 }

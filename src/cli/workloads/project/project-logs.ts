@@ -24,12 +24,13 @@ import { fetchProject } from './show-project.js';
 /** Prints the logs of the named services, or of all. Returns the exit status. */
 export function showProjectLogs(
   name: string,
-  selected: readonly string[],
+  services: readonly string[],
   flags: LogFlags & ServicesSessionFlags,
 ): Promise<number> {
   return withServicesSession(flags, async (session) => {
     const project = await fetchProject(name, session);
     const known = project.services.map((service) => service.name);
+    const selected = services.map((one) => known.find((own) => one === `${name}/${own}`) ?? one);
     const unknown = selected.find((one) => !known.includes(one));
     if (unknown !== undefined)
       throw new MesoError('NOT_FOUND', `project "${name}" has no service "${unknown}". It has: ${known.join(', ')}`);

@@ -96,6 +96,7 @@ describe('the verdict of a release', () => {
     ['failed', /definition. mesoctl project logs shop web$/, kept, { ...failed, ...FIRST }],
     ['failed', /rollback failed too. No disk/, {}, { ...failed, rollbackFailure: obstacle }],
     ['superseded', /was superseded.* needs it. mesoctl project logs shop web$/, kept, failed],
+    ['rolled-back', /definition. mesoctl task logs t1 mesoctl project logs shop web$/, {}, failed],
     ['rolled-back', /was aborted and was rolled back.* project history shop$/, {}, { failure: { code: 'cancelled' } }],
   ])('that is %s matches %s', (state, expected, services, more) => {
     const { advice, code, message, subject, try: commands } = judgeRelease(factsOf(state, services, more));
