@@ -32,10 +32,19 @@ export const PROJECTS_FEATURE = 'project releases';
 export const STOPPED_INDEXES_FEATURE = 'stopping single indexes';
 const RUN_CONDITIONS_FEATURE = 'dependencies between runs';
 
-const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
+const FIELD_FEATURES = [
+  ...fieldFeatures(APP_FIELDS, (name) => ({ isUsedBy: (spec) => isSet(spec[name]) })),
+  ...fieldFeatures(RUN_FIELDS, (name) => ({ isUsedByJob: (run) => isSet(run[name]) })),
+  ...fieldFeatures(JOB_FIELDS, (name) => ({ isUsedByJob: (_, job) => isSet(job[name]) })),
+];
+const ofFields = (...names: string[]) => names.flatMap((name) => FIELD_FEATURES.filter((one) => one.name === name));
+
+/** Responses list features in this released order. Those of new fields follow without an entry. */
+const ORDERED_FEATURES: readonly DefinitionFeature[] = [
+  ...ofFields('instances: all', 'autoscaling'),
   { name: 'secrets', isUsedBy: hasSecrets, isUsedByJob: hasSecrets },
   { name: 'files', isUsedBy: hasFiles, isUsedByJob: hasFiles },
-  ...fieldFeatures(APP_FIELDS, (name) => ({ isUsedBy: (spec) => isSet(spec[name]) })),
+  ...ofFields('shared volumes', 'routes', 'restart', 'backup', 'scope'),
   { name: 'private ports', level: 6, isUsedBy: hasPrivatePorts },
   { name: 'cap_add or cap_drop', isUsedBy: changesCapabilities, isUsedByJob: changesCapabilities },
   {
@@ -46,10 +55,11 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
   },
   { name: 'directories in files', level: 6, isUsedBy: hidesDirectory, isUsedByJob: hidesDirectory },
   { name: '{instance} in hostname', level: 6, isUsedBy: hasInstanceHostname, isUsedByJob: hasInstanceHostname },
+  ...ofFields('run.resourceLimits'),
   { name: 'rollout.on_secret_change', isUsedBy: ({ rollout }) => rollout?.onSecretChange !== undefined },
-  ...fieldFeatures(RUN_FIELDS, (name) => ({ isUsedByJob: (run) => isSet(run[name]) })),
-  ...fieldFeatures(JOB_FIELDS, (name) => ({ isUsedByJob: (_, job) => isSet(job[name]) })),
+  ...ofFields('array', 'nodes', 'priority', 'preemptible', 'dependencies between jobs'),
   { name: 'schedule.start', isUsedByJob: (_, job) => job.schedules.some(({ start }) => start !== undefined) },
+  ...ofFields('workdir', 'output', 'error', 'interactive'),
   { name: 'the current directory', level: 6, isUsedByJob: ({ env }) => SUBMIT_DIR_VARIABLE in env },
   { name: STOPPED_INDEXES_FEATURE, level: 6 },
   { name: RUN_CONDITIONS_FEATURE },
@@ -59,6 +69,7 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
     isUsedBy: (spec, before) => before !== undefined && changesReservation(spec, before),
   },
 ];
+const DEFINITION_FEATURES = [...new Set<DefinitionFeature>([...ORDERED_FEATURES, ...FIELD_FEATURES])];
 
 export function supportedDefinitionFeatures(): readonly string[] {
   return [...new Set(DEFINITION_FEATURES.map(({ name }) => name))];
