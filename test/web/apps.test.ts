@@ -67,7 +67,7 @@ test('the overview of thousands of apps and the page of an app with 800 instance
   const { page } = await visit(web.browser, urlOf(cluster));
   await page.getByRole('link', { name: 'all 5,000' }).waitFor();
   await checkAppearance(page, 'large-overview');
-  await page.getByRole('link', { name: login.id }).click();
+  await page.getByRole('link', { name: 'auth/login' }).click();
   await page.getByText('The first 12 are shown').waitFor();
   await page.getByRole('button', { name: 'Show more' }).click();
   await page.getByText('The first 500 are shown').waitFor();
