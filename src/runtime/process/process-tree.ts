@@ -40,12 +40,8 @@ export function parseProcessStat(text: string): ProcessStat | undefined {
   return Number.isNaN(stat.residentPages) ? undefined : stat;
 }
 
-async function findText(path: string): Promise<string | undefined> {
-  try {
-    return await readFile(path, 'utf8');
-  } catch {
-    return undefined;
-  }
+function findText(path: string): Promise<string | undefined> {
+  return readFile(path, 'utf8').catch(() => undefined);
 }
 
 export async function readProcessStat(pid: number): Promise<ProcessStat | undefined> {

@@ -5,7 +5,6 @@
  * open directory (see opened-node.ts). Trees too deep for the kernel's path limit are flattened, which also limits open
  * descriptors. Deletion continues after errors and reports the first.
  */
-
 import { constants, type Dirent, type OpenDirOptions } from 'node:fs';
 import { chmod, type FileHandle, open, opendir, rename, rmdir, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';

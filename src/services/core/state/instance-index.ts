@@ -143,8 +143,7 @@ export class InstanceIndex {
 }
 
 function addTo(counts: Map<string, number>, value: string | undefined, change: 1 | -1): void {
-  if (value === undefined) return;
-  addToCount(counts, value, change);
+  if (value !== undefined) addToCount(counts, value, change);
 }
 
 function isSameBucket(before: Instance, after: Instance | undefined): boolean {
