@@ -181,7 +181,7 @@ const download = fields({
   path: key(nonEmptyText.max(1024), "The file's path in the sandbox. The default is the last part of the URL."),
   extract: key(flag, 'Unpacks an archive. `executable: true` makes the file executable instead.', true),
   executable: flag.optional(),
-  cache: key(flag, "Uses the agent's download cache.", false),
+  cache: flag.optional().meta({ default: false }),
 });
 
 /** The keys common to the containers of apps, jobs and pods. */
@@ -229,7 +229,7 @@ const containerKeys = {
   ),
   fetch: key(
     z.array(z.union([nonEmptyText, download])),
-    'Files to download into the sandbox. An item may be only a `url`.',
+    "Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.",
   ),
   grace: key(duration, 'The time between the stop signal and SIGKILL. It is 30s with a persistent volume.'),
 };

@@ -125,7 +125,7 @@ struct VolumeSpec {
   static VolumeSpec from_json(const Json& json);
 };
 
-/// Files to download into the sandbox. An item may be only a `url`.
+/// Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.
 struct FetchSpec {
   /// A URL, or a path on the agent.
   std::string url{};
@@ -134,7 +134,7 @@ struct FetchSpec {
   /// Unpacks an archive. `executable: true` makes the file executable instead. The default is `true`.
   std::optional<bool> extract{};
   std::optional<bool> executable{};
-  /// Uses the agent's download cache. The default is `false`.
+  /// The default is `false`.
   std::optional<bool> cache{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
@@ -321,7 +321,7 @@ struct AppDocument {
   Box<std::map<std::string, FileSpec>> files{};
   /// Volumes by mount path. A value is an object, or only a `size`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox. An item may be only a `url`.
+  /// Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// The time between the stop signal and SIGKILL. It is 30s with a persistent volume.
   std::optional<std::string> grace{};
@@ -443,7 +443,7 @@ struct JobDocument {
   Box<std::map<std::string, FileSpec>> files{};
   /// Volumes by mount path. A value is an object, or only a `size`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox. An item may be only a `url`.
+  /// Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// The time between the stop signal and SIGKILL. It is 30s with a persistent volume.
   std::optional<std::string> grace{};
@@ -528,7 +528,7 @@ struct ContainerSpec {
   Box<std::map<std::string, FileSpec>> files{};
   /// Volumes by mount path. A value is an object, or only a `size`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox. An item may be only a `url`.
+  /// Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// The time between the stop signal and SIGKILL. It is 30s with a persistent volume.
   std::optional<std::string> grace{};
@@ -628,7 +628,7 @@ struct ProjectServiceSpec {
   /// Read-only files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`. Binary content needs `encoding: base64`. A relative path is in the sandbox. `{directory: true}` hides the files that the image has in a directory.
   Box<std::map<std::string, FileSpec>> files{};
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox. An item may be only a `url`.
+  /// Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// The time between the stop signal and SIGKILL. It is 30s with a persistent volume.
   std::optional<std::string> grace{};

@@ -84,7 +84,7 @@ class VolumeSpec(TypedDict):
     """Mounts the volume read-only. The default is `false`."""
 
 class FetchSpec(TypedDict):
-    """Files to download into the sandbox. An item may be only a `url`."""
+    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
     url: str
     """A URL, or a path on the agent."""
     path: NotRequired[str]
@@ -93,7 +93,7 @@ class FetchSpec(TypedDict):
     """Unpacks an archive. `executable: true` makes the file executable instead. The default is `true`."""
     executable: NotRequired[bool]
     cache: NotRequired[bool]
-    """Uses the agent's download cache. The default is `false`."""
+    """The default is `false`."""
 
 class PortSpec(TypedDict):
     """Ports by name. A value is an object, or only the `container` port. The port `http` is in `$PORT_HTTP`. An app may have a list of unnamed ports instead, whose host ports are in `$PORT0` and so on."""
@@ -244,7 +244,7 @@ class AppDocument(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Volumes by mount path. A value is an object, or only a `size`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item may be only a `url`."""
+    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
@@ -358,7 +358,7 @@ class JobDocument(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Volumes by mount path. A value is an object, or only a `size`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item may be only a `url`."""
+    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     workdir: NotRequired[str]
@@ -439,7 +439,7 @@ class ContainerSpec(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Volumes by mount path. A value is an object, or only a `size`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item may be only a `url`."""
+    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
@@ -531,7 +531,7 @@ class ProjectServiceSpec(TypedDict):
     """Read-only files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`. Binary content needs `encoding: base64`. A relative path is in the sandbox. `{directory: true}` hides the files that the image has in a directory."""
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item may be only a `url`."""
+    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
@@ -1543,7 +1543,7 @@ class RunDocument(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Volumes by mount path. A value is an object, or only a `size`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item may be only a `url`."""
+    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     workdir: NotRequired[str]

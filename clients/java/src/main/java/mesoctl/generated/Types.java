@@ -184,7 +184,7 @@ public final class Types {
     public VolumeSpec readOnly(boolean value) { set("read_only", value); return this; }
   }
 
-  /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+  /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
   public static final class FetchSpec extends JsonObject {
     public FetchSpec() { }
     public FetchSpec(ObjectNode json) { super(json); }
@@ -202,9 +202,9 @@ public final class Types {
     public FetchSpec extract(boolean value) { set("extract", value); return this; }
     public Boolean executable() { return readField("executable", BOOLEAN); }
     public FetchSpec executable(boolean value) { set("executable", value); return this; }
-    /** Uses the agent's download cache. The default is <code>false</code>. */
+    /** The default is <code>false</code>. */
     public Boolean cache() { return readField("cache", BOOLEAN); }
-    /** Uses the agent's download cache. The default is <code>false</code>. */
+    /** The default is <code>false</code>. */
     public FetchSpec cache(boolean value) { set("cache", value); return this; }
   }
 
@@ -548,13 +548,13 @@ public final class Types {
     public AppDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
     public AppDocument putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public AppDocument fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public AppDocument addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public AppDocument addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
     public String grace() { return readField("grace", STRING); }
@@ -850,13 +850,13 @@ public final class Types {
     public JobDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
     public JobDocument putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public JobDocument fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public JobDocument addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public JobDocument addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
     public String grace() { return readField("grace", STRING); }
@@ -1060,13 +1060,13 @@ public final class Types {
     public ContainerSpec putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
     public ContainerSpec putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public ContainerSpec fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public ContainerSpec addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public ContainerSpec addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
     public String grace() { return readField("grace", STRING); }
@@ -1323,13 +1323,13 @@ public final class Types {
     public ProjectServiceSpec volumes(Map<String, ?> value) { set("volumes", value); return this; }
     public ProjectServiceSpec putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     public ProjectServiceSpec putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public ProjectServiceSpec fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public ProjectServiceSpec addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. */
+    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
     public ProjectServiceSpec addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
     public String grace() { return readField("grace", STRING); }
