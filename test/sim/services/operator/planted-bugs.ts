@@ -102,9 +102,9 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'the deployment hangs after a wrong readiness check is corrected',
-      '../spec/configuration.ts',
-      "  'rollout',\n",
-      "  'rollout',\n  'readinessChecks',\n",
+      '../spec/fields.ts',
+      'readinessChecks: {}',
+      'readinessChecks: { inPlace: true }',
     ),
     invariant: 'convergence',
     scenario: { ...after({}, setChecks('readiness')), checks: 'wrong-readiness' },
