@@ -97,7 +97,7 @@ export function generateApps(size: MixSize): Record<'everywhere' | 'ordinary' | 
   const cpus = UTILIZATION * MEAN_CPUS * size.agents - batchTasksPerSecond(size) * MEAN_TASK_SECONDS * BATCH_CPUS;
   const unit = cpus / drafts.reduce((sum, { instances, weight }) => sum + instances * weight, 0);
   const ports = { http: 0 };
-  // The seeded failures among so many instances would otherwise raise their app's launch backoff to minutes.
+  // The backoff is constant, because the seeded failures of thousands of instances would raise it to minutes.
   const marathon = { backoffFactor: 1 };
   return {
     everywhere: times(EVERYWHERE_APPS, (at) => ({ ...plainApp(size, 'everywhere', at, 'all', 0.05), ports, marathon })),
