@@ -24,7 +24,7 @@ export interface CoreLoopOptions<Event, Effect> {
   readonly burstMs?: number;
   /**
    * While events are left over, a burst grows to twice the time that other work has taken since the last one, up to this
-   * limit. Many tasks that each take a slice of every tick could otherwise make the core fall behind for good.
+   * limit. Background work that takes a slice of every tick could otherwise starve the core.
    */
   readonly maxBurstMs?: number;
   /** If true, a deadline that has passed extends the burst, instead of waiting a millisecond for the timer. */

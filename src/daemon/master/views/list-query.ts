@@ -58,7 +58,7 @@ function* select<Row extends { readonly key: string }, Message>(
   onMatch?: (row: Row) => void,
 ): Scan<{ readonly total: number; readonly first: Message[] }> {
   const { descending = false, filter: filterText = '', limit, sort = 'problem' } = call;
-  // Other alternate values are display names, which only a model of all agents can choose.
+  // An alternate value that is not exact is a display name, which only a model of all agents can choose.
   const fields = allFields.filter(({ alternateValue, isAlternateExact }) => isAlternateExact || !alternateValue);
   const sortField = findField(fields, sort);
   if (sortField === undefined) return reject('invalid', `Invalid 'list.sort': unknown field ${quotedExcerpt(sort)}`);

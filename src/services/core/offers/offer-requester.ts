@@ -18,7 +18,7 @@ import type { Waiter, WaiterRank } from './waiters.js';
 /** The number of offers that all roles together ask for at a time. Gangs and bound tasks may need more. */
 export const MAX_OFFERS = 256;
 const MIN_OFFERS_PER_ROLE = 8;
-/** The same for tasks. Their status updates precede the next reports, so this bounds how long new work waits. */
+/** The tasks that all roles together ask for at a time. Their status updates delay the next reports. */
 const MAX_TASKS = 1_024;
 /** An offer takes more tasks as the backlog grows, because the later launches then even out the load. */
 const TASKS_PER_OFFER = { min: 8, max: 32 };
