@@ -1,8 +1,16 @@
-/** The host name of an agent's machine, which views show if the agent advertises an IP address. Pure. */
+/** The names by which messages and views refer to an agent's machine. Pure. */
 import { isHostname } from '../base/text/hostname.js';
 import type { Agent } from './gen/mesoctl-api.js';
 
 const DEFAULT_AGENT_PORT = 5051;
+
+/**
+ * Returns an agent's name in problems, notifications and explanations: its advertised hostname, or else its ID. The
+ * machine's own name is unsuitable, because it is not unique, and neither schedulers nor a new leader know it.
+ */
+export function agentNameOf(id: string, info: Pick<Agent, 'hostname'> | undefined): string {
+  return info?.hostname || id;
+}
 
 /**
  * Returns undefined for a name that is invalid, identifies no machine, or could be mistaken for an address. The result

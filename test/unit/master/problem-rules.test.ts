@@ -67,12 +67,12 @@ describe('an agent', () => {
     [{}, 15, ''],
     [{ full: 'disk' }, 14, ''],
     [{ full: 'disk' }, 15, 'CRITICAL agent n1 is full'],
-    [{ full: 'disk', machineName: 'box' }, 15, 'CRITICAL agent box is full'],
+    [{ full: 'disk', machineName: 'box' }, 15, 'CRITICAL agent n1 is full'],
     [{ full: 'disk', deactivation: {} }, 15, ''],
     [{ firewallBlock }, 15, 'CRITICAL a firewall blocks the containers on n1'],
     [{ connected: false }, 3_599, 'CRITICAL agent n1 is disconnected'],
     [{ connected: false }, 3_600, 'WARNING agent n1 is disconnected'],
-    [{ connected: false, machineName: 'box' }, 15, 'CRITICAL agent box is disconnected'],
+    [{ connected: false, machineName: 'box' }, 15, 'CRITICAL agent n1 is disconnected'],
   ])('with %j is listed after %i s as %j', (fields, seconds, expected) => {
     expect(list(seconds, { agents: mapOf({ n1: agentOf('n1', fields) }) })).toBe(expected);
   });

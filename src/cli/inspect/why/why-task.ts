@@ -19,6 +19,7 @@ import { isEvicted, isTaskFailure } from '../../../views/fields/health/health.js
 import type { WhyExplanation } from '../../../views/fields/health/problems.js';
 import { isDownloadMessage } from '../../../wire/download-progress.js';
 import type { Task } from '../../../wire/gen/mesoctl-api.js';
+import { agentNameOf } from '../../../wire/machine-name.js';
 import { isDroppedAtLaunch, isTerminal } from '../../../wire/task-state.js';
 
 const HEALTH_UPDATE_REASON = 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED';
@@ -55,7 +56,7 @@ function sentence(match: TaskFindMatch, now: number): string {
   const { note } = taskRow(match, now);
   const state = taskStateLabel(task.state);
   const age = formatAgeSince(task.since, now);
-  const where = match.agent === undefined ? '' : ` on ${match.agent.hostname ?? match.agent.agent_id.value}`;
+  const where = match.agent === undefined ? '' : ` on ${agentNameOf(match.agent.agent_id.value, match.agent)}`;
   if (isTerminal(task.state))
     return `terminated ${age} ago${where}: ${state}${reasonText(withHealthMessage(match), note)}`;
   if (task.place === 'UNREACHABLE')
@@ -99,7 +100,7 @@ function firstStep(match: TaskFindMatch): Step {
   const { task, agent } = match;
   const id = task.task_id.value;
   const logs = logCommands(task);
-  const host = agent?.hostname ?? agent?.agent_id.value;
+  const host = agent && agentNameOf(agent.agent_id.value, agent);
   const onAgent = host === undefined ? ['mesoctl agent list'] : [sh`mesoctl agent show ${host}`];
   if (task.state === 'TASK_FINISHED')
     return { text: 'No action needed: the task finished successfully.', commands: logs };

@@ -4,6 +4,7 @@ import { formatCount, formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { Problem } from '../../../wire/gen/mesoctl-problems.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { agentNameOf } from '../../../wire/machine-name.js';
 import type { AgentView } from '../core/model/view.js';
 import { GRACE_SECONDS, type Observation, recoveryEndOf } from './observation.js';
 
@@ -51,20 +52,14 @@ export function findMachineCauses(observation: Observation): MachineCauses {
   };
   const lost: LostAgent[] = [];
   const inMaintenance = listHostsInMaintenance(observation);
-  const addLost = (
-    id: string,
-    state: LostAgent['state'],
-    at: number,
-    dueAt: number,
-    known?: Pick<AgentView, 'info'> & { machineName?: string | undefined },
-  ) => {
+  const addLost = (id: string, state: LostAgent['state'], at: number, dueAt: number, known?: Pick<AgentView, 'info'>) => {
     const deactivation = view.deactivatedAgents.get(id);
     if (deactivation?.drain?.state === 'DRAINED' || inMaintenance.has(known?.info.hostname.toLowerCase() ?? '')) {
       causes.planned.add(id);
       return;
     }
     const earlier = before.get(`machine/${id}`);
-    const name = known?.machineName ?? earlier?.subject.name ?? known?.info.hostname ?? id;
+    const name = agentNameOf(id, known?.info ?? { hostname: earlier?.subject.name });
     const since = onsets.of(id, earlier?.since ?? at);
     lost.push({ id, name, since, state, isOverdue: now >= dueAt && deactivation === undefined });
   };
@@ -156,7 +151,7 @@ function describeMassLoss(agents: readonly LostAgent[], now: number): Problem {
 
 function addImpaired({ now, onsets }: Observation, agent: AgentView, causes: MachineCauses): void {
   const { firewallBlock, full, id } = agent;
-  const name = agent.machineName ?? agent.info.hostname;
+  const name = agentNameOf(id, agent.info);
   const add = (kind: 'blocked' | 'full', fields: Pick<Problem, 'cause' | 'reason' | 'title'>, text: string) => {
     const problem: Problem = {
       ...fields,
