@@ -12,6 +12,7 @@ import { isDeepEqual } from '../spec/configuration.js';
 import { handleAgentReturns } from './agents/agent-returns.js';
 import { applyAgentUpdates } from './agents/maintenance-drain.js';
 import { autoscaleApps } from './apps/autoscale.js';
+import { recordTraffic } from './apps/record-traffic.js';
 import { ScopeTracker } from './apps/scope-tracker.js';
 import { handleChangeRequest } from './changes/requests.js';
 import { handleSecretListChange } from './changes/secret-updates.js';
@@ -183,6 +184,9 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
       case 'usage':
         state.usage = event.usage;
         autoscaleApps(context);
+        break;
+      case 'traffic':
+        recordTraffic(context, event);
         break;
       case 'run-limits':
         if (isDeepEqual(context.runLimits.all, event.limits)) break;

@@ -25,9 +25,15 @@ export function isServing(view: ServicesView, { appId, hasBeenReady, isReady }: 
 
 /** Returns undefined unless the instance is running, whatever its checks say. A draining instance is in phase "stopping". */
 export function toBackend(view: ServicesView, instance: Instance): Backend | undefined {
-  const { appId, lastAddresses, phase, place, task, configId } = instance;
-  if (phase !== 'running' || place === undefined) return undefined;
-  if (task !== undefined && task.state !== 'TASK_RUNNING') return undefined;
+  const { phase, task } = instance;
+  const isRunning = phase === 'running' && (task === undefined || task.state === 'TASK_RUNNING');
+  return isRunning ? toPlacedBackend(view, instance) : undefined;
+}
+
+/** Like `toBackend`, but for an instance in any phase that has an agent. */
+export function toPlacedBackend(view: ServicesView, instance: Instance): Backend | undefined {
+  const { appId, lastAddresses, place, configId } = instance;
+  if (place === undefined) return undefined;
   const spec = view.versionsOf(appId).find(({ lastConfigChangeAt }) => lastConfigChangeAt === configId)?.spec;
   return spec && { instance, place, spec, agentIp: view.agents.get(place.agentId)?.ip ?? lastAddresses?.agent };
 }

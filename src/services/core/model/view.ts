@@ -22,6 +22,7 @@ import type { AppTableView } from './app-table.js';
 import type { ArchiveEntry, Deployment, ForgottenTask, Group } from './records.js';
 import type { ScopeIndexView } from './scope-index.js';
 import type { SecretCatalogView } from './secret-catalog.js';
+import type { TrafficView } from './traffic-store.js';
 
 export interface ServicesView {
   /** False until the store has been read. The other members are meaningless until then. */
@@ -58,6 +59,7 @@ export interface ServicesView {
   readonly backupGaps: ReadonlyMap<string, ReadonlySet<string>>;
   /** The latest measurements, by app or job id. A workload without a measured task has no entry. */
   readonly usage: ReadonlyMap<string, Load>;
+  readonly traffic: TrafficView;
   /** Returns the app's instances by id, in creation order. */
   instancesOf(appId: string): ReadonlyMap<string, Instance>;
   /**

@@ -20,6 +20,7 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, HostPathHomes, Rollout } from '../../records/apps.js';
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../records/instances.js';
 import type { Reservation } from '../../records/reservations.js';
+import type { TrafficReport } from '../../records/traffic.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../../spec/app-spec.js';
 import type { ImageDigests } from '../../spec/image-digests.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
@@ -141,6 +142,8 @@ export type ServicesEvent =
   | { readonly kind: 'teams'; readonly teams: Teams }
   /** Resource usage by app or job id. Arrives once per report interval, and is empty if the leader did not respond. */
   | { readonly kind: 'usage'; readonly usage: ReadonlyMap<string, Load> }
+  /** The part of an ingress's report that its account, `principal`, was authorized to send. */
+  | { readonly kind: 'traffic'; readonly report: TrafficReport; readonly principal?: string | undefined }
   | { readonly kind: 'probed'; readonly results: readonly ProbeResult[] }
   | {
       readonly kind: 'request';

@@ -32,6 +32,7 @@ import { AppTable } from '../model/app-table.js';
 import type { ArchiveEntry, Deployment, ForgottenTask, Group } from '../model/records.js';
 import { ScopeIndex } from '../model/scope-index.js';
 import { SecretCatalog } from '../model/secret-catalog.js';
+import { TrafficStore } from '../model/traffic-store.js';
 import type { BackendWatch, FailingAgent, OrphanedReservation, ServicesView } from '../model/view.js';
 import { AgentSlots } from './agent-slots.js';
 import { AppEntry, type InstanceListener } from './app-entry.js';
@@ -109,6 +110,8 @@ export class ServicesState implements ServicesView {
   teams = NO_TEAMS;
   readonly isTeamRole = (role: string): boolean => teamOf(this.teams, role) !== undefined;
   usage: ReadonlyMap<string, Load> = new Map();
+  readonly traffic = new TrafficStore();
+  isTrafficExpiryScheduled = false;
   readonly secretUsers = new Map<string, SecretUser>();
   readonly agents = new Map<string, KnownAgent>();
   readonly launchFailures = new LaunchFailures(this.agents);
@@ -182,6 +185,7 @@ export class ServicesState implements ServicesView {
     if (app !== undefined) this.countRole(app.spec.role, -1);
     this.haveBackupInputsChanged = true;
     this.apps.delete(appId);
+    this.traffic.deleteApp(appId);
     this.fixedHostPorts.set(appId, []);
     this.backendChanges.appChanged(appId);
     this.#entries.delete(appId);

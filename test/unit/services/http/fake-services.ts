@@ -7,6 +7,7 @@ import { AppTable } from '../../../../src/services/core/model/app-table.js';
 import type { ArchiveEntry, Deployment, Group } from '../../../../src/services/core/model/records.js';
 import { ScopeIndex } from '../../../../src/services/core/model/scope-index.js';
 import { SecretCatalog } from '../../../../src/services/core/model/secret-catalog.js';
+import { TrafficStore } from '../../../../src/services/core/model/traffic-store.js';
 import type { OrphanedReservation, ServicesView } from '../../../../src/services/core/model/view.js';
 import type { JobChange, JobChangeResult } from '../../../../src/services/core/protocol/job-protocol.js';
 import type {
@@ -98,6 +99,7 @@ export class FakeServices implements ActiveScheduler {
       forgottenTasksOf: () => [],
       hostPathHomesOf: () => undefined,
       orphanedCopyOf: () => undefined,
+      traffic: new TrafficStore(),
       watchBackends: () => ({ take: () => new Set(this.apps.keys()) }),
       awayRevision: 0,
       awaySinceOf: () => undefined,

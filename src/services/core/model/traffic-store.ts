@@ -1,0 +1,188 @@
+/**
+ * The recent reports of the ingresses. Nothing here is stored, so a takeover starts with no counts. Times are in Unix
+ * ms, and a count has the time at which its report arrived.
+ */
+
+import { getOrInsert } from '../../../base/get-or-insert.js';
+import type { ConfigId } from '../../records/apps.js';
+import { addCounts, type RequestCounts, type RouteCertificate, type TrafficSample } from '../../records/traffic.js';
+import { CountRing } from './count-ring.js';
+
+/** `fine` reaches back 5 minutes, and `coarse` 30 minutes. */
+export const TRAFFIC_BUCKET_MS = { fine: 5_000, coarse: 30_000 } as const;
+const BUCKETS = 61;
+const HISTORY_MS = TRAFFIC_BUCKET_MS.coarse * BUCKETS;
+const INSTANCE_BUCKETS = 13;
+const CERTIFICATE_TTL_MS = 180_000;
+/** An app has at most 20 routes, so this is at least five versions. */
+const MAX_SERIES_PER_APP = 200;
+const MAX_CERTIFICATE_LISTS = 512;
+
+type Resolution = keyof typeof TRAFFIC_BUCKET_MS;
+
+/** Selects counts of one app. An absent field selects all. */
+export interface TrafficFilter {
+  readonly app: string;
+  readonly route?: string | undefined;
+  readonly configId?: ConfigId | undefined;
+  /** Selects only the counts that may fail a release. */
+  readonly judgesReleases?: true | undefined;
+}
+
+/** The instance behind a backend's address. */
+export interface TrafficTarget {
+  readonly instanceId: string;
+  readonly agentId: string;
+  readonly configId: ConfigId;
+}
+
+interface Series extends Record<Resolution, CountRing> {
+  readonly route: string;
+  /** Undefined for requests that reached no known instance. */
+  readonly configId: ConfigId | undefined;
+  readonly judgesReleases: boolean;
+  updatedAt: number;
+}
+
+interface AppTraffic {
+  readonly totals: Map<string, { readonly counts: RequestCounts; readonly updatedAt: number }>;
+  readonly series: Map<string, Series>;
+  readonly instances: Map<string, { readonly target: TrafficTarget; readonly ring: CountRing; updatedAt: number }>;
+}
+
+type ServedCertificate = RouteCertificate & { readonly ingress: string };
+
+export type TrafficView = Omit<TrafficStore, 'add' | 'deleteApp' | 'expire' | 'setCertificates'>;
+
+export class TrafficStore {
+  readonly #apps = new Map<string, AppTraffic>();
+  readonly #failedAt = new Map<string, number>();
+  readonly #certificates = new Map<string, { readonly list: readonly ServedCertificate[]; updatedAt: number }>();
+
+  get isEmpty(): boolean {
+    return this.#apps.size + this.#certificates.size === 0;
+  }
+
+  /** Whether the app has had a request in the last 30 minutes. */
+  has(appId: string): boolean {
+    return this.#apps.has(appId);
+  }
+
+  /** Returns a route's counts since the takeover. They restart after 30 minutes without a request. */
+  cumulative(appId: string, route: string): RequestCounts | undefined {
+    return this.#apps.get(appId)?.totals.get(route)?.counts;
+  }
+
+  lastFailureAt(appId: string): number | undefined {
+    return this.#failedAt.get(appId);
+  }
+
+  /** Returns the ids of the apps with a failed request at or after `sinceMs`. */
+  failingApps(sinceMs: number): readonly string[] {
+    return [...this.#failedAt].filter(([, at]) => at >= sinceMs).map(([id]) => id);
+  }
+
+  /** Adds up the buckets that overlap the time from `fromMs` to `toMs`, both inclusive. */
+  total(filter: TrafficFilter, fromMs: number, toMs: number, resolution: Resolution = 'fine'): RequestCounts {
+    return CountRing.sum(this.#select(filter, resolution), fromMs, toMs);
+  }
+
+  /** Returns all buckets with their start times, oldest first. The last one contains `nowMs`, so it is incomplete. */
+  series(filter: TrafficFilter, nowMs: number, resolution: Resolution): (RequestCounts & { readonly at: number })[] {
+    const rings = this.#select(filter, resolution);
+    const bucketMs = TRAFFIC_BUCKET_MS[resolution];
+    return Array.from({ length: BUCKETS }, (_, i) => {
+      const at = (Math.floor(nowMs / bucketMs) - BUCKETS + 1 + i) * bucketMs;
+      return { at, ...CountRing.sum(rings, at, at) };
+    });
+  }
+
+  /** Returns the counts of each instance that had requests, over all routes. They reach back one minute. */
+  byInstance(appId: string, fromMs: number, toMs: number): readonly (RequestCounts & TrafficTarget)[] {
+    return [...(this.#apps.get(appId)?.instances.values() ?? [])]
+      .map(({ ring, target }) => ({ ...target, ...CountRing.sum([ring], fromMs, toMs) }))
+      .filter(({ requests }) => requests > 0);
+  }
+
+  /** Returns one entry for each https route and each ingress that has a certificate for it. */
+  certificates(): readonly ServedCertificate[] {
+    return [...this.#certificates.values()].flatMap(({ list }) => list);
+  }
+
+  add(sample: TrafficSample, target: TrafficTarget | undefined, judgesReleases: boolean, nowMs: number): void {
+    const { app, route } = sample;
+    const { instances, series, totals } = getOrInsert(
+      this.#apps,
+      app,
+      (): AppTraffic => ({ series: new Map(), instances: new Map(), totals: new Map() }),
+    );
+    totals.set(route, { counts: addCounts(sample, totals.get(route)?.counts), updatedAt: nowMs });
+    const configId = target?.configId;
+    const own = getOrInsert(series, `${route} ${configId} ${judgesReleases}`, () => {
+      const fine = new CountRing(TRAFFIC_BUCKET_MS.fine, BUCKETS);
+      const coarse = new CountRing(TRAFFIC_BUCKET_MS.coarse, BUCKETS);
+      return { route, configId, judgesReleases, fine, coarse, updatedAt: nowMs };
+    });
+    own.fine.add(sample, nowMs);
+    own.coarse.add(sample, nowMs);
+    own.updatedAt = nowMs;
+    evictOldest(series, MAX_SERIES_PER_APP);
+    if (sample.failures > 0) this.#failedAt.set(app, nowMs);
+    if (target === undefined) return;
+    const instance = getOrInsert(instances, `${target.instanceId} ${target.agentId} ${configId}`, () => ({
+      target,
+      ring: new CountRing(TRAFFIC_BUCKET_MS.fine, INSTANCE_BUCKETS),
+      updatedAt: nowMs,
+    }));
+    instance.ring.add(sample, nowMs);
+    instance.updatedAt = nowMs;
+  }
+
+  /** Names are not unique, so a list replaces only the one that the same account has sent. */
+  setCertificates(
+    principal: string | undefined,
+    ingress: string,
+    all: readonly RouteCertificate[],
+    nowMs: number,
+  ): void {
+    const list = all.map((certificate) => ({ ...certificate, ingress }));
+    this.#certificates.set(`${ingress} ${principal}`, { list, updatedAt: nowMs });
+    evictOldest(this.#certificates, MAX_CERTIFICATE_LISTS);
+  }
+
+  deleteApp(appId: string): void {
+    this.#apps.delete(appId);
+    this.#failedAt.delete(appId);
+  }
+
+  expire(nowMs: number): void {
+    deleteOlder(this.#certificates, nowMs, CERTIFICATE_TTL_MS);
+    for (const [id, { instances, series, totals }] of this.#apps) {
+      deleteOlder(totals, nowMs, HISTORY_MS);
+      deleteOlder(instances, nowMs, TRAFFIC_BUCKET_MS.fine * INSTANCE_BUCKETS);
+      deleteOlder(series, nowMs, HISTORY_MS);
+      if (series.size === 0) this.deleteApp(id);
+    }
+  }
+
+  #select({ app, configId, judgesReleases, route }: TrafficFilter, resolution: Resolution): readonly CountRing[] {
+    const isSelected = (series: Series) =>
+      (route === undefined || series.route === route) &&
+      (configId === undefined || series.configId === configId) &&
+      (judgesReleases === undefined || series.judgesReleases);
+    return [...(this.#apps.get(app)?.series.values() ?? [])].filter(isSelected).map((series) => series[resolution]);
+  }
+}
+
+type TimedEntries = Map<string, { readonly updatedAt: number }>;
+
+/** Also deletes the entries that lie as far in the future, because the clock was set back. */
+function deleteOlder(entries: TimedEntries, nowMs: number, maxAgeMs: number): void {
+  for (const [key, { updatedAt }] of entries) if (Math.abs(nowMs - updatedAt) > maxAgeMs) entries.delete(key);
+}
+
+function evictOldest(entries: TimedEntries, maxSize: number): void {
+  if (entries.size <= maxSize) return;
+  const [key] = [...entries].reduce((a, b) => (b[1].updatedAt < a[1].updatedAt ? b : a));
+  entries.delete(key);
+}

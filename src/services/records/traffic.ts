@@ -1,0 +1,55 @@
+/** What ingresses report about the requests that they serve (docs/extension-api.md). Independent of any proxy. */
+
+import type { TaskEndpoint } from './routes.js';
+
+/** The time between two reports of an ingress. One with very many busy backends reports less often. */
+export const TRAFFIC_REPORT_INTERVAL_MS = 2_000;
+/** The inclusive upper bounds of the latency buckets. One more bucket holds the slower requests. */
+export const LATENCY_BOUNDS_MS: readonly number[] = [10, 30, 100, 300, 1_200, 5_000];
+
+export interface RequestCounts {
+  /** A request that is retried on another backend counts once for each attempt. */
+  readonly requests: number;
+  /** The requests with a status of 500 or above, or whose connection to the backend failed. */
+  readonly failures: number;
+  /** The requests in each latency bucket, not cumulative. WebSockets and event streams are in none. */
+  readonly latency: readonly number[];
+}
+
+/** The requests that one backend got for one route since the previous report. */
+export interface TrafficSample extends RequestCounts {
+  readonly app: string;
+  /** The route's key. */
+  readonly route: string;
+  /** Undefined if the route had no backend. */
+  readonly backend?: TaskEndpoint | undefined;
+}
+
+/** The certificate that an ingress presents for an https route. */
+export interface RouteCertificate {
+  readonly app: string;
+  readonly route: string;
+  readonly source: 'files' | 'acme';
+  /** The start and the end of its validity, in Unix ms. */
+  readonly issuedAt: number;
+  readonly expiresAt: number;
+}
+
+export interface TrafficReport {
+  /** The name of the ingress. */
+  readonly ingress: string;
+  /** Whether the counts may fail a release. */
+  readonly judgesReleases: boolean;
+  readonly samples: readonly TrafficSample[];
+  /** Replaces the ingress's previous list. It is sent when it changes, and at least once a minute. */
+  readonly certificates?: readonly RouteCertificate[] | undefined;
+}
+
+/** Returns `a + sign * b`. */
+export function addCounts(a: RequestCounts, b: RequestCounts | undefined, sign: 1 | -1 = 1): RequestCounts {
+  return {
+    requests: a.requests + sign * (b?.requests ?? 0),
+    failures: a.failures + sign * (b?.failures ?? 0),
+    latency: a.latency.map((count, i) => count + sign * (b?.latency[i] ?? 0)),
+  };
+}
