@@ -112,6 +112,8 @@ export interface AppSpec extends Omit<TaskTemplate, 'borrows' | 'isRun' | 'unint
   readonly routes?: readonly RouteSpec[] | undefined;
   /** Further names of the app in its scope, in lower case. */
   readonly aliases?: readonly string[] | undefined;
+  /** False if failed requests neither fail a deployment nor are a problem. */
+  readonly requestCheck?: false | undefined;
 }
 
 /** A stored route, which has either `url` or `listen`. `routesOf` in `network/routes.ts` resolves it. */

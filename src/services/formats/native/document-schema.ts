@@ -351,6 +351,11 @@ const serviceKeys = {
     z.array(z.union([text, route])),
     'The addresses at which an ingress serves it. An item may be only a `url`.',
   ),
+  request_check: key(
+    flag,
+    'With `false`, [failed requests](docs/deployments.md#failed-requests) fail no deployment and are no problem.',
+    true,
+  ),
   restart: key(
     z.enum(['always', 'on-failure', 'never']),
     'Whether an instance [restarts after it exits](docs/apps.md#instances-that-finish).',

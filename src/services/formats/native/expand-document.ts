@@ -237,6 +237,7 @@ function expandService(service: AppDocument | PodDocument, isPinned: boolean, bu
   };
   return {
     ...{ role, labels, priority, restart },
+    requestCheck: service.request_check === false ? service.request_check : undefined,
     routes: itemsOf(routes, ['routes']).map(([one, at]) =>
       builder.from(at, typeof one === 'string' ? { url: one } : one),
     ),

@@ -310,6 +310,7 @@ function printServiceKeys(spec: AppSpec) {
       ? { ...spec.autoscale, cpu: PERCENTAGE.format(spec.autoscale.cpu) }
       : instanceCountOf(spec),
     routes,
+    request_check: spec.requestCheck,
     rollout: compact({
       min_ready: shareOf('minimumHealthCapacity'),
       max_extra: shareOf('maximumOverCapacity'),

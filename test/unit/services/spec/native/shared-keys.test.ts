@@ -202,6 +202,7 @@ const ROWS: readonly Row[] = [
   ],
   ['priority', 70, ({ priority }) => priority, 70],
   ['instances', 3, ({ spec }) => spec.instances, 3, 'job'],
+  ['request_check', false, ({ spec }) => spec.requestCheck, false, 'job'],
   ['restart', 'never', ({ spec }) => spec.restart, 'never', 'job'],
   ['routes', ['http://a.test'], ({ spec }) => spec.routes, [{ url: 'http://a.test' }], 'job', PORTS],
   [
