@@ -2,7 +2,7 @@
 
 import { formatAge } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { findFailedCheck } from '../api/messages/failed-check.js';
+import { describeFailedCheck, findFailedCheck } from '../api/messages/failed-check.js';
 import { describeOfferRejections, formatFullAgents } from '../api/messages/offer-rejections.js';
 import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import { describeResize, describeRestartBlocker, describeVolumeWait } from '../api/messages/reservation-messages.js';
@@ -297,7 +297,7 @@ function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec 
     const held = heldInstance?.instanceId === id ? heldInstance : undefined;
     return {
       code,
-      cause: `a ${failed.kind} check fails: ${failed.cause}${held ? `. It is not killed, because ${describeRestartBlocker(held)}` : ''}`,
+      cause: `${describeFailedCheck(failed)}${held ? `. It is not killed, because ${describeRestartBlocker(held)}` : ''}`,
       taskId: taskIdOf(instance),
       advice: held ? adviseOnBlocker(held) : adviseOnCheck(spec),
     };

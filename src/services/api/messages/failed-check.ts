@@ -20,6 +20,11 @@ export function findFailedCheck({
   return readiness?.cause === undefined ? undefined : { kind: 'readiness', cause: readiness.cause };
 }
 
+/** Returns a clause such as `a health check fails: status 503 (1 of 3)`, without the agent's own introduction. */
+export function describeFailedCheck({ cause, kind }: FailedCheck): string {
+  return `a ${kind} check fails: ${cause.replace(/^Health check failed (\([^)]*\)): (.*)/s, '$2 $1')}`;
+}
+
 /** Formats the cause of a failing check, such as `status 404` or `status 404 (readiness check)`. */
 export function formatFailedCheckCause(instance: Pick<Instance, 'health' | 'readiness'>): string | undefined {
   const failed = findFailedCheck(instance);

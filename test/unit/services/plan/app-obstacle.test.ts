@@ -106,7 +106,7 @@ describe('the obstacle of an instance', () => {
     ],
     [
       'whose agent reports a failed check',
-      /fails: Health check failed \(1 of 3\): exit 1/,
+      /fails: exit 1 \(1 of 3\)/,
       sick({ health: [{ lastFailureCause: 'Health check failed (1 of 3): exit 1' }] }),
     ],
     ['that has never passed', /^starting a health/, sick({ hasBeenReady: false })],
