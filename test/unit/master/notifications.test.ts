@@ -136,6 +136,13 @@ describe('the history', () => {
 });
 
 describe('a receiver', () => {
+  test("gets the name of a project's job instead of its ID", async () => {
+    leader.addReceiver('slack', url());
+    const advice = { commands: ['mesoctl why job shop.migrate'] };
+    await last(40, { ...WEB, subject: { kind: 'job', id: 'shop.migrate' }, title: 'job shop.migrate failed', advice });
+    expect(mock.texts().join()).toMatch(/job shop\/migrate failed.*why job shop\/migrate\n/s);
+  });
+
   test('hears of a problem after 30 s and of its end after two quiet minutes, and nothing of failovers', async () => {
     leader.addReceiver('slack', url());
     await last(30, WEB);

@@ -1,6 +1,6 @@
 /** Pure functions that format notifications for Slack, ntfy and Alertmanager. */
 
-import { formatAge, formatCount } from '../../../base/text/format.js';
+import { formatAge, formatCount, withJobName, workloadName } from '../../../base/text/format.js';
 import { replaceControlChars } from '../../../base/text/sanitize.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { StoredReceiver } from '../../../wire/gen/mesoctl-history.js';
@@ -32,6 +32,7 @@ export function formatMessage(stored: StoredReceiver, notices: readonly Notice[]
   const { format } = stored.receiver;
   const sorted = notices
     .filter(({ status }) => format === 'alertmanager' || status !== 'ongoing')
+    .map((notice) => ({ ...notice, problem: respellJob(notice.problem) }))
     .sort((a, b) => Number(isOpen(b)) - Number(isOpen(a)) || compareProblems(a.problem, b.problem));
   if (sorted.length === 0) return undefined;
   if (format === 'alertmanager') {
@@ -55,6 +56,12 @@ export function formatMessage(stored: StoredReceiver, notices: readonly Notice[]
     .replaceAll('>', '&gt;')
     .replace(/(?<![a-z\d])@/gi, '@\u200b');
   return { headers: JSON_HEADERS, body: JSON.stringify({ text: escaped, mrkdwn: false, unfurl_links: false }) };
+}
+
+/** Spells a job as the other views do. The problem's ID stays, because receivers route by it. */
+function respellJob(problem: Problem): Problem {
+  const { advice, subject, title } = problem;
+  return { ...problem, ...withJobName({ advice, title }, { kind: subject.kind, name: subject.id }) };
 }
 
 /** Returns a headline for each of the first `MAX_NAMED` notices, with details while they fit in `MAX_TEXT_BYTES`. */
@@ -83,7 +90,9 @@ function formatHeadline({ problem: { severity, title }, since, status, until }: 
 }
 
 function detailsOf({ advice, impact, reason, symptoms = [] }: Problem): string[] {
-  const names = [...new Set(symptoms.map(({ subject }) => subject.name ?? subject.id))];
+  const names = [
+    ...new Set(symptoms.map(({ subject: { id, kind, name } }) => name ?? (kind === 'job' ? workloadName(id) : id))),
+  ];
   const affected = impact && `Affects ${impact}: ${names.slice(0, 5).join(', ')}${names.length > 5 ? ', ...' : ''}`;
   // Omit long commands, because a truncated one could do something else.
   const commands = (advice?.commands ?? []).map((one) => `$ ${one}`).filter((line) => clip(line) === line);
