@@ -49,7 +49,7 @@ const DATABASE = { ...SMALL, id: '/db', role: 'data', cpus: 2, mem: 2048, where:
 export const INCIDENTS = [
   { id: '/mailer', cause: /0 of 1 instance ready.*status 3/, remedy: /mesoctl app logs mailer/ },
   { id: '/resizer', cause: /Memory limit exceeded/, remedy: /raise --mem/ },
-  { id: '/checkout', cause: /status 7.*rolled back/, remedy: /mesoctl app logs checkout --previous/ },
+  { id: '/checkout', cause: /status 7.*rolled back/, remedy: /mesoctl task logs checkout\./ },
   { id: '/db', cause: /volumes are on node-3.*unreachable/, remedy: /Restart or reconnect that agent/ },
   { id: '/billing', cause: /no secret api-key/, remedy: /mesoctl secret set api-key/ },
   { id: '/search', cause: /health check fails.*ECONNREFUSED/, remedy: /listens on the checked port/ },

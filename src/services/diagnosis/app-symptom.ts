@@ -112,7 +112,7 @@ function findFailureEvidence(app: AppAssessment, problem: ServiceProblem): Parti
   const isCurrent =
     streak || hasRecentFailure(app) || [obstacle?.taskId, rollout?.failure?.taskId].includes(lastFailure?.taskId);
   const failure = isCurrent ? lastFailure : undefined;
-  const task_id = failure?.taskId ?? obstacle?.taskId;
+  const task_id = failure?.taskId ?? obstacle?.taskId ?? (hasFailed ? rollout?.failure?.taskId : undefined);
   return {
     task_id,
     failed_agent_id: failure?.agentId,

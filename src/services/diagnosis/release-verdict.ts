@@ -144,11 +144,10 @@ function judgeFailure(release: Release, failure: ReleaseFailure): Verdict {
     rollbackFailure && `The rollback failed too. ${rollbackFailure.reason}`,
   ];
   const service = failure.serviceId === undefined ? '' : sh` ${serviceNameOf(failure.serviceId)}`;
-  const commands = [
-    service === '' ? sh`mesoctl project history ${project}` : sh`mesoctl project logs ${project}` + service,
-  ];
-  // After a rollback, the service's log is that of the restored version.
-  if (state === 'rolled-back' && failure.taskId) commands.unshift(sh`mesoctl task logs ${failure.taskId}`);
+  const general =
+    service === '' ? sh`mesoctl project history ${project}` : sh`mesoctl project logs ${project}` + service;
+  // Name the task if possible, because the service's log is that of the old version if that runs.
+  const commands = [failure.taskId ? sh`mesoctl task logs ${failure.taskId}` : general];
   const canReturn = state === 'failed' && plan.before !== undefined && kept.length > 0;
   if (canReturn)
     commands.push(

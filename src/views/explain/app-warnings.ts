@@ -23,18 +23,20 @@ export function withAppWarnings(report: AppReport, explanation: WhyExplanation):
   return withEvidence(result, explainSecrets(report, result));
 }
 
-function explainProblem({ problem, spec, verdict }: AppReport): WhyExplanation | undefined {
+function explainProblem({ problem, rollout, spec, verdict }: AppReport): WhyExplanation | undefined {
   if (problem === undefined || verdict.state !== 'ok') return undefined;
   const { name } = verdict.subject;
   const summary = `It ${problem.summary}${problem.cause ? `: ${simplifyFailureMessage(problem.cause)}` : '.'}`;
   const logs = sh`mesoctl app logs ${name} --previous`;
+  // The task that ended last may be a healthy one that the rollback stopped.
+  const failedTask = rollout?.failure?.taskId;
   switch (problem.code) {
     case 'restarted':
       return toEvidence('', { text: 'Check its logs for the cause.', commands: [logs] });
     case 'rolled-back':
       return toEvidence(summary, {
         text: 'Find out why the new version failed, then deploy a corrected definition.',
-        commands: [logs, sh`mesoctl app history ${name}`],
+        commands: [failedTask ? sh`mesoctl task logs ${failedTask}` : logs, sh`mesoctl app history ${name}`],
       });
     case 'outdated':
       return toEvidence(summary, {

@@ -90,13 +90,14 @@ describe('the verdict of a release', () => {
     ['applying', /^unplaced app web .* Own. own$/, { web: { code: 'unplaced' } }, {}],
     ['applying', /project promote shop mesoctl project abort shop$/, { web: { code: 'awaiting-promotion' } }, {}],
     ['rolling-back', /Too late. No disk. Wait\.$/, {}, { ...failed, obstacle }],
-    ['failed', /app shop\/web t1 .* failed. Too late. .* project logs shop web$/, {}, failed],
+    ['failed', /app shop\/web t1 .* failed. Too late. .* task logs t1$/, {}, failed],
     ['failed', /db was not rolled back: web needs it.* only if .* rollback shop --accept-data-risk$/, kept, failed],
     ['failed', /rollback shop 1 --accept-data-risk$/, kept, { ...failed, plan: { before: {}, restores: 1 } }],
-    ['failed', /definition. mesoctl project logs shop web$/, kept, { ...failed, ...FIRST }],
+    ['failed', /definition. mesoctl task logs t1$/, kept, { ...failed, ...FIRST }],
     ['failed', /rollback failed too. No disk/, {}, { ...failed, rollbackFailure: obstacle }],
-    ['superseded', /was superseded.* needs it. mesoctl project logs shop web$/, kept, failed],
-    ['rolled-back', /definition. mesoctl task logs t1 mesoctl project logs shop web$/, {}, failed],
+    ['superseded', /was superseded.* needs it. mesoctl task logs t1$/, kept, failed],
+    ['rolled-back', /definition. mesoctl task logs t1$/, {}, failed],
+    ['failed', /project logs shop web$/, {}, { failure: { ...failed.failure, taskId: undefined } }],
     ['rolled-back', /was aborted and was rolled back.* project history shop$/, {}, { failure: { code: 'cancelled' } }],
   ])('that is %s matches %s', (state, expected, services, more) => {
     const { advice, code, message, subject, try: commands } = judgeRelease(factsOf(state, services, more));
