@@ -4,7 +4,7 @@ import { sh } from '../../base/text/shell-word.js';
 import { describeFeatureRemedy } from '../../wire/agent-features.js';
 import { forcedKillText, suggestFailureRemedy } from '../api/messages/failure-remedy.js';
 import { adviseOnQuota } from '../api/messages/queue-messages.js';
-import { hasLog, isRunFinished, type Run } from '../records/jobs.js';
+import { hasLog, isRunFinished, type Run, usesJobCommand } from '../records/jobs.js';
 import type { QueuedRun } from '../records/queues.js';
 import { jobIdFromRunId, scheduledRunId } from '../records/run-id.js';
 import type { Advice } from '../records/verdict.js';
@@ -13,10 +13,15 @@ const MAX_SUGGESTED_PARENTS = 3;
 const MAY_BORROW = 'A run with --preemptible may borrow them.';
 const NOT_LENT = 'They are not lent to runs with volumes, or while another framework in their role wants offers.';
 
+/** Returns how commands select a run: by its job's name, unless that would select a newer run of another command. */
+export function referenceTo(run: Run, runs: readonly Run[]): string {
+  return runs.slice(0, runs.indexOf(run)).every(usesJobCommand) ? run.jobId : run.id;
+}
+
 /** Returns what to do about a run. Returns undefined for a run that has succeeded. */
-export function adviseOnRun(run: Run, queued: QueuedRun | undefined): Advice | undefined {
+export function adviseOnRun(run: Run, queued: QueuedRun | undefined, reference = run.jobId): Advice | undefined {
   const { jobId, members, state } = run;
-  if (isRunFinished(run)) return state === 'succeeded' ? undefined : adviseOnOutcome(run);
+  if (isRunFinished(run)) return state === 'succeeded' ? undefined : adviseOnOutcome(run, reference);
   // During a retry backoff, advise on the last attempt's failure instead of on the queue.
   if (queued !== undefined && queued.reason.type !== 'backoff')
     return adviseOnQueue(queued, run.spec.run.preemptible === true);
@@ -95,9 +100,9 @@ function adviseOnQueue({ jobId, reason, role }: QueuedRun, isPreemptible: boolea
   }
 }
 
-function adviseOnOutcome(run: Run): Advice {
+function adviseOnOutcome(run: Run, reference: string): Advice {
   const { blockedBy, failedIndex, isAgentLost, jobId, spec, state } = run;
-  const retry = sh`mesoctl job retry ${jobId}`;
+  const retry = sh`mesoctl job retry ${reference}`;
   if (isAgentLost === true)
     return {
       text: 'The agent of that task was lost, and its logs with it. Retry the run if it is still needed.',
@@ -108,7 +113,7 @@ function adviseOnOutcome(run: Run): Advice {
     const noun = spec.run.nodes === undefined ? 'index' : 'rank';
     return {
       text: suggestSetting(run) ?? `Check the logs of ${noun} ${failedIndex} for the cause.`,
-      commands: [sh`mesoctl job logs ${jobId} --${noun} ${String(failedIndex)}`, retry],
+      commands: [sh`mesoctl job logs ${reference} --${noun} ${String(failedIndex)}`, retry],
     };
   }
   // Suggest a retry instead of `job run`, which would start the job without the run's dependency conditions.
@@ -118,7 +123,7 @@ function adviseOnOutcome(run: Run): Advice {
       commands: [...blockedBy.slice(0, MAX_SUGGESTED_PARENTS).map((one) => sh`mesoctl why job ${one.jobId}`), retry],
     };
   return hasLog(run)
-    ? { text: suggestSetting(run) ?? 'Check its logs for the cause.', commands: [sh`mesoctl job logs ${jobId}`] }
+    ? { text: suggestSetting(run) ?? 'Check its logs for the cause.', commands: [sh`mesoctl job logs ${reference}`] }
     : { text: suggestSetting(run) ?? 'Run it now if it is still needed.', commands: [sh`mesoctl job run ${jobId}`] };
 }
 

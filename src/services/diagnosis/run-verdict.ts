@@ -13,6 +13,8 @@ export type RunFacts = Run & { readonly queued?: QueuedRun | undefined };
 export interface JobFacts extends Pick<Job, 'spec'> {
   /** The run that determines the job's verdict (see `findDecidingRun`). */
   readonly run: RunFacts | undefined;
+  /** How suggested commands select that run (see `referenceTo`). */
+  readonly reference?: string | undefined;
 }
 
 const OUTCOMES: Readonly<Partial<Record<Run['state'], readonly [VerdictCode, string]>>> = {
@@ -32,10 +34,10 @@ const CODES_OF_WAITS: Readonly<Partial<Record<QueuedRun['reason']['type'], Verdi
   'account-limit': 'over-quota',
 };
 
-export function judgeJob({ run, spec }: JobFacts): Verdict {
+export function judgeJob({ reference, run, spec }: JobFacts): Verdict {
   const subject = { kind: 'job', name: spec.id } as const;
   if (run !== undefined) {
-    const verdict = judgeRun(run);
+    const verdict = judgeRun(run, reference);
     return { ...verdict, subject: { ...verdict.subject, ...subject } };
   }
   return {
@@ -48,12 +50,12 @@ export function judgeJob({ run, spec }: JobFacts): Verdict {
   };
 }
 
-export function judgeRun(run: RunFacts): Verdict {
+export function judgeRun(run: RunFacts, reference?: string): Verdict {
   const { id, jobId, members, place, taskId } = run;
   const [code, text] = isRunFinished(run) ? judgeOutcome(run) : judgeActiveRun(run);
   const state = STATE_OF_VERDICT_CODE[code];
   const isFine = state === 'ok' || code === 'running' || code === 'starting';
-  const advice = adviseOnRun(run, run.queued);
+  const advice = adviseOnRun(run, run.queued, reference);
   return {
     state,
     code,

@@ -2,7 +2,7 @@
  * History of a job's finished runs, newest first. Each outcome has its own limit, so frequent successes do not evict
  * failures.
  */
-import { isRunFinished, type Run, type RunTotals } from '../records/jobs.js';
+import { findDecidingRun, isRunFinished, type Run, type RunTotals } from '../records/jobs.js';
 
 const MAX_RUNS_BY_OUTCOME = { succeeded: 50, failed: 50, notStarted: 20 } as const;
 /**
@@ -27,9 +27,11 @@ export function addToHistory(
   );
   const limit = totals.runs < MAX_TOTAL_RUNS ? Number.POSITIVE_INFINITY : share;
   const counts = { succeeded: 0, failed: 0, notStarted: 0 };
-  return [{ ...run, totals: countRunOutcomes([run, ...runs]) }, ...runs].filter((one) => {
+  const all = [{ ...run, totals: countRunOutcomes([run, ...runs]) }, ...runs];
+  const deciding = findDecidingRun(all);
+  return all.filter((one) => {
     const kind = kindOf(one);
-    return ++counts[kind] <= Math.min(MAX_RUNS_BY_OUTCOME[kind], limit);
+    return ++counts[kind] <= Math.min(MAX_RUNS_BY_OUTCOME[kind], limit) || one === deciding;
   });
 }
 

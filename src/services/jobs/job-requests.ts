@@ -358,7 +358,13 @@ function prepareRun(
     arrayCount: rest?.arrayCount,
     given: isAsIs
       ? undefined
-      : { hasArgs: args !== undefined, variables: Object.keys(env ?? {}), settings, hasDefinition: definition && true },
+      : {
+          hasArgs: args !== undefined,
+          variables: Object.keys(env ?? {}),
+          settings,
+          hasDefinition: definition && true,
+          ...(commandLineOf(own) !== commandLineOf(stored.run) && { hasOtherCommand: true }),
+        },
     account,
     ...(isAttached === true ? { isAttached } : {}),
     dueAt: now,
@@ -366,6 +372,11 @@ function prepareRun(
   });
   const run = withConditions(withRunLimits(created, host), after, table);
   return typeof run === 'string' ? refuse(422, run) : { type: 'run', run };
+}
+
+/** Returns the command for comparison. A shell command is the same whether it is given as `cmd` or as `args`. */
+function commandLineOf({ args = [], cmd }: RunSpec): string {
+  return cmd ?? args.join(' ').replace(/^\/bin\/sh -c /, '');
 }
 
 /**

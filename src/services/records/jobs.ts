@@ -67,6 +67,8 @@ export interface Run {
         readonly variables: readonly string[];
         readonly settings?: RunSettings | undefined;
         readonly hasDefinition?: true | undefined;
+        /** True if the command differs from the job's. Releases before 0.4.0 do not record it. */
+        readonly hasOtherCommand?: true | undefined;
       }
     | undefined;
   /**
@@ -215,12 +217,17 @@ export function hasWaitingTask(run: Run): boolean {
   return state === 'waiting' || ((members?.waiting ?? 0) > 0 && ending === undefined && !isRunFinished(run));
 }
 
+/** Whether the run executes its job's command. Any other run only borrows the definition, and does not affect the job's health. */
+export function usesJobCommand({ given }: Run): boolean {
+  return given?.hasOtherCommand !== true;
+}
+
 /**
- * Returns the run that determines the job's verdict: the first that was not skipped, or else the first. `runs` must
- * list active runs before finished runs, newest first.
+ * Returns the run that determines the job's verdict: among the runs of its own command, the first that was not skipped,
+ * or else the first. `runs` must list active runs before finished runs, newest first.
  */
 export function findDecidingRun<One extends Run>(runs: readonly One[]): One | undefined {
-  return runs.find(({ state }) => state !== 'skipped') ?? runs[0];
+  return runs.find((run) => usesJobCommand(run) && run.state !== 'skipped') ?? runs.find(usesJobCommand);
 }
 
 /** Returns whether the run's current task has a log. A task that was never placed, or whose launch failed, has none. */

@@ -8,7 +8,7 @@ import { sh } from '../../base/text/shell-word.js';
 import { dueTimeText } from '../../services/api/messages/due-time.js';
 import { describePlan, shortRunName } from '../../services/api/messages/queue-messages.js';
 import type { JobReport, RunReport } from '../../services/api/reports.js';
-import { findDecidingRun } from '../../services/records/jobs.js';
+import { findDecidingRun, usesJobCommand } from '../../services/records/jobs.js';
 import { BACKUP_SHRUNK_STATUS } from '../../wire/backup-task.js';
 import type { Response_List } from '../../wire/gen/mesoctl-api.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
@@ -27,7 +27,7 @@ export async function explainJob(
   nowMs: number,
   signal: AbortSignal,
 ): Promise<WhyExplanation> {
-  const run = report.awaitedSecret === undefined ? findDecidingRun(report.runs) : undefined;
+  const run = report.awaitedSecret === undefined ? findExplainedRun(report) : undefined;
   // Only the run of a backup succeeds with this status.
   const collapse =
     run?.state === 'succeeded' &&
@@ -41,6 +41,11 @@ export async function explainJob(
     collapse,
     run && (await queryCluster(run, client, nowMs, signal)),
   );
+}
+
+/** Returns the run that the report's verdict is about. A client can narrow a report to one run and its verdict. */
+export function findExplainedRun({ runs, verdict }: JobReport): RunReport | undefined {
+  return verdict.subject.kind === 'run' ? runs[0] : findDecidingRun(runs);
 }
 
 /** Queries the master about a waiting run, and the agent about a running one. */
@@ -128,7 +133,7 @@ function explainDisconnectedAgent(
 /** Explains a job from its report alone. Pure. */
 export function explainJobState(report: JobReport, nowMs: number): WhyExplanation {
   const { awaitedSecret, failedStage, runs, secrets, spec, verdict } = report;
-  const run = findDecidingRun(runs);
+  const run = findExplainedRun(report);
   const [newest] = runs;
   const ofSecret = explainUnavailableSecret(
     awaitedSecret ? 'Its run' : 'New runs',
@@ -139,7 +144,7 @@ export function explainJobState(report: JobReport, nowMs: number): WhyExplanatio
   return withEvidence(
     explainVerdict(verdict, spec.id),
     ...(run === undefined ? [] : describeRun(run, nowMs)),
-    newest !== run && newest?.verdict.message,
+    newest !== run && newest && describeNewerRun(newest),
     (run === undefined || !isRunActive(run)) && describeNextRun(report),
     failedStage && {
       summary: `The earlier stage ${failedStage.message}`,
@@ -148,6 +153,11 @@ export function explainJobState(report: JobReport, nowMs: number): WhyExplanatio
     },
     verdict.code === 'secret-unavailable' ? ofSecret && { ...ofSecret, summary: '' } : ofSecret,
   );
+}
+
+function describeNewerRun(run: RunReport): string {
+  if (usesJobCommand(run)) return run.verdict.message;
+  return `A later run (${run.state}) has another command, so it does not count: see "${sh`mesoctl why job ${run.id}`}".`;
 }
 
 function describeRun(run: RunReport, nowMs: number): readonly (string | false | undefined)[] {

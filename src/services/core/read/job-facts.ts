@@ -1,5 +1,6 @@
 /** Collects the inputs of a job's or a run's verdict, redacted so that any viewer of its role may read them. Pure. */
 
+import { referenceTo } from '../../diagnosis/run-advice.js';
 import type { JobFacts, RunFacts } from '../../diagnosis/run-verdict.js';
 import { findDecidingRun, type Job, type Run } from '../../records/jobs.js';
 import type { WaitReason } from '../../records/queues.js';
@@ -10,8 +11,9 @@ export const HIDDEN_WORK = 'work that you may not see';
 
 export function jobFactsOf(jobs: JobsView, { spec }: Job): JobFacts {
   // Ignore runs from a time when the job had a different role.
-  const run = findDecidingRun(jobs.runsOf(spec.id).filter((one) => one.spec.run.role === spec.run.role));
-  return { spec, run: run && runFactsOf(jobs, run) };
+  const runs = jobs.runsOf(spec.id).filter((one) => one.spec.run.role === spec.run.role);
+  const run = findDecidingRun(runs);
+  return { spec, run: run && runFactsOf(jobs, run), reference: run && referenceTo(run, runs) };
 }
 
 /**

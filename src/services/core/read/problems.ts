@@ -16,7 +16,7 @@ import { GRACE_MS } from '../../diagnosis/grace-periods.js';
 import { type App, isRolloutActive } from '../../records/apps.js';
 import { uuidOf } from '../../records/instance-id.js';
 import type { Instance } from '../../records/instances.js';
-import { isRunFinished, type Job, type Run } from '../../records/jobs.js';
+import { isRunFinished, type Job, type Run, usesJobCommand } from '../../records/jobs.js';
 import { type AppState, SEVERITIES, type ServiceProblem } from '../../records/problems.js';
 import type { Project } from '../../records/projects.js';
 import { dataHoldOf } from '../../records/reservations.js';
@@ -234,7 +234,8 @@ export function findJobProblem(
   now: number,
   backupGaps: ServicesView['backupGaps'] = new Map(),
 ): ServiceProblem | undefined {
-  const runs = jobs.runsOf(spec.id);
+  const allRuns = jobs.runsOf(spec.id);
+  const runs = allRuns.filter(usesJobCommand);
   const isScheduled =
     spec.schedules.some(({ enabled }) => enabled) || (spec.dependencies !== undefined && !spec.suspended);
   const last = runs.find((run) => isRunFinished(run) && run.state !== 'skipped');
@@ -263,7 +264,7 @@ export function findJobProblem(
   // Report a run that was skipped because of an overlap. If a failed dependency (`blockedBy`) caused the skip, the
   // problem is reported for that dependency's job.
   const newest = runs.find(isRunFinished);
-  if (live.length === 0 || newest?.state !== 'skipped' || newest.blockedBy !== undefined) {
+  if (allRuns.every(isRunFinished) || newest?.state !== 'skipped' || newest.blockedBy !== undefined) {
     const missing = diagnoseMissingBackup(backupGaps, { spec, version });
     return missing && toProblem('job', spec.id, missing);
   }

@@ -1,13 +1,15 @@
 /** Converts the scheduler's problems into the symptoms that it reports to the leading master. Pure; times are Unix ms. */
 
+import { sh } from '../../../base/text/shell-word.js';
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { canNeverStart } from '../../api/messages/queue-messages.js';
 import { toSymptom } from '../../api/messages/symptom.js';
 import { toAppSymptom } from '../../diagnosis/app-symptom.js';
-import { adviseOnEarlierFailure } from '../../diagnosis/run-advice.js';
+import { adviseOnEarlierFailure, referenceTo } from '../../diagnosis/run-advice.js';
 import { judgeRun } from '../../diagnosis/run-verdict.js';
 import type { App } from '../../records/apps.js';
-import { isRunFinished, type Job } from '../../records/jobs.js';
+import { isRunFinished, type Job, usesJobCommand } from '../../records/jobs.js';
+import type { Project } from '../../records/projects.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { findReleaseOf } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';
@@ -25,11 +27,7 @@ export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: numbe
   for (const app of view.apps.values()) yield findAppSymptom(view, app, now);
   for (const job of jobs.jobs.values()) yield findJobSymptom(view, jobs, job, now);
   for (const orphan of view.orphans()) yield { ...toSymptom(toOrphanProblem(orphan)), role: orphan.role };
-  for (const project of listProjects(view, jobs)) {
-    const problem = findProjectProblem(project, now);
-    const [{ number, plan }] = project;
-    yield problem && { ...toSymptom(problem), role: plan.spec.role, project: problem.id, deployment: String(number) };
-  }
+  for (const project of listProjects(view, jobs)) yield findProjectSymptom(project, now);
   for (const agent of view.failingAgents()) {
     const { agentId, role } = agent;
     yield {
@@ -55,6 +53,21 @@ function findAppSymptom(view: ServicesView, app: App, now: number): Symptom | un
   return symptom && { ...symptom, role: app.spec.role, user: hostUserOf(app.spec) };
 }
 
+function findProjectSymptom(project: Project, now: number): Symptom | undefined {
+  const problem = findProjectProblem(project, now);
+  if (problem === undefined) return undefined;
+  const [{ failure, number, plan }] = project;
+  const { advice, ...symptom } = toSymptom(problem);
+  return {
+    ...symptom,
+    advice: { ...advice, commands: [...new Set([sh`mesoctl why project ${problem.id}`, ...(advice?.commands ?? [])])] },
+    role: plan.spec.role,
+    project: problem.id,
+    deployment: String(number),
+    task_id: failure?.taskId,
+  };
+}
+
 /** Whether neither a schedule, another job nor a release starts the job's runs. */
 function isStartedByHand({ projects }: ServicesView, { spec }: Job): boolean {
   const step = projects.get(projectNameOf(spec.id) ?? '')?.[0].steps[spec.id];
@@ -70,7 +83,8 @@ function findJobSymptom(view: ServicesView, jobs: JobsView, job: Job, now: numbe
     role: job.spec.run.role,
     user: hostUserOf(job.spec.run),
   };
-  const runs = jobs.runsOf(job.spec.id);
+  const allRuns = jobs.runsOf(job.spec.id);
+  const runs = allRuns.filter(usesJobCommand);
   const run = runs.find((one) => {
     if (problem.code === 'run-failed' || problem.code === 'backup-stale')
       return isRunFinished(one) && one.state !== 'skipped';
@@ -79,7 +93,7 @@ function findJobSymptom(view: ServicesView, jobs: JobsView, job: Job, now: numbe
   });
   if (run === undefined) return symptom;
   const queued = jobs.queue.find(run.id);
-  const verdict = judgeRun({ ...run, queued });
+  const verdict = judgeRun({ ...run, queued }, referenceTo(run, allRuns));
   const isEarlierFailure = problem.code === 'run-failed' && !runs.every(isRunFinished);
   const advice = isEarlierFailure ? adviseOnEarlierFailure(run) : { text: verdict.advice, commands: [...verdict.try] };
   const advised = { ...symptom, advice };

@@ -9,6 +9,7 @@ import { forbiddenIdMessage } from '../../auth/permissions.js';
 import type { JobChangeResult } from '../../core/protocol/job-protocol.js';
 import { findSecretAwaitedByRuns, jobSecretStatuses } from '../../core/read/secret-reports.js';
 import { findOwningProject } from '../../core/state/projects.js';
+import { referenceTo } from '../../diagnosis/run-advice.js';
 import { judgeJob, judgeRun } from '../../diagnosis/run-verdict.js';
 import { readRunRequest } from '../../formats/metronome/batch-settings.js';
 import { jobWarnings } from '../../formats/metronome/job-warnings.js';
@@ -81,7 +82,11 @@ export function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueu
   return {
     ...job,
     project: findOwningProject(request.services.view, job.spec),
-    verdict: judgeJob({ spec: job.spec, run: deciding && buildRunReport(deciding, queue) }),
+    verdict: judgeJob({
+      spec: job.spec,
+      run: deciding && buildRunReport(deciding, queue),
+      reference: deciding && referenceTo(deciding, visible),
+    }),
     runs: runs.slice(0, maxRuns).map((run) => buildRunReport(withoutFileContents(run), queue)),
     used: load && { cpus: load.cpus, memMb: load.mem_mb },
     secrets: jobSecretStatuses(secrets, job.spec.run),

@@ -14,7 +14,7 @@ import { priorityOf } from '../../../services/spec/priority.js';
 import { maxLatenessMs } from '../../../services/spec/schedule/job-due-time.js';
 import { truncateEnd } from '../../text/width.js';
 import { buildImageDetailFields } from '../services/image-fields.js';
-import { runStateLabel, scheduleText, severityOfRun } from '../services/job.js';
+import { runStateLabel, scheduleText, severityOfJob } from '../services/job.js';
 import { secretSection } from '../services/secret-explanations.js';
 import { codeSpan, type Details, detailFields, joinSpans, linkSpan } from './details.js';
 import { fileSection } from './files.js';
@@ -50,7 +50,7 @@ export function jobDetails({
   return {
     name: workloadName(id),
     status: last === undefined ? 'has not run yet' : `last run ${runStateLabel(last)}`,
-    severity: severityOfRun(last),
+    severity: severityOfJob({ runs, verdict }),
     fields: detailFields([
       ['Verdict', verdict.state !== 'ok' && `${verdict.code}: ${message}`, 'headline'],
       ['Project', project && linkSpan('projects', project)],

@@ -32,6 +32,7 @@ import {
   runProgressText,
   runStateLabel,
   scheduleText,
+  severityOfJob,
   severityOfRun,
 } from './job.js';
 import { toListedProject } from './project-rows.js';
@@ -192,7 +193,7 @@ export function jobRow(report: JobReport, frameworkId: string | undefined): JobR
   } = report;
   return {
     key: spec.id,
-    severity: severityOfRun(last),
+    severity: severityOfJob(report),
     verdict: report.verdict.code,
     last: last === undefined ? null : runRow(last, frameworkId),
     nextAt: nextDueAt === undefined ? null : nextDueAt / 1000,

@@ -3,6 +3,7 @@
 import { formatCount, workloadName } from '../../../base/text/format.js';
 import { canNeverStart, describeWaitReason } from '../../../services/api/messages/queue-messages.js';
 import type { JobReport } from '../../../services/api/reports.js';
+import { usesJobCommand } from '../../../services/records/jobs.js';
 import type { Severity } from '../rows.js';
 
 type Run = JobReport['runs'][number];
@@ -14,6 +15,12 @@ export function severityOfRun(run: Pick<Run, 'queued' | 'state'> | undefined): S
   if (run === undefined) return 'normal';
   if (BAD.has(run.state) || (run.queued && canNeverStart(run.queued))) return 'bad';
   return isRunActive(run) ? 'waiting' : 'normal';
+}
+
+/** A list reports only each job's newest run, so the verdict decides if that run has another command. */
+export function severityOfJob({ runs: [last], verdict }: Pick<JobReport, 'runs' | 'verdict'>): Severity {
+  if (last === undefined || usesJobCommand(last)) return severityOfRun(last);
+  return verdict.state === 'failed' && verdict.code !== 'cancelled' ? 'bad' : 'normal';
 }
 
 export function isRunActive({ state }: Pick<Run, 'state'>): boolean {
@@ -91,7 +98,7 @@ export function runToRetry({ runs }: JobReport): Run | undefined {
 
 /** Sorts jobs whose last run failed first, then by name. */
 export function compareJobs(a: JobReport, b: JobReport): number {
-  const isBad = ({ runs }: JobReport) => Number(severityOfRun(runs[0]) === 'bad');
+  const isBad = (job: JobReport) => Number(severityOfJob(job) === 'bad');
   return isBad(b) - isBad(a) || (a.spec.id < b.spec.id ? -1 : Number(a.spec.id !== b.spec.id));
 }
 
