@@ -9,6 +9,7 @@ import type { LaunchQueueStatus, QueuedRun } from '../records/queues.js';
 import type { ReservationStatus, RestartBlocker } from '../records/reservations.js';
 import type { RouteServing } from '../records/routes.js';
 import type { SecretStatus, UnavailableSecret } from '../records/secrets.js';
+import type { TrafficHistory, TrafficSummary } from '../records/traffic-summary.js';
 import type { Verdict } from '../records/verdict.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { RouteAddress } from '../spec/network/routes.js';
@@ -53,6 +54,10 @@ export interface AppReport {
   readonly outdated?: number | undefined;
   /** Total measured usage of the app's tasks. Undefined if no task has been measured. */
   readonly used?: { readonly cpus: number; readonly memMb: number } | undefined;
+  /** The requests of the last minute, over all routes. Undefined if no ingress has reported any for 30 minutes. */
+  readonly traffic?: TrafficSummary | undefined;
+  /** Present only together with `instances` and `traffic`. */
+  readonly trafficHistory?: TrafficHistory | undefined;
   readonly problem?: ServiceProblem | undefined;
   readonly by?: ChangeAuthorAndMessage | undefined;
   /** HOST:PORT of the ready instances' first port, at most 20. */

@@ -1,6 +1,7 @@
 /** The types of `GET /mesoctl/v1/routes` (docs/extension-api.md). They are independent of any proxy. */
 
 import type { RouteAddress } from '../spec/network/routes.js';
+import type { TrafficSummary } from './traffic-summary.js';
 
 export type Route = RouteAddress & {
   readonly key: string;
@@ -64,6 +65,8 @@ export interface RouteServing {
   readonly urls: readonly string[];
   /** Why the route is not served properly, the most serious problem first. */
   readonly problems: readonly RouteProblem[];
+  /** The requests of the last minute. Undefined if no ingress has reported any for 30 minutes. */
+  readonly traffic?: TrafficSummary | undefined;
 }
 
 export interface RoutesReport {

@@ -45,6 +45,7 @@ interface Series extends Record<Resolution, CountRing> {
 }
 
 interface AppTraffic {
+  readonly firstReportAt: number;
   readonly totals: Map<string, { readonly counts: RequestCounts; readonly updatedAt: number }>;
   readonly series: Map<string, Series>;
   readonly instances: Map<string, { readonly target: TrafficTarget; readonly ring: CountRing; updatedAt: number }>;
@@ -66,6 +67,11 @@ export class TrafficStore {
   /** Whether the app has had a request in the last 30 minutes. */
   has(appId: string): boolean {
     return this.#apps.has(appId);
+  }
+
+  /** Returns when the app's counts begin. Undefined after 30 minutes without a request. */
+  firstReportAt(appId: string): number | undefined {
+    return this.#apps.get(appId)?.firstReportAt;
   }
 
   /** Returns a route's counts since the takeover. They restart after 30 minutes without a request. */
@@ -114,7 +120,7 @@ export class TrafficStore {
     const { instances, series, totals } = getOrInsert(
       this.#apps,
       app,
-      (): AppTraffic => ({ series: new Map(), instances: new Map(), totals: new Map() }),
+      (): AppTraffic => ({ firstReportAt: nowMs, series: new Map(), instances: new Map(), totals: new Map() }),
     );
     totals.set(route, { counts: addCounts(sample, totals.get(route)?.counts), updatedAt: nowMs });
     const configId = target?.configId;

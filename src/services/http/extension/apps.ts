@@ -10,6 +10,7 @@ import { asReported, deploymentsOf } from '../../core/read/app-facts.js';
 import { SAMPLE_SIZE } from '../../core/read/instance-summary.js';
 import { appStatusOf } from '../../core/read/problems.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
+import { summarizeTraffic, trafficHistoryOf } from '../../core/read/traffic-reports.js';
 import { findOwningProject } from '../../core/state/projects.js';
 import { namedMountsOf, withEarlierVolumes } from '../../formats/marathon/compose-volumes.js';
 import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
@@ -100,7 +101,9 @@ export function showApp({ isEarlierCommand, permissions, services }: ApiRequest,
       servedBy,
       urls,
       problems,
+      traffic: summarizeTraffic(view.traffic, { app: id, route: key }, now),
     })),
+    trafficHistory: trafficHistoryOf(view.traffic, id, withVersionNumbers(view.versionsOf(id)), now),
     events: view.eventsOf(id),
     endedTasks: view.endedTasksOf(id),
     recentAgents: view.recentAgentsOf(id),
@@ -143,6 +146,7 @@ export function buildAppReport(view: ServicesView, app: App, now = Date.now()): 
     outdated,
     problem,
     used: load && { cpus: load.cpus, memMb: load.mem_mb },
+    traffic: summarizeTraffic(view.traffic, { app: id }, now),
     by: app.by,
     addresses: readySample.flatMap((instance) => addressOf(view, app, instance) ?? []).slice(0, SAMPLE_SIZE),
     deployments: deploymentsOf(view, id),

@@ -1,6 +1,7 @@
 /** `GET /mesoctl/v1/routes`: the route table as a document, and the validation of an ingress that subscribes to it. */
 import { z } from 'zod';
 import { isIpAddress, unmapIpv4 } from '../../../net/ip.js';
+import { summarizeTraffic } from '../../core/read/traffic-reports.js';
 import type { IngressReport } from '../../records/routes.js';
 import type { ApiRequest } from '../api-request.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
@@ -34,8 +35,11 @@ export async function listRoutes({ permissions, query, services }: ApiRequest): 
       ? jsonReply({})
       : new ErrorReply(404, 'No stream has this lease: subscribe again');
   const { ingresses, routes } = routeFeedOf(services).report(permissions);
+  const withTraffic = (route: (typeof routes)[number]) => [
+    { ...route, traffic: summarizeTraffic(services.view.traffic, { app: route.app, route: route.key }, Date.now()) },
+  ];
   const around = { before: `{"ingresses":${JSON.stringify(ingresses)},"routes":[`, after: ']}' };
-  return { status: 200, body: await toJsonArrayInTimeSlices(routes, (route) => [route], around) };
+  return { status: 200, body: await toJsonArrayInTimeSlices(routes, withTraffic, around) };
 }
 
 /** Reads the query parameter `ingress`. Returns undefined for a subscriber that is not an ingress. */

@@ -41,7 +41,7 @@ export async function prometheusMetricsReply(
     return `# HELP ${written} ${help}\n# TYPE ${written} gauge\n${written} ${value}\n`;
   });
   if (view !== undefined && visible !== undefined) lines.push(await formatProblemMetrics(view, visible, Date.now()));
-  if (visible?.routes !== undefined) lines.push(formatRouteMetrics(visible.routes()));
+  if (view !== undefined && visible?.routes !== undefined) lines.push(formatRouteMetrics(view, visible.routes()));
   return { status: 200, contentType: 'text/plain; version=0.0.4', body: lines.join('') };
 }
 

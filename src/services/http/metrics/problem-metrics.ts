@@ -7,6 +7,7 @@ import type { JobsView } from '../../core/protocol/job-protocol.js';
 import { appStatusOf, compareProblems, findJobProblem, listAgentProblems } from '../../core/read/problems.js';
 import type { ServiceProblem } from '../../records/problems.js';
 import { ROUTE_STATES, type RoutesReport, routeStateOf } from '../../records/routes.js';
+import { LATENCY_BOUNDS_MS } from '../../records/traffic.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 
 export interface MetricsVisibilityScope {
@@ -22,7 +23,7 @@ interface Subject {
   readonly problem: ServiceProblem | undefined;
 }
 
-type Sample = readonly [labels: string, value: number];
+type Sample = readonly [labels: string, value: number, ending?: string];
 
 /** Maximum number of apps, and separately of jobs, that get their own series. Those with a problem have priority, then measured ones. */
 const MAX_SUBJECTS = 1_000;
@@ -105,7 +106,7 @@ function formatQueueMetrics({ jobs, maySee }: MetricsVisibilityScope, now: numbe
   ].join('');
 }
 
-export function formatRouteMetrics({ ingresses, routes }: RoutesReport): string {
+export function formatRouteMetrics(view: ServicesView, { ingresses, routes }: RoutesReport): string {
   const states = routes.map(routeStateOf);
   const counts = ROUTE_STATES.map(
     (state): Sample => [`state="${state}"`, states.filter((one) => one === state).length],
@@ -113,6 +114,39 @@ export function formatRouteMetrics({ ingresses, routes }: RoutesReport): string 
   return [
     gauge('routes', 'Routes by their state: ok, or their most serious problem.', counts),
     gauge('ingresses', 'Ingresses that are subscribed to the route table.', [['', ingresses.length]]),
+    formatTrafficMetrics(view, routes),
+  ].join('');
+}
+
+/** The busiest routes get series. That choice is stable, which counters need. */
+function formatTrafficMetrics({ traffic }: ServicesView, routes: RoutesReport['routes']): string {
+  const listed = routes
+    .flatMap(({ app, key, role }) => {
+      const counts = traffic.cumulative(app, key);
+      return counts ? { ...counts, labels: `route=${quoted(key)},app=${quoted(app)},role=${quoted(role)}` } : [];
+    })
+    .sort((a, b) => b.requests - a.requests)
+    .slice(0, MAX_SUBJECTS);
+  const requests = listed.map((route): Sample => [route.labels, route.requests]);
+  const failures = listed.map((route): Sample => [route.labels, route.failures]);
+  const durations = listed.flatMap(({ labels, latency }): Sample[] => {
+    let total = 0;
+    const buckets = latency.map((count, index): Sample => {
+      const boundMs = LATENCY_BOUNDS_MS[index];
+      total += count;
+      return [`${labels},le="${boundMs === undefined ? '+Inf' : boundMs / 1000}"`, total, '_bucket'];
+    });
+    return [...buckets, [labels, total, '_count']];
+  });
+  return [
+    family('counter', 'route_requests_total', 'Requests that the ingresses reported for the route.', requests),
+    family(
+      'counter',
+      'route_failures_total',
+      'Requests with a status of 500 or above, or a failed connection.',
+      failures,
+    ),
+    family('histogram', 'route_request_duration_seconds', 'Duration of the requests. It has no _sum.', durations),
   ].join('');
 }
 
@@ -135,9 +169,18 @@ function problemSamples(subjects: readonly Subject[]): readonly Sample[] {
 }
 
 function gauge(suffix: string, help: string, samples: readonly Sample[]): string {
+  return family('gauge', suffix, help, samples);
+}
+
+function family(
+  type: 'counter' | 'gauge' | 'histogram',
+  suffix: string,
+  help: string,
+  samples: readonly Sample[],
+): string {
   const name = `mesoctl_services_${suffix}`;
-  const lines = samples.map(([labels, value]) => `${name}${labels && `{${labels}}`} ${value}\n`);
-  return `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${lines.join('')}`;
+  const lines = samples.map(([labels, value, ending = '']) => `${name}${ending}${labels && `{${labels}}`} ${value}\n`);
+  return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('')}`;
 }
 
 function quoted(value: string): string {
