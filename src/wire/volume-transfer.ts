@@ -58,6 +58,8 @@ export interface AgentVolume {
   readonly id: string;
   readonly directory: string;
   readonly size_bytes: number;
+  /** The last periodic measurement, if there was one. */
+  readonly used_bytes?: number | undefined;
   /** Set if the volume is unavailable for a transfer, such as `task web.1` or `a running export`. */
   readonly used_by?: string | undefined;
 }

@@ -143,6 +143,9 @@ class Daemon {
  */
 export const WITHOUT_SERVICES = { MESOS_SERVICES: 'false' };
 
+/** Keeps the fill level of the developer's disk out of the list of problems. */
+const WITHOUT_DISK_WARNING = { MESOS_DISK_WARNING: '1' };
+
 /** Shortens the wait of every deployment. It is long enough to notice a command that exits at once. */
 const SHORT_STABILITY_PERIOD = { MESOS_STABILITY_PERIOD: '2secs' };
 
@@ -154,7 +157,13 @@ export function cleanEnvironment(extra) {
   const kept = Object.entries(process.env).filter(
     ([name]) => !/^(MESOS_|MESOCTL_|LIBPROCESS_|NODE_OPTIONS$|NODE_EXTRA_CA_CERTS$)/.test(name),
   );
-  return { ...Object.fromEntries(kept), ...WITHOUT_SERVICES, ...SHORT_STABILITY_PERIOD, ...extra };
+  return {
+    ...Object.fromEntries(kept),
+    ...WITHOUT_SERVICES,
+    ...WITHOUT_DISK_WARNING,
+    ...SHORT_STABILITY_PERIOD,
+    ...extra,
+  };
 }
 
 function createScratchDir() {

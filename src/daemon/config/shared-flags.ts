@@ -124,6 +124,12 @@ export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
       },
       (context) => defaultWorkDir(daemon, context),
     ),
+    diskWarning: optionalFlag({
+      name: 'disk-warning',
+      summary: 'used fraction of the disk above which a problem is listed; 1 turns it off (default: 0.85)',
+      kind: kinds.fraction({ min: 0, max: 1 }),
+      group: 'storage',
+    }),
     ...TLS_FLAGS,
     domain: optionalFlag({
       name: 'domain',

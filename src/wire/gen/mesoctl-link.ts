@@ -2,6 +2,7 @@
 import type { Int64 } from '../int64.js';
 import { enumType, type EnumType, messageType, type MessageType } from '../schema.js';
 import * as mesoctl_images from './mesoctl-images.js';
+import * as mesoctl_problems from './mesoctl-problems.js';
 import * as mesoctl_scopes from './mesoctl-scopes.js';
 import * as mesoctl_teams from './mesoctl-teams.js';
 import * as mesoctl_usage from './mesoctl-usage.js';
@@ -649,17 +650,20 @@ export const TaskDeadline: MessageType<TaskDeadline> = messageType('mesoctl.link
   { no: 4, name: "preempted", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** Sent with both fields whenever either changes. */
+/** Sent with all fields whenever one changes. */
 export interface UpdateAgent {
   total_resources?: mesos.Resource[] | undefined;
   /** the exhausted host resource, if any; while set, the agent accepts no tasks */
   full?: string | undefined;
   firewall_block?: FirewallBlock | undefined;
+  /** only those near their limits */
+  limit_readings?: mesoctl_problems.LimitReading[] | undefined;
 }
 export const UpdateAgent: MessageType<UpdateAgent> = messageType('mesoctl.link.v1.UpdateAgent', () => [
   { no: 1, name: "total_resources", label: 'repeated', kind: 'message', message: mesos.Resource },
   { no: 2, name: "full", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 3, name: "firewall_block", label: 'optional', kind: 'message', message: FirewallBlock },
+  { no: 4, name: "limit_readings", label: 'repeated', kind: 'message', message: mesoctl_problems.LimitReading },
 ]);
 
 /** A firewall of the host that drops the traffic of containers on the bridge. */

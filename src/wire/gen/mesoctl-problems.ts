@@ -176,6 +176,8 @@ export interface ReportSymptoms {
   has_more?: boolean | undefined;
   updated?: Symptom[] | undefined;
   removed?: string[] | undefined;
+  /** replaces the earlier readings */
+  limits?: LimitReadings | undefined;
 }
 export const ReportSymptoms: MessageType<ReportSymptoms> = messageType('mesoctl.problems.v1.ReportSymptoms', () => [
   { no: 1, name: "lease_token", label: 'required', kind: 'scalar', scalar: 'uint64' },
@@ -183,4 +185,61 @@ export const ReportSymptoms: MessageType<ReportSymptoms> = messageType('mesoctl.
   { no: 3, name: "has_more", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 4, name: "updated", label: 'repeated', kind: 'message', message: Symptom },
   { no: 5, name: "removed", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 6, name: "limits", label: 'optional', kind: 'message', message: LimitReadings },
+]);
+
+/** A measurement of something that expires or fills up. It has either `expires_at`, or `used` and `limit`. */
+export interface LimitReading {
+  /** a row of src/wire/monitored-limits.ts; unknown kinds are ignored */
+  kind: string;
+  /** defaults to the reporting agent, or else the cluster */
+  subject?: ProblemSubject | undefined;
+  /** distinguishes the readings of one kind and subject */
+  item?: string | undefined;
+  /** the owner; without one, only unrestricted callers see the problem */
+  role?: string | undefined;
+  expires_at?: number | undefined;
+  used?: number | undefined;
+  limit?: number | undefined;
+  largest?: LimitReading_Consumer | undefined;
+  /** These fields override the row. */
+  warn_at?: number | undefined;
+  in_bytes?: boolean | undefined;
+  remedy?: string | undefined;
+}
+export const LimitReading: MessageType<LimitReading> = messageType('mesoctl.problems.v1.LimitReading', () => [
+  { no: 1, name: "kind", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "subject", label: 'optional', kind: 'message', message: ProblemSubject },
+  { no: 3, name: "item", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "role", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 5, name: "expires_at", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 6, name: "used", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 7, name: "limit", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 8, name: "largest", label: 'optional', kind: 'message', message: LimitReading_Consumer },
+  { no: 9, name: "warn_at", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 10, name: "in_bytes", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 11, name: "remedy", label: 'optional', kind: 'scalar', scalar: 'string' },
+]);
+
+export interface LimitReading_Consumer {
+  subject: ProblemSubject;
+  used: number;
+  /** These fields determine who may see the consumer of a machine's resource, as in Symptom. */
+  role?: string | undefined;
+  user?: string | undefined;
+  framework_id?: string | undefined;
+}
+export const LimitReading_Consumer: MessageType<LimitReading_Consumer> = messageType('mesoctl.problems.v1.LimitReading.Consumer', () => [
+  { no: 1, name: "subject", label: 'required', kind: 'message', message: ProblemSubject },
+  { no: 2, name: "used", label: 'required', kind: 'scalar', scalar: 'double' },
+  { no: 3, name: "role", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "user", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 5, name: "framework_id", label: 'optional', kind: 'scalar', scalar: 'string' },
+]);
+
+export interface LimitReadings {
+  readings?: LimitReading[] | undefined;
+}
+export const LimitReadings: MessageType<LimitReadings> = messageType('mesoctl.problems.v1.LimitReadings', () => [
+  { no: 1, name: "readings", label: 'repeated', kind: 'message', message: LimitReading },
 ]);

@@ -186,6 +186,7 @@ export class AgentFixture {
       imageGc: { headroom: 0.1, intervalMs: 3_600_000, excludedImages: [] },
       gcDelayMs: 604_800_000,
       gcDiskHeadroom: 0.1,
+      diskWarning: 1,
       diskWatchIntervalMs: 60_000,
       maxLogSizeBytes: 1_000_000,
       maxLogFiles: 2,

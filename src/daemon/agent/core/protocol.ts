@@ -18,6 +18,7 @@ import type { ReportedCause } from '../../../wire/failure-cause.js';
 import type * as executor from '../../../wire/gen/executor.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as link from '../../../wire/gen/mesoctl-link.js';
+import type { LimitReading } from '../../../wire/gen/mesoctl-problems.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 
 /** The contents of the checkpoint when this process opened it. */
@@ -187,6 +188,7 @@ export type AgentEvent =
       readonly full: string | undefined;
       readonly isCheckpointBlocked?: boolean | undefined;
     }
+  | { readonly kind: 'limit-readings'; readonly readings: readonly LimitReading[] }
   | { readonly kind: 'firewall-block'; readonly block: link.FirewallBlock | undefined }
   /** The new total of oversubscribed (revocable) resources. */
   | { readonly kind: 'revocable-resources'; readonly resources: readonly mesos.Resource[] }

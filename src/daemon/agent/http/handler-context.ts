@@ -47,6 +47,8 @@ export interface AgentHandlerContext {
   findUsage(containerId: string): readonly UsagePoint[];
   /** Returns a container's fetch progress, or undefined if nothing is being fetched. */
   fetchProgress: Fetcher['progressOf'];
+  /** Returns the size of a volume's directory at its last periodic measurement. */
+  usedBytesOf(directory: string): number | undefined;
   readonly transfers: VolumeTransfers;
   readonly clones: VolumeClones;
   readonly images: ContainerImages;

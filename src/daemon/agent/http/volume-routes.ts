@@ -1,7 +1,5 @@
 /** Serves `/volumes`: the agent's persistent volumes, their usage, and their contents as tar streams. See docs/extension-api.md#volumes. */
 
-import { isDeepStrictEqual } from 'node:util';
-import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { getErrorMessage } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { type Deferred, deferred } from '../../../base/system/deferred.js';
@@ -12,15 +10,8 @@ import { OPERATOR_STREAM_LIMITS, type StreamWriter } from '../../../http/stream-
 import { openBelow } from '../../../runtime/sandbox/opened-node.js';
 import type { ArchiveSink, ArchiveSource } from '../../../runtime/volumes/transfer/transfer-process.js';
 import { OtherUsersVolumeError, type TransferRequest } from '../../../runtime/volumes/transfer/volume-transfers.js';
-import {
-  describeVolume,
-  parsePersistentVolume,
-  type Volume,
-  volumeDirectory,
-  volumeKey,
-} from '../../../runtime/volumes/volume.js';
+import { describeVolume, volumeDirectory, volumeKey } from '../../../runtime/volumes/volume.js';
 import { mayActAsRoot } from '../../../security/rules/root-user.js';
-import type * as mesos from '../../../wire/gen/mesos.js';
 import {
   type AgentVolume,
   parseMaxPause,
@@ -30,12 +21,11 @@ import {
 import { findDeniedVolumeAction, mayImportSetuid, VOLUME_ACTIONS, type VolumeAccess } from '../auth/volume-rules.js';
 import type { AgentView } from '../core/model/view.js';
 import { findVolumeUsers } from '../core/operations/volume-users.js';
+import { listSizedVolumes, type SizedVolume } from '../shell/expected-volumes.js';
 import type { AgentHandlerContext } from './handler-context.js';
 import { NOT_RECOVERED_REJECTION } from './operator-api.js';
 
-interface KnownVolume extends Volume {
-  readonly sizeBytes: number;
-  readonly creator: string | undefined;
+interface KnownVolume extends SizedVolume {
   readonly usedBy: string | undefined;
 }
 
@@ -86,10 +76,12 @@ function listVolumes(context: AgentHandlerContext, exchange: Exchange): void {
     .filter((volume) => findDeniedVolumeAction(exchange, 'view', volume) === undefined)
     .map((volume): AgentVolume => {
       const { id, role, sizeBytes, usedBy } = volume;
+      const directory = volumeDirectory(context.config.workDir, volume);
       return {
         role,
         id,
-        directory: volumeDirectory(context.config.workDir, volume),
+        directory,
+        used_bytes: context.usedBytesOf(directory),
         size_bytes: sizeBytes,
         used_by: usedBy,
       };
@@ -220,30 +212,11 @@ function findVolume(context: AgentHandlerContext, exchange: Exchange, access: Vo
 
 function knownVolumes({ transfers }: AgentHandlerContext, view: AgentView): readonly KnownVolume[] {
   const users = findVolumeUsers(view);
-  const disks = view.total.toWire().filter(({ name }) => name === 'disk');
-  return disks.flatMap((resource) => {
-    const volume = parsePersistentVolume(resource);
-    if (volume === undefined || isRejection(volume)) return [];
+  return listSizedVolumes(view.total.toWire()).map((volume) => {
     const activity = transfers.activityOf(volume);
     const usedBy = activity === undefined ? users.get(volumeKey(volume)) : `a running ${activity}`;
-    const sizeBytes = Math.round(sizeMbOf(resource, disks) * BYTES_PER_MB);
-    return [{ ...volume, sizeBytes, creator: resource.disk?.persistence?.principal, usedBy }];
+    return { ...volume, usedBy };
   });
-}
-
-/**
- * Returns a volume's size in MB. A shared volume cannot grow, so if its reservation has labels, plain disk reserved
- * with the same role and labels is added to its size.
- */
-function sizeMbOf(volume: mesos.Resource, disks: readonly mesos.Resource[]): number {
-  const reservationOf = ({ reservations }: mesos.Resource) => reservations?.at(-1);
-  const { labels, role } = (volume.shared && reservationOf(volume)) ?? {};
-  const isAddition = (one: mesos.Resource) =>
-    one.disk === undefined &&
-    reservationOf(one)?.role === role &&
-    isDeepStrictEqual(reservationOf(one)?.labels, labels);
-  const parts = [volume, ...(labels === undefined ? [] : disks.filter(isAddition))];
-  return parts.reduce((sum, { scalar }) => sum + (scalar?.value ?? 0), 0);
 }
 
 function untilAbandoned(exchange: Exchange): AbortSignal {

@@ -43,6 +43,7 @@ import { CheckRunner } from './checks/checks.js';
 import { CommandChecks } from './checks/command-checks.js';
 import { createTaskPortDialer } from './checks/task-network.js';
 import { CoreDriver, type ShellEffect } from './core-driver.js';
+import { DiskMonitor } from './disk-monitor.js';
 import { ExecutorStreams } from './executor-streams.js';
 import { HostResourceMonitor, type HostResourceMonitorOptions } from './host-resource-monitor.js';
 import { LaunchPreparer, type LaunchPreparerOptions } from './launch-preparer.js';
@@ -94,6 +95,7 @@ export class AgentShell {
   readonly #volumes: TaskVolumes;
   readonly #backups: BackupTasks;
   readonly #hostMonitor: HostResourceMonitor;
+  readonly disks: DiskMonitor;
   readonly #oversubscription: Oversubscription;
   /** The resource usage history of containers. */
   readonly usage: UsageMonitor;
@@ -149,6 +151,7 @@ export class AgentShell {
       pauses: options.clones,
       post: (event) => this.#driver.post(event),
     });
+    this.disks = new DiskMonitor(config, core.view);
     this.#hostMonitor = new HostResourceMonitor({
       clock,
       directories: [config.workDir, join(config.workDir, 'runtime')],
@@ -157,6 +160,8 @@ export class AgentShell {
         this.#driver.post({ kind: 'resource-pressure', full, isCheckpointBlocked }),
       forwardingBlock: options.forwardingBlock,
       onForwardingBlock: (block) => this.#driver.post({ kind: 'firewall-block', block }),
+      limitSources: [() => this.disks.read()],
+      onLimitReadings: (readings) => this.#driver.post({ kind: 'limit-readings', readings }),
       onFull: () => {
         options.fetcher.freeDiskSpace();
         options.images.freeDiskSpace();
@@ -269,6 +274,7 @@ export class AgentShell {
   async close(): Promise<void> {
     const notified = this.#link.close();
     this.#hostMonitor.close();
+    void this.disks.close();
     this.#oversubscription.close();
     this.usage.close();
     this.#launches.close();

@@ -8,6 +8,7 @@ import type { Clock } from '../../../base/clock.js';
 import { checkFreeDescriptors } from '../../../base/system/descriptors.js';
 import { type DiskCapacity, type DiskSpace, readDiskSpace } from '../../../runtime/sandbox/disk-space.js';
 import type { FirewallBlock } from '../../../wire/gen/mesoctl-link.js';
+import { isNearLimit, MAX_NODE_READINGS, type Reading, summarizeReadings } from '../../../wire/monitored-limits.js';
 
 /**
  * Minimum free amounts. The disk thresholds are 1% of the file system, clamped between `small` (enough for a few
@@ -37,6 +38,10 @@ export interface HostResourceMonitorOptions {
   readonly forwardingBlock?: (() => FirewallBlock | undefined) | undefined;
   /** Called when the result of `forwardingBlock` has changed. */
   onForwardingBlock?(block: FirewallBlock | undefined): void;
+  /** The sources of limit readings, most important first. They are called at each check, and must not reject. */
+  readonly limitSources?: readonly (() => Promise<readonly Reading[]>)[];
+  /** Called with the readings that are near their limits, when they have changed. */
+  onLimitReadings?(readings: readonly Reading[]): void;
 }
 
 export class HostResourceMonitor {
@@ -45,6 +50,7 @@ export class HostResourceMonitor {
   #block: FirewallBlock | undefined;
   #checking: Promise<void> | undefined;
   #checkedAtMs = 0;
+  #reportedLimits = summarizeReadings([]);
   #isCheckpointBlocked = false;
 
   constructor(private readonly options: HostResourceMonitorOptions) {
@@ -83,12 +89,22 @@ export class HostResourceMonitor {
     const block = this.options.forwardingBlock?.();
     if (block !== this.#block) this.options.onForwardingBlock?.(block);
     this.#block = block;
+    await this.#checkLimits();
     const exhausted = await findExhaustedResource(this.options.directories, this.#full);
     const full = exhausted ?? (this.#isCheckpointBlocked ? CHECKPOINT_BLOCKED : undefined);
     if (full === undefined && this.#full === undefined) return;
     if (full !== undefined) this.options.onFull();
     this.#full = full;
     this.options.onResult(full, this.#isCheckpointBlocked);
+  }
+
+  async #checkLimits(): Promise<void> {
+    const { clock, limitSources = [] } = this.options;
+    const all = (await Promise.all(limitSources.map((read) => read()))).flat();
+    const near = all.filter((one) => isNearLimit(one, clock.now().unixMs / 1000)).slice(0, MAX_NODE_READINGS);
+    const summary = summarizeReadings(near);
+    if (summary !== this.#reportedLimits) this.options.onLimitReadings?.(near);
+    this.#reportedLimits = summary;
   }
 }
 

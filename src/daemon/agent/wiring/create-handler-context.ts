@@ -35,6 +35,7 @@ export function createHandlerContext(agent: AgentComponents): AgentHandlerContex
     findUsage: (containerId) => agent.shell?.usage.find(containerId) ?? [],
     fetchProgress: (containerId) => agent.fetcher.progressOf(containerId),
     clones: agent.clones,
+    usedBytesOf: (directory) => agent.shell?.disks.usedBytesOf(directory),
     transfers: agent.transfers,
     images: agent.images,
     networks: agent.networks,

@@ -2,10 +2,11 @@
 
 import type { RaftMemberView } from '../../../raft/node/protocol.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
-import type { Problem, ReportSymptoms, Symptom } from '../../../wire/gen/mesoctl-problems.js';
+import type { LimitReading, Problem, ReportSymptoms, Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import type { MasterView } from '../core/model/view.js';
 import { diagnose } from './diagnose.js';
 import { listFrameworkSymptoms } from './framework-symptoms.js';
+import { findLimitProblem, LIMITS_SOURCE, listAgentReadings, readingIdOf } from './limit-problems.js';
 import { limitProblems } from './limits.js';
 import { describeMissingScheduler, findMissingMasters } from './masters.js';
 import { GRACE_SECONDS, type Observation, Onsets, recoveryEndOf } from './observation.js';
@@ -20,6 +21,8 @@ interface ClusterState extends Pick<Observation, 'now' | 'view'> {
   readonly members: readonly RaftMemberView[];
   /** The token of the scheduler's lease. Undefined while the lease is free. */
   readonly leaseToken: number | undefined;
+  /** The limit readings of the masters. */
+  readonly readings?: readonly LimitReading[];
 }
 
 const SCHEDULER = 'scheduler';
@@ -37,7 +40,10 @@ export class TermProblems {
    */
   unconfirmed: ReadonlySet<string> = new Set();
   areAppsUnknown = false;
-  readonly #sources = new Map<string, readonly Symptom[]>();
+  /** The limit readings of the last evaluation, from all daemons. */
+  readings: readonly LimitReading[] = [];
+  #schedulerReadings: readonly LimitReading[] = [];
+  readonly #sources = new Map<string, readonly Symptom[]>([[LIMITS_SOURCE, []]]);
   readonly #onsets = new Onsets();
   /** The problems that were open when the leader or the scheduler changed. */
   readonly #inherited = new Set<string>();
@@ -59,7 +65,8 @@ export class TermProblems {
    * Applies the scheduler's symptom report. Returns false if the report is incremental and this leader has not received
    * the preceding full report.
    */
-  applyReport({ has_more, lease_token, removed = [], reset, updated = [] }: ReportSymptoms, now: number): boolean {
+  applyReport(report: ReportSymptoms, now: number): boolean {
+    const { has_more, lease_token, limits, removed = [], reset, updated = [] } = report;
     const token = Number(lease_token);
     if (reset === true) {
       this.#scheduler = { token, since: now, symptoms: new Map() };
@@ -67,6 +74,7 @@ export class TermProblems {
         if (sourcesOf(problem).includes(SCHEDULER)) this.#inherited.add(problem.id);
     }
     if (this.#scheduler?.token !== token) return false;
+    if (reset === true || limits !== undefined) this.#schedulerReadings = limits?.readings ?? [];
     const { symptoms } = this.#scheduler;
     for (const id of removed) symptoms.delete(id);
     for (const symptom of updated) symptoms.set(symptom.id, symptom);
@@ -74,7 +82,7 @@ export class TermProblems {
     return true;
   }
 
-  evaluate({ leaseToken, members, now, view }: ClusterState): readonly ProblemTransition[] {
+  evaluate({ leaseToken, members, now, readings = [], view }: ClusterState): readonly ProblemTransition[] {
     const before = this.open;
     const observation = { before, now, onsets: this.#onsets, view };
     const hasLease = leaseToken !== undefined;
@@ -85,7 +93,10 @@ export class TermProblems {
     const isSilent = this.areAppsUnknown && !isMissing;
     if (isSilent && now - this.#onsets.of('silent', now) >= SOURCE_TIMEOUT_SECONDS) this.report(SCHEDULER, []);
     this.report('frameworks', listFrameworkSymptoms(observation));
+    const all = [...readings, ...(hasLease || isMissing ? this.#schedulerReadings : []), ...listAgentReadings(view)];
+    this.readings = [...new Map(all.map((one) => [readingIdOf(one), one])).values()];
     const found = limitProblems([
+      ...this.readings.flatMap((one) => findLimitProblem(observation, one) ?? []),
       ...findMissingMasters(observation, members),
       ...(isMissing ? describeMissingScheduler(observation) : []),
       ...diagnose(observation, [...this.#sources.values()].flat()),

@@ -3,6 +3,7 @@
  * stops offering its resources. The state is not checkpointed; the next process measures again.
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import type { LimitReading } from '../../../../wire/gen/mesoctl-problems.js';
 import type { AgentEvent } from '../protocol.js';
 import { type AgentStepContext, sendWhenDurable } from '../step/context.js';
 
@@ -54,11 +55,17 @@ export function setFirewallBlock(context: AgentStepContext, block: link.Firewall
   if (context.state.registered) sendWhenDurable(context, { update_agent: buildUpdateAgentMessage(context) });
 }
 
+export function setLimitReadings(context: AgentStepContext, readings: readonly LimitReading[]): void {
+  context.state.limitReadings = readings;
+  if (context.state.registered) sendWhenDurable(context, { update_agent: buildUpdateAgentMessage(context) });
+}
+
 /** Builds the UpdateAgent message with the total resources and any exhausted host resource. */
 export function buildUpdateAgentMessage({ state }: AgentStepContext): link.UpdateAgent {
   return {
     total_resources: state.total.toWire(),
     ...(state.full === undefined ? {} : { full: state.full }),
     ...(state.firewallBlock && { firewall_block: state.firewallBlock }),
+    ...(state.limitReadings && { limit_readings: [...state.limitReadings] }),
   };
 }

@@ -4,6 +4,7 @@ import { formatUuid, randomUuidBytes } from '../../../../base/random.js';
 import type { Timers } from '../../../../base/timers.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import type { LimitReading } from '../../../../wire/gen/mesoctl-problems.js';
 import type { PrivatePortRules } from '../../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ContainerRun } from '../model/container-run.js';
@@ -62,6 +63,7 @@ export interface AgentState {
   /** Describes the exhausted host resource. New tasks are rejected while it is set. */
   full: string | undefined;
   firewallBlock?: link.FirewallBlock | undefined;
+  limitReadings?: readonly LimitReading[];
   /** Whether the master that last registered this agent has --no-root-submissions set. */
   forbidsRoot?: boolean | undefined;
   readonly frameworks: Map<string, FrameworkRecord>;

@@ -92,6 +92,7 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   /** When the machine ran out of a resource. Undefined while it has not. */
   fullSinceUnixMs: number | undefined;
   firewallBlock: AgentView['firewallBlock'];
+  limitReadings: AgentView['limitReadings'];
   /** When this master first sent the drain request. */
   drainStartUnixMs: number | undefined;
   /** Whether the agent was reactivated after a drain and must re-register before it accepts tasks. */

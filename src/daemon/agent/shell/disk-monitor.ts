@@ -1,0 +1,124 @@
+/** Takes the readings of the agent's disks and volumes, and finds what uses the most of a disk that is nearly full. */
+
+import { measureDirectory } from '../../../runtime/disk/disk-meter.js';
+import { Poller } from '../../../runtime/monitoring/poller.js';
+import { runDir } from '../../../runtime/sandbox/paths.js';
+import { diskRootDirectory, findVolumeDisks, volumeDirectory } from '../../../runtime/volumes/volume.js';
+import type { LimitReading_Consumer } from '../../../wire/gen/mesoctl-problems.js';
+import { isNearLimit, MONITORED_LIMITS, type Reading } from '../../../wire/monitored-limits.js';
+import type { AgentConfig } from '../../config/agent-config.js';
+import { readDiskLimits } from '../../metrics/disk-readings.js';
+import type { AgentView } from '../core/model/view.js';
+import { listSizedVolumes } from './expected-volumes.js';
+
+type DiskConfig = Pick<AgentConfig, 'diskWarning' | 'diskWatchIntervalMs' | 'gcDiskHeadroom' | 'imageGc' | 'workDir'>;
+
+interface Directory {
+  readonly path: string;
+  /** The root directory of its disk. */
+  readonly disk: string;
+  readonly owner: Omit<LimitReading_Consumer, 'used'>;
+}
+
+const MEASURE_TIMEOUT_MS = 600_000;
+/** The fraction of the disk by which the warning precedes the deletion of sandboxes and images. */
+const WARNING_MARGIN = 0.05;
+/** A consumer of less than this fraction of the used space is not the cause, so it is not named. */
+const MIN_CONSUMER_SHARE = 0.05;
+
+export class DiskMonitor {
+  readonly #poller: Poller;
+  readonly #closed = new AbortController();
+  /** The bytes in each directory at its last measurement. */
+  readonly #sizes = new Map<string, number>();
+  #isNearlyFull = false;
+
+  constructor(
+    private readonly config: DiskConfig,
+    private readonly view: Pick<AgentView, 'agentInfo' | 'frameworks' | 'total'>,
+  ) {
+    const poll = () => this.#measure();
+    this.#poller = new Poller({ intervalMs: config.diskWatchIntervalMs, isNeeded: () => true, poll });
+    this.#poller.begin();
+  }
+
+  usedBytesOf(directory: string): number | undefined {
+    return this.#sizes.get(directory);
+  }
+
+  /** Reads the disks now, and adds the last measurements of the volumes. Never rejects. */
+  async read(): Promise<Reading[]> {
+    const { diskWarning, gcDiskHeadroom, imageGc, workDir } = this.config;
+    const collectsAt = 1 - Math.max(gcDiskHeadroom, imageGc.headroom);
+    const warnAt = diskWarning ?? Math.min(MONITORED_LIMITS['agent-disk'].warnAt, collectsAt - WARNING_MARGIN);
+    const roots = findVolumeDisks(this.view.total.toWire()).map((disk) => diskRootDirectory(workDir, disk));
+    const disks = (await Promise.all(roots.map((root) => readDiskLimits('agent', root, warnAt)))).flat();
+    const nearlyFull = disks.filter((one) => one.kind === 'agent-disk' && isNearLimit(one, 0));
+    this.#isNearlyFull = nearlyFull.length > 0;
+    for (const disk of nearlyFull) disk.largest = this.#findLargest(disk);
+    const volumes = this.#listVolumes().map(
+      ({ limit, owner, path }): Reading => ({ ...owner, kind: 'volume', used: this.#sizes.get(path), limit }),
+    );
+    return [...disks, ...volumes];
+  }
+
+  close(): Promise<void> {
+    this.#closed.abort();
+    return this.#poller.close();
+  }
+
+  #findLargest({ item, used = 0 }: Reading): LimitReading_Consumer | undefined {
+    return this.#listDirectories()
+      .flatMap(({ disk, owner, path }) => (disk === item ? { ...owner, used: this.#sizes.get(path) ?? 0 } : []))
+      .filter((consumer) => consumer.used > used * MIN_CONSUMER_SHARE)
+      .sort((a, b) => b.used - a.used)[0];
+  }
+
+  async #measure(): Promise<void> {
+    const paths = new Set(this.#listDirectories().map(({ path }) => path));
+    for (const path of this.#sizes.keys()) if (!paths.has(path)) this.#sizes.delete(path);
+    for (const path of paths) {
+      // After a failure the last size stays, because missing evidence resolves no problem.
+      const bytes = await measureDirectory(path, MEASURE_TIMEOUT_MS, this.#closed.signal).catch(() => undefined);
+      if (bytes !== undefined) this.#sizes.set(path, bytes);
+    }
+  }
+
+  #listDirectories(): Directory[] {
+    return [...this.#listVolumes(), ...(this.#isNearlyFull ? this.#listSandboxes() : [])];
+  }
+
+  #listVolumes(): (Directory & { readonly limit: number })[] {
+    const { workDir } = this.config;
+    return listSizedVolumes(this.view.total.toWire()).map((volume) => ({
+      path: volumeDirectory(workDir, volume),
+      disk: diskRootDirectory(workDir, volume.backingDisk),
+      owner: { subject: { kind: 'volume', id: volume.id, name: shortVolumeName(volume.id) }, role: volume.role },
+      limit: volume.sizeBytes,
+    }));
+  }
+
+  #listSandboxes(): Directory[] {
+    const { workDir } = this.config;
+    const agentId = this.view.agentInfo.id?.value ?? '';
+    return [...this.view.frameworks.values()]
+      .flatMap(({ tasks }) => [...tasks.values()])
+      .map(({ container: { id, parentId }, executorId, frameworkId, info, taskId }) => ({
+        path: runDir(workDir, { agentId, frameworkId, executorId, containerId: id, parentId }),
+        disk: workDir,
+        owner: {
+          subject: { kind: 'task', id: taskId },
+          role: info.resources?.[0]?.allocation_info?.role,
+          framework_id: frameworkId,
+          user: (info.command ?? info.executor?.command)?.user,
+        },
+      }));
+  }
+}
+
+/** Shortens the persistence id of an app's volume, such as `shop_db#data#UUID`, to `shop/db:data`. */
+function shortVolumeName(id: string): string {
+  const [, app, path] = /^([^#]+)#([^#]+)#[\da-f-]{36}$/.exec(id) ?? [];
+  if (app === undefined) return id;
+  return app.includes(':') ? app : `${app.replaceAll('_', '/')}:${path}`;
+}
