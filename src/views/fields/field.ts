@@ -42,6 +42,8 @@ export interface Column<R> {
   readonly priority: number;
   /** The column is shown only on terminals at least 100 cells wide, or with `-o wide`. */
   readonly isWide?: true;
+  /** `top` hides the column until it has shown a row with text in it. */
+  readonly isOptional?: true;
   /** The column takes the remaining width and is truncated in the middle. Each table has one such column. */
   readonly isFlexible?: true;
   /** The column shows a state, so it is coloured by the row's severity. */

@@ -4,6 +4,7 @@ import { formatAge, formatCount, workloadName } from '../../base/text/format.js'
 import { replaceControlChars } from '../../base/text/sanitize.js';
 import { appStatusLabel, readyInstancesText } from '../fields/services/headlines.js';
 import type { JobRow, OverviewList, ServicesOverview } from '../fields/services/service-rows.js';
+import { trafficText } from '../fields/services/traffic.js';
 
 const MAX_ALIGNED_WIDTH = 32;
 
@@ -18,7 +19,12 @@ export function serviceOverviewLines(
   const nameOf = (id: string) => (isTerminal ? workloadName(id) : id);
   return [
     ...listLines('projects', projects, ({ release, state }) => `${state}, release #${release}`),
-    ...listLines('apps', apps, (app) => `${appStatusLabel(app)}, ${readyInstancesText(app)}`, nameOf),
+    ...listLines(
+      'apps',
+      apps,
+      (app) => [appStatusLabel(app), readyInstancesText(app), trafficText(app.traffic)].filter(Boolean).join(', '),
+      nameOf,
+    ),
     ...listLines('deployments', deployments, ({ done, text, wanted }) => `${done} of ${wanted} done. ${text}`, nameOf),
     ...listLines('jobs', jobs, (job) => jobText(job, now), nameOf),
     ...listLines('routes', routes, ({ app, ready }) => `to ${nameOf(app)}, ${formatCount(ready)} ready`),

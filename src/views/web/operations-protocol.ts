@@ -2,6 +2,7 @@
 
 import type { Details } from '../fields/details/details.js';
 import type { Problem, ProblemEntry, Severity } from '../fields/rows.js';
+import type { WithTraffic } from '../fields/services/traffic.js';
 
 /** `text` filters a list by a substring. */
 export type OperationSubscriptionRequest =
@@ -73,7 +74,7 @@ export interface VolumeListRow extends ListRow {
   readonly deletion: { readonly text: string; readonly name: string; readonly items: readonly string[] };
 }
 
-export interface RouteListRow extends ListRow {
+export interface RouteListRow extends ListRow, WithTraffic {
   readonly app: string;
   readonly url: string | undefined;
   readonly ready: number;

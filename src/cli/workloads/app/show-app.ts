@@ -13,6 +13,7 @@ import { effectiveImageSemantics } from '../../../views/fields/services/image-fi
 import { podContainersToJson } from '../../../views/fields/services/pod-containers.js';
 import { secretStatusToJson } from '../../../views/fields/services/secret-explanations.js';
 import { collectTaskWarnings } from '../../../views/fields/services/task-warnings.js';
+import { trafficToJson } from '../../../views/fields/services/traffic.js';
 import { formatDetails } from '../../shared/output/format-details.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../../shared/output/output-format.js';
 import { type ServicesSessionFlags, withServicesSession } from '../../shared/sessions/services-session.js';
@@ -82,6 +83,7 @@ export function appDetailsToJson(report: AppReport): Readonly<Record<string, unk
       message: by?.message ?? null,
     })),
     ...(report.autoscaling !== undefined && { autoscaling: report.autoscaling }),
+    traffic: report.traffic && trafficToJson(report.traffic),
     events: (report.events ?? []).map(appEventToJson),
     secrets: (report.secrets ?? []).map(secretStatusToJson),
     image_semantics: effectiveImageSemantics(spec),

@@ -5,6 +5,7 @@ import { hostAndPort } from '../../../net/address.js';
 import { type Route, type RouteServing, routeStateOf } from '../../../services/records/routes.js';
 import { type Column, textColumn } from '../../../views/fields/field.js';
 import type { Severity } from '../../../views/fields/rows.js';
+import { hasTraffic, TRAFFIC_MEASURES, trafficToJson } from '../../../views/fields/services/traffic.js';
 import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
 import { withServicesSession } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
@@ -19,6 +20,13 @@ const COLUMNS: readonly Column<RouteRow>[] = [
   textColumn('app', 1, ({ app }) => workloadName(app)),
   textColumn('ready', 1, ({ backends }) => String(backends.length), { align: 'right' }),
   textColumn('served_by', 2, ({ servedBy }) => servedBy.join(',') || '-'),
+  ...TRAFFIC_MEASURES.map(({ heading, key, text }) =>
+    textColumn<RouteRow>(key, 3, ({ traffic }) => text(traffic), {
+      heading: heading.toUpperCase(),
+      align: 'right',
+      width: 5,
+    }),
+  ),
 ];
 
 export function listRoutes(flags: ServicesListFlags): Promise<void> {
@@ -26,6 +34,7 @@ export function listRoutes(flags: ServicesListFlags): Promise<void> {
   const print = createListPrinter(
     {
       columns: COLUMNS,
+      optionalColumns: Object.fromEntries(TRAFFIC_MEASURES.map(({ key }) => [key, hasTraffic])),
       nameOf: ({ key }) => key,
       recordOf: routeToJson,
       empty: { text: 'No routes.', hint },
@@ -61,5 +70,6 @@ function routeToJson(route: RouteRow): object {
     strip_path: stripPath,
     middlewares,
     problems,
+    traffic: route.traffic && trafficToJson(route.traffic),
   };
 }

@@ -18,6 +18,7 @@ import { buildImageDetailFields } from '../services/image-fields.js';
 import { podContainerSection } from '../services/pod-containers.js';
 import { secretSection } from '../services/secret-explanations.js';
 import { collectTaskWarnings, formatTaskWarning } from '../services/task-warnings.js';
+import { hasTraffic, TRAFFIC_MEASURES, trafficText } from '../services/traffic.js';
 import {
   codeSpan,
   type DetailSection,
@@ -79,6 +80,7 @@ function statusFields(report: AppReport): readonly FieldEntry[] {
         .map((warning) => formatTaskWarning(warning))
         .join(' '),
     ],
+    ['Traffic', report.traffic && `${trafficText(report.traffic)} (last minute)`],
     ['Outdated', outdatedText(report)],
     [
       'Rollout',
@@ -137,13 +139,20 @@ function waitText({ count, delayLeftMs, since }: NonNullable<AppReport['wait']>)
 }
 
 function routeSection({ routes = [] }: AppReport): DetailSection {
-  const rows = routes.map(({ key, problems, ready, servedBy, urls: [url] }) => [
+  const measures = routes.some(hasTraffic) ? TRAFFIC_MEASURES : [];
+  const rows = routes.map(({ key, problems, ready, servedBy, traffic, urls: [url] }) => [
     { text: key, link: url === undefined || url.includes('*') ? undefined : { url } },
     String(ready),
     servedBy.join(', ') || 'none',
     problems.map(({ message, remedy }) => `${message} ${remedy}`).join(' '),
+    ...measures.map(({ text }) => text(traffic)),
   ]);
-  return tableSection('Routes', ['Route', { heading: 'Backends', align: 'right' }, 'Ingress', 'Note'], rows);
+  const numbers = measures.map(({ heading }) => ({ heading, align: 'right' }) as const);
+  return tableSection(
+    'Routes',
+    ['Route', { heading: 'Backends', align: 'right' }, 'Ingress', 'Note', ...numbers],
+    rows,
+  );
 }
 
 function checkSection({ healthChecks, readinessChecks }: AppSpec): DetailSection {

@@ -65,6 +65,7 @@ export function appRow(report: AppReport): AppRow {
     cpus: spec.cpus,
     memMb: spec.mem,
     used: report.used,
+    traffic: report.traffic,
     hasData: hasPersistentData(spec) || undefined,
     changedAt: Date.parse(version) / 1000,
     failure: failureOf(report),

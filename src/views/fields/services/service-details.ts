@@ -20,6 +20,7 @@ export function appDetail(
     ...loaded,
     row: appRow(report),
     rollout: appRollout(report),
+    trafficHistory: report.trafficHistory ?? null,
     isLocked: report.deployments.length > 0,
     details: appDetails(report),
     definition: formatDefinition(report.spec).split('\n').slice(0, -1),

@@ -35,6 +35,7 @@ import type {
   RolloutControlAction,
   RunRow,
 } from './service-rows.js';
+import { TRAFFIC_MEASURES } from './traffic.js';
 
 /** An app row with the extra data that confirmation prompts need, because actions can also start from the list. */
 export interface ListedApp extends AppRow {
@@ -201,6 +202,15 @@ export const APP_FIELDS: readonly Field<ListedApp>[] = [
   column('address', 'text', ({ address }) => address, { priority: 8, width: 7, isWide: true }),
   column('changed', 'age', ({ changedAt }) => changedAt, { aliases: ['age', 'since'], priority: 3, width: 5 }),
   column('verdict', 'text', ({ verdict }) => verdict, { priority: 4, width: 7 }),
+  ...TRAFFIC_MEASURES.map(({ heading, key, kind, text, value }) =>
+    column<ListedApp>(key, kind, ({ traffic }) => value(traffic), {
+      heading: heading.toUpperCase(),
+      priority: key === 'failed' ? 4 : 6,
+      width: 5,
+      isOptional: true,
+      text: ({ traffic }) => text(traffic),
+    }),
+  ),
   noteColumn(({ failure, note }) => (note !== '' || failure === null ? note : `Last failure: ${failure.text}`), {
     isFlexible: true,
   }),

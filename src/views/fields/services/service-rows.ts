@@ -4,8 +4,11 @@
  *
  * Times are Unix seconds; memory is in MB.
  */
+
+import type { TrafficHistory } from '../../../services/records/traffic-summary.js';
 import type { DetailSection, Details } from '../details/details.js';
 import type { Problem, Severity } from '../rows.js';
+import type { WithTraffic } from './traffic.js';
 
 /** The result of one poll of the scheduler. `overview` is undefined if the user sees neither apps nor jobs. */
 export interface ServicesStatus {
@@ -107,7 +110,7 @@ export interface ProjectDetail extends WorkloadDetail {
   readonly logTasks: readonly AppLogTask[];
 }
 
-export interface AppRow {
+export interface AppRow extends WithTraffic {
   /** The app ID, such as `/shop/web`. */
   readonly key: string;
   readonly severity: Severity;
@@ -143,6 +146,7 @@ export interface AppDetail<Row = AppRow> extends WorkloadDetail {
   readonly row: Row;
   /** The rollout that is in progress or has failed. Null if there is none. */
   readonly rollout: AppRollout | null;
+  readonly trafficHistory: TrafficHistory | null;
   /** Whether a deployment is in progress. If so, another change is rejected unless it is forced. */
   readonly isLocked: boolean;
   /** The app's versions, newest first, including the current one. */

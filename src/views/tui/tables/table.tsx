@@ -40,7 +40,8 @@ export function Table<R extends { readonly severity: Severity }>({
   for (const { texts } of rows)
     for (const [key, text] of texts) natural.set(key, Math.max(natural.get(key) ?? 0, displayWidth(text)));
   const available = Math.max(1, width - GUTTER_WIDTH);
-  const layout = fitColumns(columns, { natural, available, withWide: width >= WIDE_MIN_COLUMNS });
+  const used = columns.filter(({ isOptional, key }) => !isOptional || natural.get(key));
+  const layout = fitColumns(used, { natural, available, withWide: width >= WIDE_MIN_COLUMNS });
 
   return (
     <Stack>

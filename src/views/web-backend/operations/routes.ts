@@ -18,6 +18,7 @@ export function subscribeToRoutes(context: BrowserClientContext, text: string): 
         key: route.key,
         severity: routeStateOf(route) === 'ok' ? 'normal' : 'bad',
         app: route.app,
+        traffic: route.traffic,
         url: route.urls[0],
         ready: route.backends.length,
         servedBy: route.servedBy.join(', '),

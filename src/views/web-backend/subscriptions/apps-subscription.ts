@@ -38,6 +38,7 @@ const NO_APP: AppPayload = {
   ...NO_WORKLOAD,
   logTasks: [],
   rollout: null,
+  trafficHistory: null,
   isLocked: false,
   versions: [],
   instanceCount: 0,

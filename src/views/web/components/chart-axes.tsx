@@ -6,12 +6,15 @@ interface ChartAxesProps {
   readonly top: string;
   /** The times at the left edge, the centre and the right edge. */
   readonly times: readonly string[];
+  /** Labels above the chart. */
+  readonly above?: ReactNode;
   readonly children: ReactNode;
 }
 
-export function ChartAxes({ top, times: [left, centre, right], children }: ChartAxesProps) {
+export function ChartAxes({ top, times: [left, centre, right], above, children }: ChartAxesProps) {
   return (
     <div className="chart-axes">
+      {above}
       <div className="y-axis" aria-hidden="true">
         <span>{top}</span>
         <span>0</span>

@@ -6,14 +6,22 @@ import { ChartAxes } from './chart-axes.js';
 export interface LineChartPoint {
   /** Sample time, in Unix seconds. */
   readonly at: number;
-  readonly value: number;
+  /** Undefined leaves a gap in the line. */
+  readonly value: number | undefined;
 }
 
 interface LineChartProps {
   readonly name: string;
   /** The samples, oldest first. At least two are required. */
   readonly points: readonly LineChartPoint[];
-  readonly threshold: ChartThreshold | undefined;
+  readonly threshold?: ChartThreshold | undefined;
+  /** Replaces the description of the threshold. */
+  readonly note?: string;
+  /** The lowest value of the upper edge. */
+  readonly minTop?: number;
+  readonly isBad?: boolean;
+  /** Events to draw as vertical lines, oldest first. */
+  readonly marks?: readonly { readonly at: number; readonly label: string }[];
   readonly format: (value: number) => string;
 }
 
@@ -26,33 +34,46 @@ export interface ChartThreshold {
 const WIDTH = 1000;
 const HEIGHT = 100;
 
-export function LineChart({ name, points, threshold, format }: LineChartProps) {
+export function LineChart({ name, points, threshold, format, note, minTop = 0, isBad, marks = [] }: LineChartProps) {
   const [from, until] = [points[0]?.at ?? 0, points.at(-1)?.at ?? 0];
-  const peak = Math.max(...points.map(({ value }) => value));
-  const top = Math.max(peak, threshold?.value ?? 0) || 1;
-  const x = (at: number) => (((at - from) / (until - from || 1)) * WIDTH).toFixed(1);
+  const peak = Math.max(...points.map(({ value }) => value ?? 0));
+  const top = Math.max(peak, minTop, threshold?.value ?? 0) || 1;
+  const fractionOf = (at: number) => Math.min(1, (at - from) / (until - from || 1));
+  const x = (at: number) => (fractionOf(at) * WIDTH).toFixed(1);
   const y = (value: number) => (HEIGHT - (value / top) * HEIGHT).toFixed(1);
-  const line = points.map(({ at, value }) => `${x(at)},${y(value)}`).join(' ');
-  const thresholdText = threshold === undefined ? 'no limit' : `${threshold.kind} ${format(threshold.value)}`;
+  const segments = splitAtGaps(points).map((segment) => ({
+    left: x(segment[0]?.at ?? 0),
+    line: segment.map(({ at, value = 0 }) => `${x(at)},${y(value)}`).join(' '),
+  }));
+  const remark = note ?? (threshold === undefined ? 'no limit' : `${threshold.kind} ${format(threshold.value)}`);
+  const labels = marks.map(({ at, label }) => ({ label, percent: 100 * fractionOf(at) }));
   const times = [from, (from + until) / 2, until].map((at) => timeText(at, until - from));
   return (
-    <figure className="curve">
+    <figure className={isBad ? 'curve curve-bad' : 'curve'}>
       <figcaption>
         <span>
           <b>{name}</b> peak {format(peak)}
         </span>
-        <span className={threshold?.kind}>{thresholdText}</span>
+        <span className={threshold?.kind}>{remark}</span>
       </figcaption>
-      <ChartAxes top={format(top)} times={times}>
+      <ChartAxes top={format(top)} times={times} above={<MarkLabels labels={labels} />}>
         <svg
           className="chart tall"
           viewBox={`0 0 ${WIDTH} ${HEIGHT}`}
           preserveAspectRatio="none"
           role="img"
-          aria-label={`${name} from ${formatTimeOfDay(from)} to ${formatTimeOfDay(until)}: peak ${format(peak)}, ${thresholdText}`}
+          aria-label={`${name} from ${formatTimeOfDay(from)} to ${formatTimeOfDay(until)}: peak ${format(peak)}, ${remark}`}
         >
-          <polygon className="chart-area" points={`0,${HEIGHT} ${line} ${WIDTH},${HEIGHT}`} />
-          <polyline className="chart-line" points={line} />
+          {segments.map(({ left, line }) => (
+            <g key={left}>
+              <path className="chart-area" d={`M${line} V${HEIGHT} H${left}`} />
+              {/* The step of length zero draws a single sample as a dot. */}
+              <path className="chart-line" d={`M${line} h0`} />
+            </g>
+          ))}
+          {marks.map(({ at, label }) => (
+            <line key={label} className="chart-mark" x1={x(at)} x2={x(at)} y1="0" y2={HEIGHT} />
+          ))}
           {threshold !== undefined && (
             <line
               className={`chart-${threshold.kind}`}
@@ -66,6 +87,27 @@ export function LineChart({ name, points, threshold, format }: LineChartProps) {
       </ChartAxes>
     </figure>
   );
+}
+
+/** Labels the last two marks, on opposite sides of their lines, so that close marks stay readable. */
+function MarkLabels({ labels }: { readonly labels: readonly { readonly label: string; readonly percent: number }[] }) {
+  const [previous, last] = [labels.at(-2), labels.at(-1)];
+  if (last === undefined) return null;
+  return (
+    <p className="mark-labels" aria-hidden="true">
+      <span style={{ flexBasis: `${previous?.percent ?? 0}%` }}>{previous?.label}</span>
+      <span style={{ flexBasis: `${last.percent - (previous?.percent ?? 0)}%` }} />
+      <span>{last.label}</span>
+    </p>
+  );
+}
+
+function splitAtGaps(points: readonly LineChartPoint[]): readonly LineChartPoint[][] {
+  const segments: LineChartPoint[][] = [[]];
+  for (const point of points)
+    if (point.value === undefined) segments.push([]);
+    else segments.at(-1)?.push(point);
+  return segments.filter((segment) => segment.length > 0);
 }
 
 /** Formats an axis label with a precision that suits the chart's time span. */

@@ -1,11 +1,9 @@
 /** Charts of memory and CPU usage over time, with the same numbers as a table. */
-import { useState } from 'react';
 import { formatMegabytes, formatScalar } from '../../../base/text/format.js';
-import { TimeOfDay } from '../live/age.js';
 import type { UsagePoint } from '../protocol.js';
 import type { GridColumn } from '../table/columns.js';
-import { Grid } from '../table/grid.js';
 import { renderWithDimmedUnit } from './amount.js';
+import { ChartTable } from './chart-table.js';
 import { type ChartThreshold, LineChart, type LineChartPoint } from './line-chart.js';
 
 interface UsageChartsProps {
@@ -34,7 +32,7 @@ export function UsageCharts({ points, memLimitMb, cpu }: UsageChartsProps) {
           format={formatCores}
         />
       </div>
-      <UsageTable points={points} />
+      <ChartTable caption="Usage history" columns={COLUMNS} points={points} />
     </>
   );
 }
@@ -60,7 +58,6 @@ function pointsOf(points: readonly UsagePoint[], name: 'cpus' | 'memMb'): readon
 }
 
 const COLUMNS: readonly GridColumn<UsagePoint>[] = [
-  { heading: 'Time', cardSlot: 'title', cell: ({ at }) => <TimeOfDay at={at} /> },
   {
     heading: 'Peak memory',
     cardSlot: 'left',
@@ -76,15 +73,3 @@ const COLUMNS: readonly GridColumn<UsagePoint>[] = [
     cell: ({ cpus }) => cpus !== null && formatScalar(cpus),
   },
 ];
-
-function UsageTable({ points }: { readonly points: readonly UsagePoint[] }) {
-  const [isOpen, setOpen] = useState(false);
-  return (
-    <details className="chart-table" onToggle={(event) => setOpen(event.currentTarget.open)}>
-      <summary>View as table</summary>
-      {isOpen && (
-        <Grid caption="Usage history" columns={COLUMNS} rows={points.toReversed()} keyOf={({ at }) => String(at)} />
-      )}
-    </details>
-  );
-}

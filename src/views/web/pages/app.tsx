@@ -27,6 +27,7 @@ import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
 import { AppActions, RollbackButton, RolloutControlButtons } from './apps/app-actions.js';
 import { TaskLink, TaskLogAndShellLinks } from './apps/app-links.js';
+import { AppTrafficPanel } from './apps/app-traffic.js';
 import { ServicesErrorBanner, ServicesPlaceholder } from './apps/no-services.js';
 
 export default function App({ params: { app: name = '' } }: PageProps) {
@@ -98,9 +99,10 @@ function KnownApp({ payload, row, cluster, command }: KnownAppProps) {
 const STATUS_SECTIONS: ReadonlySet<string> = new Set(['Containers', 'Routes', 'Volumes', 'Events']);
 
 function Status({ payload }: { readonly payload: AppPayload }) {
-  const { details, logTasks } = payload;
+  const { details, logTasks, trafficHistory } = payload;
   return (
     <>
+      {trafficHistory && <AppTrafficPanel history={trafficHistory} />}
       {logTasks.length > 0 && <AppUsagePanel tasks={logTasks} />}
       <div className="cols">
         <div className="w8">

@@ -2,6 +2,7 @@
 
 import { formatCount } from '../../../base/text/format.js';
 import { appListHeadline, EXAMPLE_APP_COMMAND } from '../../fields/services/headlines.js';
+import type { AppRow } from '../../fields/services/service-rows.js';
 import type { AppsPayload } from '../apps-protocol.js';
 import { EmptyState } from '../components/empty-state.js';
 import { Panel } from '../components/panel.js';
@@ -11,6 +12,7 @@ import { Page } from '../shell/page.js';
 import { useQueryParam } from '../shell/router.js';
 import { Grid } from '../table/grid.js';
 import { EditorLink } from './apps/app-links.js';
+import { trafficColumns } from './apps/app-traffic.js';
 import { hasServicesData, ServicesErrorBanner, ServicesPlaceholder } from './apps/no-services.js';
 import { APP_COLUMNS } from './apps/service-columns.js';
 
@@ -52,7 +54,14 @@ export default function Apps() {
 
 function AppTable({ payload, text }: { readonly payload: AppsPayload; readonly text: string }) {
   if (payload.rows.length > 0)
-    return <Grid caption="Apps" columns={APP_COLUMNS} rows={payload.rows} keyOf={({ key }) => key} />;
+    return (
+      <Grid<AppRow>
+        caption="Apps"
+        columns={[...APP_COLUMNS, ...trafficColumns(payload.rows)]}
+        rows={payload.rows}
+        keyOf={({ key }) => key}
+      />
+    );
   if (payload.total > 0) return <EmptyState title={`No apps match ${text}`} />;
   return (
     <EmptyState title="No apps yet">

@@ -8,6 +8,7 @@ import type { RouteListRow } from '../operations-protocol.js';
 import { useQueryParam } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
 import { AppLink } from './apps/app-links.js';
+import { trafficColumns } from './apps/app-traffic.js';
 
 const COLUMNS: readonly GridColumn<RouteListRow>[] = [
   {
@@ -37,7 +38,7 @@ export default function Routes() {
       noun="route"
       lead="An ingress forwards the requests for each route to the ready instances of its app."
       payload={payload}
-      columns={COLUMNS}
+      columns={COLUMNS.concat(trafficColumns(payload?.rows))}
       placeholder="Filter by URL, app or ingress"
       example="mesoctl app run NAME --port http --route https://HOST -- COMMAND"
     />

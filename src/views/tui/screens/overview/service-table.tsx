@@ -4,6 +4,7 @@ import { formatAge, formatCount, subjectName } from '../../../../base/text/forma
 import type { Severity, ViewLink } from '../../../fields/rows.js';
 import { appStatusLabel } from '../../../fields/services/headlines.js';
 import type { JobRow, ServicesOverview } from '../../../fields/services/service-rows.js';
+import { trafficText } from '../../../fields/services/traffic.js';
 import { displayWidth } from '../../../text/width.js';
 import { Label } from '../../components/label.js';
 import { Cell, FitRow, SelectableRow, Stack } from '../../components/layout.js';
@@ -48,7 +49,13 @@ export function serviceItems({ services, now }: Overview, terminalRows: number):
       item('project', row.key, `${row.ready}/${row.wanted} ${row.state}`, row.note, row.severity),
     ),
     apps.rows.map((app) =>
-      item('app', app.key, `${app.ready}/${app.wanted} ${appStatusLabel(app)}`, app.note, app.severity),
+      item(
+        'app',
+        app.key,
+        `${app.ready}/${app.wanted} ${appStatusLabel(app)}`,
+        app.note || trafficText(app.traffic),
+        app.severity,
+      ),
     ),
     deployments.rows.map(({ key, done, wanted, text }) =>
       item('deploy', key, `${done}/${wanted} done`, text, 'normal'),
