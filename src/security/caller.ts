@@ -42,6 +42,8 @@ export interface Caller {
   readonly runAs?: readonly string[] | undefined;
   /** Further roles that the account may only view. `ALL_ROLES` stands for every role. */
   readonly viewRoles?: readonly string[] | undefined;
+  /** Set for an account of level `view` whose request counts may fail releases. Users know it as level `ingress`. */
+  readonly isIngress?: true | undefined;
   /** The token's id, for the audit log. Never the secret. */
   readonly credential?: string | undefined;
   readonly claims?: ExecutorClaims | undefined;
@@ -51,7 +53,9 @@ export interface Caller {
   readonly expiresAtMs?: number | undefined;
 }
 
-export type AccountRights = Pick<Caller, 'roles' | 'runAs' | 'viewRoles'> & { readonly level: AccessLevel };
+export type AccountRights = Pick<Caller, 'isIngress' | 'roles' | 'runAs' | 'viewRoles'> & {
+  readonly level: AccessLevel;
+};
 
 export const ALL_ROLES = '%';
 

@@ -83,5 +83,6 @@ function callerOf(whoami: WhoAmI | undefined): AuthenticationOutcome {
     roles: roles.length === 0 ? undefined : roles,
     runAs: runAs.length === 0 ? undefined : runAs,
     viewRoles: whoami?.view_roles?.length ? whoami.view_roles : undefined,
+    isIngress: whoami?.ingress || undefined,
   };
 }

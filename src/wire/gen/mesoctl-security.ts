@@ -36,6 +36,11 @@ export interface User {
   view_roles?: string[] | undefined;
   /** set if single sign-on created the account; its rights are derived like a member's */
   external?: ExternalIdentity | undefined;
+  /**
+   * With level VIEW: the account's request counts may fail releases. It is not a Level, so that masters of earlier
+   * releases still accept the account.
+   */
+  ingress?: boolean | undefined;
 }
 export const User: MessageType<User> = messageType('mesoctl.security.v1.User', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -48,6 +53,7 @@ export const User: MessageType<User> = messageType('mesoctl.security.v1.User', (
   { no: 8, name: "member", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 9, name: "view_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 10, name: "external", label: 'optional', kind: 'message', message: ExternalIdentity },
+  { no: 11, name: "ingress", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** The person or the CI jobs behind an account (docs/sso.md). */
@@ -278,6 +284,8 @@ export interface WhoAmI {
   ruled?: boolean | undefined;
   /** as in User */
   view_roles?: string[] | undefined;
+  /** as in User */
+  ingress?: boolean | undefined;
 }
 export const WhoAmI: MessageType<WhoAmI> = messageType('mesoctl.security.v1.WhoAmI', () => [
   { no: 1, name: "principal", label: 'optional', kind: 'scalar', scalar: 'string' },
@@ -288,6 +296,7 @@ export const WhoAmI: MessageType<WhoAmI> = messageType('mesoctl.security.v1.WhoA
   { no: 6, name: "security", label: 'required', kind: 'scalar', scalar: 'string' },
   { no: 7, name: "ruled", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 8, name: "view_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 9, name: "ingress", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Requests a ticket that authenticates the caller at one agent. */
@@ -319,6 +328,8 @@ export interface SetUser {
   password?: string | undefined;
   /** true replaces the level, roles and users by the rights that teams give */
   member?: boolean | undefined;
+  /** as in User; needs level VIEW, and a level without it clears it */
+  ingress?: boolean | undefined;
 }
 export const SetUser: MessageType<SetUser> = messageType('mesoctl.security.v1.SetUser', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -328,6 +339,7 @@ export const SetUser: MessageType<SetUser> = messageType('mesoctl.security.v1.Se
   { no: 5, name: "run_as", label: 'optional', kind: 'message', message: Names },
   { no: 6, name: "password", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 7, name: "member", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 8, name: "ingress", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface DeleteUser {

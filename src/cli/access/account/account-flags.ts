@@ -15,7 +15,7 @@ export const userSettingsFlags = {
 
 export const accessLevelFlagOptions = {
   summary: 'access level; a member has only the rights that teams give it',
-  options: [...ACCESS_LEVELS, 'member'],
+  options: [...ACCESS_LEVELS, 'member', 'ingress'],
 } as const;
 
 export const driverTokenFlag = {

@@ -41,6 +41,7 @@ export function userToJson(user: User) {
     roles: user.roles ?? [],
     run_as: user.run_as ?? [],
     ...(user.member === true && { member: true, view_roles: user.view_roles ?? [] }),
+    ...(user.ingress === true && { ingress: true }),
     ...(external && {
       view_roles: user.view_roles ?? [],
       external: {

@@ -31,7 +31,7 @@ import { driverTokenInstructions } from './tokens.js';
 export interface UserSettings {
   readonly name: string;
   /** Access level. Undefined leaves it unchanged. */
-  readonly level: AccessLevelName | 'member' | undefined;
+  readonly level: AccessLevelName | 'ingress' | 'member' | undefined;
   /** Comma-separated roles that the user may use. An empty string allows all roles. */
   readonly role: string | undefined;
   readonly runAs: string | undefined;
@@ -84,7 +84,7 @@ async function setUser(
   const set_user: SetUser = {
     name,
     create,
-    ...(level === 'member' ? { member: true } : { level: level && parseAccessLevel(level) }),
+    ...levelFieldsOf(level),
     roles: namesFrom(role),
     run_as: namesFrom(runAs),
     password: password === undefined ? undefined : password ? await promptNewPassword(name, session.console) : '',
@@ -93,7 +93,16 @@ async function setUser(
   printLeftTeams(`an earlier account ${name}`, teams, session);
   const user = users?.[0];
   if (user === undefined) throw new MesoError('PROTOCOL', 'the SET_USER response contains no user');
+  if (level === 'ingress' && user.ingress !== true)
+    session.console.printMessage(
+      `${name} has level view, because the leading master does not know level ingress. Upgrade the masters, then run: ${sh`mesoctl user set ${name} --level ingress`}`,
+    );
   return user;
+}
+
+function levelFieldsOf(level: UserSettings['level']): Pick<SetUser, 'ingress' | 'level' | 'member'> {
+  if (level === 'member') return { member: true };
+  return level === 'ingress' ? { level: 'VIEW', ingress: true } : { level: level && parseAccessLevel(level) };
 }
 
 function namesFrom(text: string | undefined): { readonly names: string[] } | undefined {
@@ -114,14 +123,16 @@ function warnIfMayBeRoot({ level, member, name, roles = [], run_as = [] }: User,
   );
 }
 
-function formatLevel({ level, member }: User): string {
+function formatLevel({ ingress, level, member }: User): string {
+  if (ingress === true) return 'ingress';
   return accessLevelName(level) ?? (member === true ? 'member' : '');
 }
 
-function sentenceOf({ level, member, name, roles, run_as }: User): string {
+function sentenceOf(user: User): string {
+  const { level, member, name, roles, run_as } = user;
   if (member === true) return `${name}: has only the rights that teams give it`;
   const runs = level === 'VIEW' ? 'cannot run tasks' : `runs tasks as ${formatAllowedNames(run_as)}`;
-  return `${name}: ${accessLevelName(level)}, roles ${formatAllowedNames(roles)}, ${runs}`;
+  return `${name}: ${formatLevel(user)}, roles ${formatAllowedNames(roles)}, ${runs}`;
 }
 
 export async function listUsers(format: OutputFormat, session: AccountSession): Promise<void> {

@@ -125,6 +125,7 @@ function rightsOf(records: Records, { user }: security.StoredUser, token?: secur
     level: level === 'admin' && isRestrictedUser(user) ? 'operate' : level,
     roles: user.roles?.length ? user.roles : undefined,
     runAs: user.run_as?.length ? user.run_as : undefined,
+    isIngress: user.ingress || undefined,
   };
 }
 
@@ -145,5 +146,5 @@ export function publicUser(records: Records, stored: security.StoredUser): secur
  * support rejects its logins.
  */
 export function asMember(user: Omit<security.User, 'level'>): security.User {
-  return { ...user, member: true, level: 'UNKNOWN_LEVEL', roles: [], run_as: [] };
+  return { ...user, member: true, ingress: undefined, level: 'UNKNOWN_LEVEL', roles: [], run_as: [] };
 }

@@ -43,6 +43,7 @@ export function whoAmI(context: MasterHandlerContext, caller: Caller): api.Respo
       roles: [...roles],
       run_as: [...runAs],
       view_roles: viewRoles && [...viewRoles],
+      ingress: caller.isIngress,
       expires_at: expiresAtMs === undefined ? undefined : expiresAtMs / 1000,
       security: context.accountServices?.mode ?? 'off',
       ruled: isRestrictedByAcls(caller, context.config.acls) ? true : undefined,
