@@ -11,6 +11,7 @@ import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { matchesRolePattern } from '../../security/rules/matching.js';
 import { whyNameIsReserved } from '../../security/rules/names.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
+import { isBoundTo } from '../../security/rules/shares.js';
 import { type ContainerNeed, findRoleViolation } from '../../security/rules/team-policy.js';
 import { NO_TEAMS, soleTeamName, type Teams, teamOf } from '../../security/rules/teams.js';
 import { workloadOf } from '../core/read/project-definitions.js';
@@ -133,6 +134,19 @@ export class Permissions {
 
   maySee(workload: Workload): boolean {
     return this.seesAll || this.maySeeOwner(ownerOf(workload));
+  }
+
+  /** Whether the caller's request counts appear in the app's problems and views. Viewing another team is not enough. */
+  mayReportOn(app: Workload): boolean {
+    return this.maySee(app) && (this.caller.roles === undefined || isBoundTo(this.caller.roles, app.role));
+  }
+
+  /** Whether those counts may also fail a release. Without `app`, only the account's level is checked. */
+  mayJudgeReleases(app: Workload | undefined): boolean {
+    if (this.caller.isIngress === true) return true;
+    return (
+      this.#may('change_apps') && (app === undefined || (this.whyNotStop(app) ?? this.whyNotRun(app)) === undefined)
+    );
   }
 
   maySeeOwner({ role, users }: WorkloadOwner): boolean {

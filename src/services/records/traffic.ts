@@ -4,6 +4,7 @@ import type { TaskEndpoint } from './routes.js';
 
 /** The time between two reports of an ingress. One with very many busy backends reports less often. */
 export const TRAFFIC_REPORT_INTERVAL_MS = 2_000;
+export const MAX_SAMPLES_PER_REPORT = 2_000;
 /** The inclusive upper bounds of the latency buckets. One more bucket holds the slower requests. */
 export const LATENCY_BOUNDS_MS: readonly number[] = [10, 30, 100, 300, 1_200, 5_000];
 
@@ -41,7 +42,7 @@ export interface TrafficReport {
   /** Whether the counts may fail a release. */
   readonly judgesReleases: boolean;
   readonly samples: readonly TrafficSample[];
-  /** Replaces the ingress's previous list. It is sent when it changes, and at least once a minute. */
+  /** Replaces the ingress's previous list. It is sent at least once a minute. */
   readonly certificates?: readonly RouteCertificate[] | undefined;
 }
 

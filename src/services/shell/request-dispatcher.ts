@@ -22,6 +22,7 @@ import type {
 } from '../core/protocol/protocol.js';
 import { toDefinitionChange } from '../core/read/project-definitions.js';
 import type { ChangeAuthorAndMessage } from '../records/apps.js';
+import type { TrafficReport } from '../records/traffic.js';
 import { measureDefinition } from '../spec/rules/definition-size.js';
 import type { SpecWithFiles } from '../spec/secrets/file-map.js';
 import { mapFiles, mapJobFiles } from '../spec/secrets/file-map.js';
@@ -108,6 +109,10 @@ export class RequestDispatcher implements ActiveScheduler {
 
   readonly resolveImage: ActiveScheduler['resolveImage'] = async (...request) =>
     this.#options.resolveImage?.(...request) ?? { outcome: 'FOUND' };
+
+  reportTraffic(report: TrafficReport, principal: string | undefined): void {
+    this.#options.post({ kind: 'traffic', report, principal });
+  }
 
   async submitChange(
     requested: ServicesChange,

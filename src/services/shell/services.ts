@@ -6,6 +6,7 @@ import type { ServicesView } from '../core/model/view.js';
 import type { JobChange, JobChangeResult, JobsView } from '../core/protocol/job-protocol.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange } from '../core/protocol/protocol.js';
 import type { ChangeAuthorAndMessage } from '../records/apps.js';
+import type { TrafficReport } from '../records/traffic.js';
 import type { IdempotencyReceipt } from '../store/receipts.js';
 
 /**
@@ -41,6 +42,8 @@ export interface ActiveScheduler {
    * while the ingress is connected.
    */
   admitIngress?(address: string, role: string): void;
+  /** Passes an authorized report of an ingress to the core. */
+  reportTraffic?(report: TrafficReport, principal: string | undefined): void;
   findReceipt(key: string): IdempotencyReceipt | undefined;
   /** Subscribes to events, which are delivered in order. Returns an unsubscribe function. */
   onPublished(listener: (event: PublishedEvent) => void): () => void;

@@ -35,6 +35,7 @@ import {
 import { listProblems } from './problems.js';
 import { listQueue } from './queue.js';
 import { listRoutes } from './routes.js';
+import { acceptTrafficReport } from './traffic-reports.js';
 import {
   createReservation,
   deleteOrphan,
@@ -70,6 +71,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^volumes\/orphans\/([^/]+)\/([^/]+)$/, { delete: deleteOrphan }],
   [/^problems$/, { get: listProblems }],
   [/^routes$/, { get: listRoutes }],
+  [/^routes\/reports$/, { post: acceptTrafficReport }],
   [/^secret-uses$/, { get: listSecretUses }],
   [/^image-uses$/, { get: listImageUses }],
   [/^needs$/, { get: listNeeds }],

@@ -332,7 +332,8 @@ class ServicesHttpServer {
 /** Checks that the caller's level permits the request's method. If not, sends 403 and returns false. */
 async function admit(request: ApiRequest, base: string, path: string): Promise<boolean> {
   const { exchange, method, permissions } = request;
-  const isChange = method !== 'GET';
+  // The report of an ingress is authorized for each route, and is too frequent for the audit log.
+  const isChange = method !== 'GET' && `${base}/${path}` !== '/mesoctl/v1/routes/reports';
   const whyNot = permissions.whyNotEnter(isChange);
   const audit = (body?: unknown) =>
     exchange.setAuditLine(() => buildAuditLine(exchange, extractRequestTargetIds({ base, body, method, path })));
