@@ -10,8 +10,8 @@ import type { NeedCondition, ServiceSpec } from '../../spec/project-spec.js';
 import { needsOf, prerequisitesOf, runsMigrations, targetOf } from '../model/releases.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices } from './data-risk.js';
-import { appStatusOf, changeRun, deployService } from './services.js';
-import { awaitPredecessors, watchApp, withStep } from './steps.js';
+import { appStatusOf, changeRun, deployService, handOverRoutes } from './services.js';
+import { awaitPredecessors, awaitsRouteMove, watchApp, withStep } from './steps.js';
 
 type Outcome = Partial<ReleaseStep> | ReleaseFailure;
 
@@ -27,7 +27,8 @@ export function applySteps(context: ServicesContext, active: Release): readonly 
     if ('code' in outcome) return [release, outcome];
     release = withStep(release, id, outcome);
   }
-  return [release];
+  const failure = handOverRoutes(context, release);
+  return failure === undefined ? [release] : [release, failure];
 }
 
 /**
@@ -57,6 +58,7 @@ export function removedBy({ steps }: Release): readonly string[] {
 function begin(context: ServicesContext, release: Release, step: ReleaseStep, target: ServiceSpec): Outcome {
   const { id } = target.spec;
   const { action } = release.plan;
+  if (awaitsRouteMove(context, release, id, (one) => prerequisitesOf(release.plan.spec, one))) return {};
   if (!isDue(context, release, id) || awaitPredecessors(context, release, target, removedBy(release))) return {};
   const app = context.state.apps.get(id);
   const isSame =

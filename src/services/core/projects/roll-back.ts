@@ -8,8 +8,8 @@ import { deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices } from './data-risk.js';
 import { awaitMigrations } from './migrations.js';
-import { appStatusOf, controlRollout, deployService } from './services.js';
-import { awaitPredecessors, watchApp, withObstacle, withStep } from './steps.js';
+import { appStatusOf, controlRollout, deployService, handOverRoutes } from './services.js';
+import { awaitPredecessors, awaitsRouteMove, watchApp, withObstacle, withStep } from './steps.js';
 
 /**
  * Whether a failure of the release can be rolled back. Only a deploy or a restart can, and only once an earlier release
@@ -73,6 +73,8 @@ export function endRelease(context: ServicesContext, release: Release, state: Re
   }
   // From now on, each app's own rollout logic decides whether it has failed.
   for (const id of Object.keys(release.steps)) if (context.state.apps.has(id)) context.changed.add(id);
+  // The admissions to private ports depend on the active release.
+  for (const id of Object.keys(release.steps)) context.state.backendChanges.appChanged(id);
   const level = state === 'succeeded' ? 'info' : 'warn';
   context.outbox.log(level, 'release ended', {
     project: release.project,
@@ -97,6 +99,8 @@ export function rollBack(context: ServicesContext, active: Release): Release | R
     if ('code' in step) return step;
     release = withStep(release, id, step);
   }
+  const refusal = handOverRoutes(context, release);
+  if (refusal !== undefined) return refusal;
   if (ids.some((id) => isOpen(context, release, id))) return release;
   const states = Object.values(release.steps).map(({ state }) => state);
   return endRelease(
@@ -128,7 +132,8 @@ function restore(context: ServicesContext, release: Release, id: string): Partia
     );
     return watchApp(context, release, id, areNeedsReady, 'restored');
   }
-  if (!isDue(context, release, id)) return {};
+  if (!isDue(context, release, id) || awaitsRouteMove(context, release, id, (one) => dependentsOf(release, one)))
+    return {};
   const added = Object.keys(release.steps).filter(
     (other) => release.plan.before?.[other] === null && release.steps[other]?.state !== 'kept',
   );
@@ -144,13 +149,13 @@ function restore(context: ServicesContext, release: Release, id: string): Partia
  * starting could upgrade its data.
  */
 function isDue(context: ServicesContext, release: Release, id: string): boolean {
-  const { spec } = release.plan;
-  const dependents = Object.keys(release.steps).filter((other) =>
-    needsOf(spec, other).some(([needed]) => needed === id),
-  );
   const hasFailed = (other: string) =>
     release.steps[other]?.state === 'restoring' && appStatusOf(context, other)?.isFailing === true;
   const status = appStatusOf(context, id);
   if (status !== undefined && (!status.isServing || !status.mayHaveRun)) return true;
-  return dependents.every((other) => !isOpen(context, release, other) || hasFailed(other));
+  return dependentsOf(release, id).every((other) => !isOpen(context, release, other) || hasFailed(other));
+}
+
+function dependentsOf({ plan, steps }: Release, id: string): readonly string[] {
+  return Object.keys(steps).filter((other) => needsOf(plan.spec, other).some(([needed]) => needed === id));
 }

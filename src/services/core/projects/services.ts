@@ -6,9 +6,9 @@ import type { FailureStreak } from '../../records/instances.js';
 import type { Release, ReleaseFailure } from '../../records/projects.js';
 import type { Verdict } from '../../records/verdict.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { routesOf } from '../../spec/network/routes.js';
 import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { handleChangeRequest } from '../changes/requests.js';
+import { backendsOf } from '../decisions/backends.js';
 import { namedScopeClaimOf } from '../model/scope-claims.js';
 import type { ConditionalJobChange, JobChange } from '../protocol/job-protocol.js';
 import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
@@ -16,6 +16,7 @@ import { assessmentOf } from '../read/app-facts.js';
 import { INSTANCES_PER_TOLERATED_FAILURE } from '../rollouts/stability.js';
 import { deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
+import { afterMoves, beforeMoves, listRouteMoves, type RouteMove } from './route-moves.js';
 
 export interface AppStatus {
   readonly verdict: Verdict;
@@ -99,8 +100,8 @@ export function changeOf(
 }
 
 /**
- * Deploys a service, or removes it if `service` is null. Routes and aliases that the service declares are first removed
- * from the project's other apps.
+ * Deploys a service, or removes it if `service` is null. Aliases that the service declares are first removed
+ * from the project's other apps. Routes stay where they are until `handOverRoutes`, unless this change removes their port.
  */
 export function deployService(
   context: ServicesContext,
@@ -113,15 +114,41 @@ export function deployService(
   for (const other of service?.kind === 'app' ? Object.keys(release.steps) : []) {
     const donor = other === id ? undefined : deployedServiceOf(context.state, context.jobs, other);
     const spec =
-      donor?.kind === 'app' && service?.kind === 'app' ? withoutClaimsOf(service.spec, donor.spec) : undefined;
-    if (spec !== undefined)
-      submit(context, release, changeOf(context, other, { kind: 'app', spec, needs: {} }, { isRollback: true }));
+      donor?.kind === 'app' && service?.kind === 'app' ? withoutAliasesOf(service.spec, donor.spec) : undefined;
+    if (spec !== undefined) updateInPlace(context, release, [spec]);
   }
-  const result = submit(context, release, changeOf(context, id, service, options));
+  const moves = listRouteMoves(context.state, release);
+  const urgent = moves.filter(({ from, losesPort }) => from.id === id && losesPort);
+  updateInPlace(context, release, afterMoves(context.state, urgent));
+  const interim = service?.kind === 'app' ? { ...service, spec: beforeMoves(service.spec, moves) } : service;
+  const result = submit(context, release, changeOf(context, id, interim, options));
   if (result.type === 'refused')
     return { code: 'refused', serviceId: id, reason: `${nameOf(id)} was refused: ${result.message}.` };
   if (context.state.rolloutOf(id)?.state === 'paused') controlRollout(context, release, id, 'resume');
   return undefined;
+}
+
+/** Moves each route whose new service is ready, or is deployed while the old service has no backend. */
+export function handOverRoutes(context: ServicesContext, release: Release): ReleaseFailure | undefined {
+  const [begun, done] = release.state === 'rolling-back' ? ['restoring', 'restored'] : ['applying', 'applied'];
+  const isDue = ({ from, to }: RouteMove) => {
+    const progress = release.steps[to.id]?.state;
+    return progress === done || (progress === begun && backendsOf(context.state, from.id).length === 0);
+  };
+  const due = listRouteMoves(context.state, release).filter(isDue);
+  const result = updateInPlace(context, release, afterMoves(context.state, due));
+  return result?.type === 'refused'
+    ? { code: 'refused', reason: `A route could not move: ${result.message}.` }
+    : undefined;
+}
+
+/** Changes the routes or aliases of apps in one request. They keep their image digests, so no task restarts. */
+function updateInPlace(context: ServicesContext, release: Release, specs: readonly AppSpec[]) {
+  const apps = specs.flatMap((spec) => {
+    const imageDigests = context.state.apps.get(spec.id)?.imageDigests ?? {};
+    return changeOf(context, spec.id, { kind: 'app', spec, imageDigests, needs: {} }, { isRollback: true }).apps;
+  });
+  return apps.length === 0 ? undefined : submit(context, release, { apps, jobs: [] });
 }
 
 export function controlRollout(
@@ -150,14 +177,12 @@ function submit(context: ServicesContext, { number, plan, state }: Release, chan
   return handleChangeRequest(context, { type: 'apps', ...change, force: true }, { ...plan.by, message });
 }
 
-/** Returns `donor` without the routes and aliases of `taker`, or undefined if it has none of them. */
-function withoutClaimsOf(taker: AppSpec, donor: AppSpec): AppSpec | undefined {
-  const keys = routesOf(taker).map(({ key }) => key);
+/** Returns `donor` without the aliases of `taker`, or undefined if it has none of them. */
+function withoutAliasesOf(taker: AppSpec, donor: AppSpec): AppSpec | undefined {
   const names = taker.scope === donor.scope ? (namedScopeClaimOf(taker)?.names ?? []) : [];
-  const routes = donor.routes?.filter((_, i) => !keys.includes(routesOf(donor)[i]?.key ?? ''));
   const aliases = donor.aliases?.filter((alias) => !names.includes(alias));
-  if (routes?.length === donor.routes?.length && aliases?.length === donor.aliases?.length) return undefined;
-  return { ...donor, routes: routes?.length ? routes : undefined, aliases: aliases?.length ? aliases : undefined };
+  if (aliases?.length === donor.aliases?.length) return undefined;
+  return { ...donor, aliases: aliases?.length ? aliases : undefined };
 }
 
 /** Whether both services write to one shared volume. */

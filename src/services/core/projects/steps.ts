@@ -3,6 +3,7 @@
 import { simplifyFailureMessage } from '../../api/messages/plain-cause.js';
 import { LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
 import { nameOf } from '../../plan/planner.js';
+import { isObstacle } from '../../plan/superseding.js';
 import type { Release, ReleaseFailure, ReleaseStep } from '../../records/projects.js';
 import type { Reservation } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
@@ -10,6 +11,7 @@ import type { ServiceSpec } from '../../spec/project-spec.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import type { ServicesContext } from '../step/context.js';
 import { shareHostPath } from '../volumes/host-paths.js';
+import { listRouteMoves } from './route-moves.js';
 import { appStatusOf, deployService, isReplacedBy } from './services.js';
 
 /** Returns the release with `changes` applied to one step, or the same object if nothing changes. */
@@ -49,6 +51,26 @@ export function awaitPredecessors(
     [...context.state.instancesOf(id).values()].every(({ phase }) => phase !== 'unreachable');
   for (const id of replaced.filter(isReachable)) deployService(context, release, id, null);
   return replaced.length > 0 || (isNew && mayMeetRemovedApp(context, release, service));
+}
+
+/**
+ * Whether the step of `id` must wait, because it removes the port of a route whose new service is not ready. It does not
+ * wait for a service that may in turn wait for it or its resources. `awaitedBy` returns the steps that precede a step.
+ */
+export function awaitsRouteMove(
+  context: ServicesContext,
+  release: Release,
+  id: string,
+  awaitedBy: (id: string) => readonly string[],
+): boolean {
+  const moves = listRouteMoves(context.state, release).filter(({ losesPort }) => losesPort);
+  return moves.some(({ from, to }) => {
+    if (from.id !== id || to.instances === 0) return false;
+    const awaited = new Set([to.id]);
+    for (const one of awaited) for (const next of awaitedBy(one)) awaited.add(next);
+    const isBlocked = [...awaited].some((one) => isObstacle(appStatusOf(context, one)?.verdict.code ?? 'starting'));
+    return !isBlocked && !moves.some((move) => awaited.has(move.from.id));
+  });
 }
 
 /**

@@ -1,15 +1,19 @@
 /**
  * Builds the scope that is sent in SET_SCOPE. The result depends only on the state, so a takeover does not change it.
  */
+
 import { isIpv4 } from '../../../base/subnet.js';
 import type { Admission, Port, Scope, ScopeID, Service } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE, SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
 import { countScopeEntries } from '../../../wire/validation/scope-call.js';
 import { taskIdOf } from '../../records/instances.js';
+import { isReleaseActive } from '../../records/projects.js';
 import { declaredPortsOf, isPrivatePort } from '../../spec/app-traits.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { isServiceName } from '../../spec/network/scope.js';
+import { projectNameOf } from '../../spec/project-spec.js';
 import { backendEndpointOf, backendsOf } from '../decisions/backends.js';
+import { findService } from '../model/releases.js';
 import { type ScopeClaim, scopeClaimsOf } from '../model/scope-claims.js';
 import type { ServicesView } from '../model/view.js';
 import { findRoutedPort } from './route-table.js';
@@ -126,12 +130,20 @@ export function buildAdmissions(
 /** Yields the private ports of the app's instances in the scope, including starting and draining instances. */
 function* privatePortsOf(view: ServicesView, appId: string, id: ScopeID) {
   const current = view.apps.get(appId)?.spec;
+  // A route that a release moves must reach both services, because ingresses and agents learn of the move separately.
+  const [release] = view.projects.get(projectNameOf(appId) ?? '') ?? [];
+  const plan = release && isReleaseActive(release) ? release.plan : undefined;
+  const released = [plan && findService(plan.spec, appId), plan?.before?.[appId]].flatMap((one) =>
+    one?.kind === 'app' ? one.spec : [],
+  );
   for (const instance of view.instancesOf(appId).values()) {
     const spec = view
       .versionsOf(appId)
       .find(({ lastConfigChangeAt }) => lastConfigChangeAt === instance.configId)?.spec;
     if (current === undefined || spec?.scope !== id.name) continue;
-    const routed = routesOf(current).map((route) => findRoutedPort(route, current, spec));
+    const routed = [current, ...released].flatMap((one) =>
+      routesOf(one).map((route) => findRoutedPort(route, one, spec)),
+    );
     const schedulers =
       spec.readinessChecks.length > 0 ||
       spec.healthChecks.some(({ protocol }) => ['HTTP', 'HTTPS', 'TCP'].includes(protocol));
