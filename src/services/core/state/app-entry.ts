@@ -13,6 +13,7 @@ import type { ScopeAddresses } from '../model/scope-index.js';
 import type { StoredRecord } from '../protocol/protocol.js';
 import type { AgentSlots } from './agent-slots.js';
 import { InstanceIndex } from './instance-index.js';
+import { KillUsage } from './kill-usage.js';
 import { LaunchBackoff } from './launch-backoff.js';
 import { OfferCounts } from './offer-counts.js';
 import { ProgressClock } from './progress-clock.js';
@@ -55,6 +56,7 @@ export class AppEntry {
   readonly instances = new Map<string, Instance>();
   readonly instanceIndex = new InstanceIndex();
   readonly launchBackoff = new LaunchBackoff();
+  readonly killUsage = new KillUsage();
   readonly offers = new OfferCounts();
   readonly progress = new ProgressClock();
   /** Ids of agents that recently failed to create this app's volumes and are temporarily avoided. */
