@@ -49,6 +49,8 @@ export interface AppFacts
   readonly orphanedCopy?: OrphanedCopy | undefined;
   /** True until the current configuration has passed its stability period. */
   readonly isUnproven: boolean;
+  /** Set while the unproven configuration fails more requests than its predecessor. */
+  readonly requestFailure?: { readonly reason: string; readonly taskId: string | undefined } | undefined;
   /** True if the app has no earlier version. */
   readonly isFirstVersion: boolean;
   readonly isHeldByRestore?: boolean | undefined;

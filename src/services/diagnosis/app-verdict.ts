@@ -45,7 +45,7 @@ const LOOP_TEXTS: Readonly<Record<Exclude<TaskFailureCode, 'run-failed'>, (count
 export function judgeApp(app: ExaminedApp): Verdict {
   const finding = app.isDeleting
     ? ({ code: 'stopping', text: ' is being deleted.' } as const)
-    : (judgeHaltedRollout(app) ?? judgeLoop(app) ?? judgeCanaries(app) ?? judgeProgress(app));
+    : (judgeHaltedRollout(app) ?? judgeLoop(app) ?? judgeRequests(app) ?? judgeCanaries(app) ?? judgeProgress(app));
   const name = app.spec.id.slice(1);
   const verdict = toVerdict(name, finding);
   const { projectUndo } = app;
@@ -174,6 +174,20 @@ function judgeLoop(app: ExaminedApp): Finding | undefined {
     return undefined;
   const text = ` ${LOOP_TEXTS[code](count)}${because(message)} The scheduler will keep restarting the app.`;
   return { code, text, task: taskId, commands: remediesOf(app), advice: adviseOnFailure(app) };
+}
+
+function judgeRequests(app: AppFacts): Finding | undefined {
+  if (app.requestFailure === undefined) return undefined;
+  const { reason, taskId } = app.requestFailure;
+  const text =
+    'Deploy a corrected definition, or return to the previous one. If the errors are intended, set "request_check: false".';
+  return {
+    code: 'unhealthy',
+    text: ` fails requests: ${reason}.`,
+    task: taskId,
+    commands: remediesOf(app),
+    advice: { text },
+  };
 }
 
 function isUpdate({ from, to }: Rollout): boolean {

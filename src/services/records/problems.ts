@@ -1,5 +1,7 @@
 /** The states of apps, and the problems of apps and jobs. */
 
+import type { Advice } from './verdict.js';
+
 /**
  * App states, in order of precedence. `outdated` means that instances run an earlier definition and no deployment is
  * replacing them.
@@ -20,6 +22,8 @@ export const SEVERITIES = {
   'rollback-failed': 'bad',
   /** An app wants instances, and none is ready. */
   down: 'bad',
+  /** About half of the requests to one of an app's routes fail, or more. */
+  'requests-failing': 'bad',
   /** An instance is in a crash loop, or its replacement waits for a long back-off. */
   failing: 'bad',
   /** Fewer instances are ready than the app wants. */
@@ -37,6 +41,8 @@ export const SEVERITIES = {
   'backup-stale': 'bad',
   /** An agent cannot create sandboxes, or repeatedly fails to launch tasks that start on other agents. */
   'launches-failing': 'bad',
+  /** A sustained minority of the requests to one of an app's routes fails. */
+  'requests-degraded': 'waiting',
   /** New tasks cannot launch, because a secret is missing, forbidden or lost. */
   'secret-unavailable': 'waiting',
   /** A stopped app has a volume that is lost, or that awaits a restore. */
@@ -62,6 +68,10 @@ export const SEVERITIES = {
 
 type ProblemCode = keyof typeof SEVERITIES;
 
+export function isRequestProblem({ code }: ServiceProblem): boolean {
+  return code === 'requests-failing' || code === 'requests-degraded';
+}
+
 export interface ServiceProblem {
   readonly kind: 'project' | 'app' | 'job' | 'volume' | 'agent';
   readonly id: string;
@@ -74,4 +84,8 @@ export interface ServiceProblem {
   readonly since: number;
   /** The id of the failing agent, or of the agent that holds the orphaned volume. */
   readonly agentId?: string | undefined;
+  /** The agents to which failing requests are traced. */
+  readonly agentIds?: readonly string[] | undefined;
+  /** Replaces the general advice for the code. */
+  readonly advice?: Advice | undefined;
 }

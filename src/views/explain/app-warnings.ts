@@ -4,6 +4,7 @@ import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.
 import { describeSecretUpdate } from '../../services/api/messages/secret-messages.js';
 import { HELD_DATA_ADVICE } from '../../services/api/messages/symptom.js';
 import type { AppReport } from '../../services/api/reports.js';
+import { isRequestProblem } from '../../services/records/problems.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { explainUnavailableSecret } from '../fields/services/secret-explanations.js';
 import { collectTaskWarnings } from '../fields/services/task-warnings.js';
@@ -24,9 +25,10 @@ export function withAppWarnings(report: AppReport, explanation: WhyExplanation):
 }
 
 function explainProblem({ problem, rollout, spec, verdict }: AppReport): WhyExplanation | undefined {
-  if (problem === undefined || verdict.state !== 'ok') return undefined;
+  if (problem === undefined || (verdict.state !== 'ok' && !isRequestProblem(problem))) return undefined;
   const { name } = verdict.subject;
   const summary = `It ${problem.summary}${problem.cause ? `: ${simplifyFailureMessage(problem.cause)}` : '.'}`;
+  if (problem.advice !== undefined) return toEvidence(summary, problem.advice);
   const logs = sh`mesoctl app logs ${name} --previous`;
   // The task that ended last may be a healthy one that the rollback stopped.
   const failedTask = rollout?.failure?.taskId;

@@ -3,7 +3,7 @@ import { MesoError } from '../../../base/error.js';
 import { withJobName } from '../../../base/text/format.js';
 import { toSymptom } from '../../../services/api/messages/symptom.js';
 import type { ProjectResource } from '../../../services/api/projects.js';
-import type { ServiceProblem } from '../../../services/records/problems.js';
+import { isRequestProblem, type ServiceProblem } from '../../../services/records/problems.js';
 import { projectNameOf } from '../../../services/spec/project-spec.js';
 import { explainVerdict, toEvidence, withEvidence } from '../../../views/explain/explanation.js';
 import { projectDetails } from '../../../views/fields/details/project.js';
@@ -92,12 +92,12 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
     const { name: id, release, verdict: current } = await fetchProject(reference, session);
     // If the services are healthy but the last release has not succeeded, as after a rollback, explains that release.
     const verdict = current.state === 'ok' && release.verdict.state !== 'ok' ? release.verdict : current;
-    // Services that are ready or stopped can still have problems with their data or backups. The most urgent comes last,
+    // Services that are ready or stopped can still have problems with requests, data or backups. The most urgent comes last,
     // because its advice replaces the others'.
-    const report =
-      verdict.state === 'ok' ? await send(session, (signal) => session.services.problems(signal)) : undefined;
+    const report = await send(session, (signal) => session.services.problems(signal));
     const problems = (report?.problems ?? [])
-      .filter((one) => DATA_PROBLEMS.includes(one.code) && projectNameOf(one.id) === id)
+      .filter((one) => isRequestProblem(one) || (verdict.state === 'ok' && DATA_PROBLEMS.includes(one.code)))
+      .filter((one) => projectNameOf(one.id) === id)
       .map(toSymptom)
       .reverse();
     const explanation = withEvidence(

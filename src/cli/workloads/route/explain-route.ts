@@ -5,9 +5,11 @@ import { typoDistance } from '../../../base/text/nearest.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { isPathRejected } from '../../../daemon/ingress/path-guards.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import { isRequestProblem } from '../../../services/records/problems.js';
 import { type Route, type RoutesReport, routeStateOf } from '../../../services/records/routes.js';
 import { hostPatternsOf, matchRequest } from '../../../services/spec/network/match-request.js';
 import { type RouteAddress, routeKey } from '../../../services/spec/network/routes.js';
+import { toEvidence, withEvidence } from '../../../views/explain/explanation.js';
 import type { WhyExplanation } from '../../../views/fields/health/problems.js';
 import type { WhySubject } from '../../shared/output/why-output.js';
 
@@ -34,7 +36,7 @@ export function parseRequest(text = ''): RouteAddress {
   return { scheme, host: hostname.replace(/\.$/, ''), path: pathname.replace(/\/$/, '') };
 }
 
-/** `explainApp` is called only for an app without backends. It returns undefined if the app no longer exists. */
+/** `explainApp` returns undefined if the app no longer exists. */
 export async function explainRoute(
   routes: RoutesReport['routes'],
   request: RouteAddress,
@@ -46,7 +48,11 @@ export async function explainRoute(
   if (request.scheme !== 'tcp' && route.scheme !== 'tcp' && isPathRejected(routes, request, route))
     return { subject: NO_MATCH, explanation: explainRejectedPath(request) };
   const state = routeStateOf(route);
-  const cause = state === 'no-backend' ? explainNoBackend(route, await explainApp(route.app)) : explainServing(route);
+  const app = await explainApp(route.app);
+  const cause =
+    state === 'no-backend'
+      ? explainNoBackend(route, app)
+      : withEvidence(explainServing(route), explainFailedRequests(app));
   const matches = `${routeKey(request)} ${isRedirect ? 'is redirected to' : 'matches'} the route ${route.key} of ${workloadName(route.app)}.`;
   return {
     subject: { kind: 'route', id: route.key, state },
@@ -67,6 +73,12 @@ function explainServing({
       'If requests fail, check that DNS points to the ingress, and that the app listens on the port of the route on all addresses.',
     commands: [sh`mesoctl app logs ${workloadName(app)}`],
   };
+}
+
+function explainFailedRequests(app: ExplainedApp | undefined): WhyExplanation | undefined {
+  const problem = app?.report.problem;
+  if (problem?.advice === undefined || !isRequestProblem(problem)) return undefined;
+  return toEvidence(`The app ${problem.summary}: ${problem.cause}.`, problem.advice);
 }
 
 function explainNoBackend(route: Route, app: ExplainedApp | undefined): WhyExplanation {

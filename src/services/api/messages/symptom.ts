@@ -36,7 +36,8 @@ export function toUngroupedProblem(problem: ServiceProblem): Problem {
   return { id, cause: 'OTHER', subject, severity, title, since, reason, advice, symptoms: [symptom] };
 }
 
-function adviseOn({ code, id, kind }: ServiceProblem): ProblemAdvice {
+function adviseOn({ advice, code, id, kind }: ServiceProblem): ProblemAdvice {
+  if (advice !== undefined) return { text: advice.text, commands: [...(advice.commands ?? [])] };
   const name = id.replace(/^\//, '');
   if (kind === 'volume')
     return {

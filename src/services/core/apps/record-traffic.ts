@@ -8,6 +8,7 @@ import type { TrafficTarget } from '../model/traffic-store.js';
 import type { ServicesView } from '../model/view.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
 import type { ServicesContext } from '../step/context.js';
+import { noteFailedRequests } from './route-incidents.js';
 
 const EXPIRY_INTERVAL_MS = 30_000;
 
@@ -19,7 +20,8 @@ export function recordTraffic(
   const { certificates, ingress, judgesReleases } = report;
   if (certificates !== undefined) state.traffic.setCertificates(principal, ingress, certificates, now.unixMs);
   for (const [appId, samples] of groupBy(report.samples, ({ app }) => app)) {
-    if (state.apps.get(appId) === undefined) continue;
+    const appEntry = state.appEntry(appId);
+    if (appEntry === undefined) continue;
     const targets = targetsByAddress(state, appId);
     for (const sample of samples)
       state.traffic.add(
@@ -28,6 +30,8 @@ export function recordTraffic(
         judgesReleases,
         now.unixMs,
       );
+    noteFailedRequests(context, appEntry, samples);
+    if (judgesReleases && appEntry.app.isUnproven === true) context.changed.add(appId);
   }
   scheduleExpiry(context);
 }

@@ -5,6 +5,7 @@
 
 import type { Teams } from '../../../security/rules/teams.js';
 import type { Load } from '../../../wire/gen/mesoctl-usage.js';
+import type { RouteIncident } from '../../diagnosis/route-incident.js';
 import type { UnusedOffer } from '../../placement/placement.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { App, AppEvent, HostPathHomes, Rollout } from '../../records/apps.js';
@@ -86,6 +87,10 @@ export interface ServicesView {
   /** Returns the id of the deployment that is changing the app. */
   lockOf(appId: string): string | undefined;
   lastFailureOf(appId: string): TaskFailure | undefined;
+  /** Returns the evidence if the app's unproven version fails more requests than its predecessor. */
+  requestFailureOf(appId: string): string | undefined;
+  /** Returns the routes that fail too many requests, by key, or undefined if there are none. */
+  routeIncidentsOf(appId: string): ReadonlyMap<string, RouteIncident> | undefined;
   /** Returns the app's recent events, newest first. */
   eventsOf(appId: string): readonly AppEvent[];
   /** The most recently ended tasks, newest first. */

@@ -16,11 +16,14 @@ import { reserveScopeNames } from '../apps/scope-tracker.js';
 import { imagesOfService, targetOf } from '../model/releases.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
 import { releaseFactsOf } from '../read/project-reports.js';
+import { isInDoubt } from '../rollouts/check-requests.js';
 import { ProgressClock } from '../state/progress-clock.js';
 import { deployedServiceOf } from '../state/projects.js';
+import type { RequestCheck } from '../state/request-check.js';
 import type { ServicesContext } from '../step/context.js';
 import { findAwaitedVolume } from '../volumes/shared-volumes.js';
 import { applySteps, removedBy } from './apply-release.js';
+import { checkCallers } from './check-callers.js';
 import { observeWriters } from './data-risk.js';
 import { awaitMigrations, recordMigrations } from './migrations.js';
 import { reviewRestore } from './restored-projects.js';
@@ -36,6 +39,7 @@ const REVIEW_INTERVAL_MS = 1000;
 interface Progress {
   readonly plan: Release['plan'];
   readonly clock: ProgressClock;
+  readonly callerChecks: Map<string, RequestCheck>;
   /** The states of the release and its steps when the clock was last reset. */
   states?: string;
   /** Since when the changed services have been ready, in monotonic ms. */
@@ -115,7 +119,7 @@ export class ReleaseRunner {
   #progressOf({ plan, project, steps }: Release): Progress {
     const known = this.#progress.get(project);
     if (known?.plan === plan) return known;
-    const progress = { plan, clock: new ProgressClock() };
+    const progress = { plan, clock: new ProgressClock(), callerChecks: new Map() };
     this.#progress.set(project, progress);
     const added = Object.keys(steps).flatMap((id) => {
       const target = targetOf(plan, id);
@@ -131,7 +135,8 @@ export class ReleaseRunner {
       return 'code' in outcome ? [active, outcome] : [outcome];
     }
     if (active.state === 'preparing') return this.#prepare(active, progress);
-    const [release, failure] = applySteps(this.#context, active);
+    const [release, ofStep] = applySteps(this.#context, active);
+    const failure = ofStep ?? checkCallers(this.#context, release, progress.callerChecks);
     return failure === undefined ? [this.#stabilize(release, progress)] : [release, failure];
   }
 
@@ -192,8 +197,9 @@ export class ReleaseRunner {
       (running.length === 0 ? 0 : this.#stableForMs(active)) -
       now.monotonicMs +
       (progress.stableSinceMs ?? now.monotonicMs);
-    if (!isStable || leftMs >= 1) {
-      if (isStable && leftMs < REVIEW_INTERVAL_MS) context.after(leftMs, () => context.projectChanged(active.project));
+    if (!isStable || leftMs >= 1 || this.#awaitsRequests(active, progress)) {
+      if (isStable && leftMs >= 1 && leftMs < REVIEW_INTERVAL_MS)
+        context.after(leftMs, () => context.projectChanged(active.project));
       return active.state === 'stabilizing' ? active : { ...active, state: 'stabilizing' };
     }
     for (const appEntry of running) markConfigurationHealthy(context, appEntry, appEntry.app.lastConfigChangeAt);
@@ -207,6 +213,13 @@ export class ReleaseRunner {
       { ...release, failure: { code: 'refused', reason: 'It restored only some services.' } },
       'failed',
     );
+  }
+
+  /** Whether a service is suspected of failing requests, and further requests must decide. */
+  #awaitsRequests({ steps }: Release, { callerChecks }: Progress): boolean {
+    const changed = Object.keys(steps).filter((id) => steps[id]?.change !== 'none' && steps[id]?.change !== 'remove');
+    const checks = [...changed.map((id) => this.#context.state.appEntry(id)?.requestCheck), ...callerChecks.values()];
+    return checks.some((check) => isInDoubt(this.#context, check));
   }
 
   #stableForMs({ plan }: Release): number {

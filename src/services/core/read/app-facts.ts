@@ -10,6 +10,7 @@ import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent
 import { findHeldInstance } from '../decisions/restart-blockers.js';
 import { isHeldByRestore, projectUndoOf } from '../model/releases.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
+import { requestFailureOf } from '../rollouts/check-requests.js';
 import { findAwaitedApp } from '../rollouts/deployments.js';
 import { summarizeInstances } from './instance-summary.js';
 import { findSecretAwaitedByApp } from './secret-reports.js';
@@ -49,6 +50,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     rollout,
     wait: view.waitOf(spec.id),
     lastFailure,
+    requestFailure: spec.routes && requestFailureOf(view, app),
     awaitedSecret: findSecretAwaitedByApp(view, app),
     heldInstance: findHeldInstance(
       view,

@@ -31,6 +31,7 @@ import { backupNamesOf, backupSettingsOf, findSurplusCopies, isBackupJob } from 
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
 import { assessmentOf } from './app-facts.js';
 import { summarizeInstances } from './instance-summary.js';
+import { findRequestProblem } from './request-problem.js';
 import { appSecretStatuses, findSecretAwaitedByRuns } from './secret-reports.js';
 
 export interface AppStatus {
@@ -55,7 +56,9 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
   const assessed = assessmentOf(view, app, now);
   const { instances, isDeleting, outdated = 0, ready, verdict } = assessed;
   const readySample = instances.filter(isReadyInstance);
-  const problem = findAppProblem(view, app, now, assessed);
+  const [problem] = [findAppProblem(view, app, now, assessed) ?? [], findRequestProblem(view, app, now) ?? []]
+    .flat()
+    .sort(compareProblems);
   return { verdict, state: stateOf(assessed), ready, readySample, outdated: isDeleting ? 0 : outdated, problem };
 }
 

@@ -9,7 +9,9 @@ import { adviseOnEarlierFailure, referenceTo } from '../../diagnosis/run-advice.
 import { judgeRun } from '../../diagnosis/run-verdict.js';
 import type { App } from '../../records/apps.js';
 import { isRunFinished, type Job, usesJobCommand } from '../../records/jobs.js';
+import type { ServiceProblem } from '../../records/problems.js';
 import type { Project } from '../../records/projects.js';
+import { isOnHostNetwork } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { findReleaseOf } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';
@@ -18,13 +20,18 @@ import { listProjects } from '../state/projects.js';
 import { assessmentOf } from './app-facts.js';
 import { isAppSteady } from './instance-summary.js';
 import { findAppProblem, findJobProblem, findProjectProblem, toAgentProblem, toOrphanProblem } from './problems.js';
+import { findRequestProblem } from './request-problem.js';
 
 /**
  * Yields the symptoms of apps, jobs, orphaned reservations, projects and failing agents. Yields undefined for a
  * workload without a symptom, so that the caller can pause between workloads.
  */
 export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: number): Generator<Symptom | undefined> {
-  for (const app of view.apps.values()) yield findAppSymptom(view, app, now);
+  for (const app of view.apps.values()) {
+    yield findAppSymptom(view, app, now);
+    const problem = findRequestProblem(view, app, now);
+    if (problem !== undefined) yield toRequestSymptom(app, problem);
+  }
   for (const job of jobs.jobs.values()) yield findJobSymptom(view, jobs, job, now);
   for (const orphan of view.orphans()) yield { ...toSymptom(toOrphanProblem(orphan)), role: orphan.role };
   for (const project of listProjects(view, jobs)) yield findProjectSymptom(project, now);
@@ -43,6 +50,12 @@ export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: numbe
 /** Returns the user by which the master authorizes the workload's tasks. */
 function hostUserOf(spec: App['spec'] | Job['spec']['run']): string | undefined {
   return spec.imageSemantics === 'docker' ? spec.hostUser : spec.user;
+}
+
+/** Failing requests have their own symptom, so that an app's earlier problem does not suppress their notification. */
+function toRequestSymptom({ spec }: App, problem: ServiceProblem): Symptom {
+  const evidence = { agent_ids: problem.agentIds?.slice(), uses_bridge: !isOnHostNetwork(spec) };
+  return { ...toSymptom(problem), ...evidence, id: `requests${spec.id}`, role: spec.role, user: hostUserOf(spec) };
 }
 
 function findAppSymptom(view: ServicesView, app: App, now: number): Symptom | undefined {

@@ -27,6 +27,7 @@ import type { AppEntry } from '../state/app-entry.js';
 import type { InstancesByStatus } from '../state/instance-index.js';
 import { countLive } from '../state/instance-index.js';
 import type { ServicesContext } from '../step/context.js';
+import { awaitCanaryRequests, checkRequests, requestFailureOf } from './check-requests.js';
 import { advanceStabilityPeriod } from './stability.js';
 
 /** The cause of a rollout that the scheduler has failed or an operator has aborted. */
@@ -88,10 +89,12 @@ export function beginRollout(context: ServicesContext, appEntry: AppEntry, rollo
 
 /** Updates the rollout's state from its instances. Called after each reconciliation of the app. */
 export function advanceRollout(context: ServicesContext, appEntry: AppEntry): void {
+  checkRequests(context, appEntry);
   advanceStabilityPeriod(context, appEntry, isAllReady(appEntry));
   const { rollout } = appEntry;
   if (rollout === undefined) rollBackIfUnstable(context, appEntry);
   if (rollout === undefined || hasRolloutEnded(rollout)) return;
+  if (failForRequests(context, appEntry, rollout)) return;
   if (rollout.state !== 'rolling' && rollout.state !== 'returning') return;
   const latest = appEntry.instanceIndex.of(rollout.to);
   const ready = latest.ready.size;
@@ -121,9 +124,9 @@ function isAllReady({ app, instanceIndex, rollout, slots }: AppEntry): boolean {
 
 function endCanaryPhase(context: ServicesContext, appEntry: AppEntry, rollout: Rollout): void {
   const progressAt = context.now.unixMs;
-  if (appEntry.app.spec.rollout?.autoPromote === true)
+  if (appEntry.app.spec.rollout?.autoPromote !== true) setRollout(context, appEntry, { ...rollout, state: 'awaiting' });
+  else if (!awaitCanaryRequests(context, appEntry))
     setRollout(context, appEntry, { ...rollout, isPromoted: true, progressAt });
-  else setRollout(context, appEntry, { ...rollout, state: 'awaiting' });
 }
 
 /** Whether exactly the desired number of instances is ready and no others remain. */
@@ -140,12 +143,22 @@ function isComplete({ app, instanceIndex, slots }: AppEntry, { to }: Rollout): b
 
 /* ---------------------------------------------------------------- what goes wrong */
 
-/** Applies `on_failure: rollback` to a version that falls into a crash loop after its rollout, but within its stability period. */
+/** Applies `on_failure` to a rollout whose version has failed its request check. Returns whether it did. */
+function failForRequests(context: ServicesContext, appEntry: AppEntry, rollout: Rollout): boolean {
+  const { app } = appEntry;
+  const failure = requestFailureOf(context.state, app);
+  if (failure === undefined || (rollout.state !== 'rolling' && rollout.state !== 'awaiting')) return false;
+  if (effectiveRolloutPolicy(app.spec).onFailure === 'none' || isBeingReleased(context.state, app)) return false;
+  fail(context, appEntry, rollout, failure);
+  return true;
+}
+
+/** Applies `on_failure: rollback` to a version that keeps crashing or fails requests after its rollout, but within its stability period. */
 function rollBackIfUnstable(context: ServicesContext, appEntry: AppEntry): void {
   const { app, currentStreak, older } = appEntry;
   const { id: appId, instances } = app.spec;
   if (app.isUnproven !== true || app.isDeleting) return;
-  const final = findFinalFailure(appEntry);
+  const final = findFinalFailure(appEntry) ?? requestFailureOf(context.state, app);
   if (final === undefined && (currentStreak?.count ?? 0) < LOOP_FAILURES) return;
   if (effectiveRolloutPolicy(app.spec).onFailure !== 'rollback' || findReleaseOf(context.state, app)) return;
   // The app's deployment has usually finished. The rollback then gets a placeholder deployment id, and does not lock

@@ -1,6 +1,7 @@
 /**
  * Tracks the stability period of a new configuration, which begins when all instances are ready. When the period ends,
- * the configuration becomes a rollback target. The period is not stored, so a takeover restarts it.
+ * the configuration becomes a rollback target. The period is not stored, so a takeover restarts it. It does not
+ * end while the configuration is suspected of failing requests.
  */
 
 import { isCompleted } from '../../records/instances.js';
@@ -9,6 +10,7 @@ import { markConfigurationHealthy } from '../apps/history.js';
 import { isBeingReleased } from '../model/releases.js';
 import type { AppEntry, StabilityPeriod } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
+import { isInDoubt } from './check-requests.js';
 
 /**
  * One in this many instances may fail once without restarting the stability period, because a large app always has some
@@ -33,7 +35,9 @@ export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEn
   if (isObserved && isAllReady && needsProof && period?.configId !== app.lastConfigChangeAt)
     period = beginPeriod(context, appEntry);
   const isOver =
-    period !== undefined && (period.endsAtMs - context.now.monotonicMs < 1 || hasCompleted(appEntry, period));
+    period !== undefined &&
+    !isInDoubt(context, appEntry.requestCheck) &&
+    (period.endsAtMs - context.now.monotonicMs < 1 || hasCompleted(appEntry, period));
   appEntry.stability = isOver ? undefined : period;
   if (period === undefined || !isOver) return;
   const { rollout } = appEntry;

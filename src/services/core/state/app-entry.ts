@@ -4,6 +4,7 @@
  */
 
 import type { TimerHandle } from '../../../base/timers.js';
+import type { RouteIncident } from '../../diagnosis/route-incident.js';
 import type { App, AppEvent, HostPathHomes, Rollout } from '../../records/apps.js';
 import type { EndedTask, FailureStreak, Instance, TaskFailure } from '../../records/instances.js';
 import { MAX_RECENT_AGENTS, type RecentAgent } from '../../records/instances.js';
@@ -17,6 +18,7 @@ import { KillUsage } from './kill-usage.js';
 import { LaunchBackoff } from './launch-backoff.js';
 import { OfferCounts } from './offer-counts.js';
 import { ProgressClock } from './progress-clock.js';
+import type { RequestCheck } from './request-check.js';
 
 /** A stability period in progress (`rollouts/stability.ts`). */
 export interface StabilityPeriod {
@@ -91,6 +93,11 @@ export class AppEntry {
    */
   lastStreak: { readonly configId: string; readonly failures: FailureStreak } | undefined;
   stability: StabilityPeriod | undefined;
+  requestCheck: RequestCheck | undefined;
+  /** The routes that fail too many requests, by key. Undefined if there are none. */
+  routeIncidents: ReadonlyMap<string, RouteIncident> | undefined;
+  /** When requests last failed while the app had no backend, in Unix ms. */
+  unservedAt = 0;
   autoscaling: AutoscalingState | undefined;
   /** The leader's description of the quota limit that the last claim for this app exceeded. */
   quotaLimit: string | undefined;
@@ -138,6 +145,13 @@ export class AppEntry {
   /** Returns the streak of the instance that failed last, if it runs the current configuration. */
   get currentStreak(): FailureStreak | undefined {
     return this.lastStreak?.configId === this.app.lastConfigChangeAt ? this.lastStreak.failures : undefined;
+  }
+
+  /** Returns the evidence if the current configuration fails more requests than its predecessor. */
+  get requestFailure(): string | undefined {
+    const check = this.requestCheck;
+    const isCurrent = check?.change.to === this.app.lastConfigChangeAt && this.app.spec.requestCheck !== false;
+    return isCurrent ? check.comparison.failure : undefined;
   }
 
   /** Returns the app with all the state that the next scheduler needs after a takeover. */

@@ -282,6 +282,14 @@ export class ServicesState implements ServicesView {
     return this.#entries.get(appId)?.rollout;
   }
 
+  requestFailureOf(appId: string): string | undefined {
+    return this.#entries.get(appId)?.requestFailure;
+  }
+
+  routeIncidentsOf(appId: string): AppEntry['routeIncidents'] {
+    return this.#entries.get(appId)?.routeIncidents;
+  }
+
   lastFailureOf(appId: string): TaskFailure | undefined {
     return this.#entries.get(appId)?.lastFailure;
   }

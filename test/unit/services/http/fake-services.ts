@@ -106,6 +106,8 @@ export class FakeServices implements ActiveScheduler {
       versionsOf: (id) => this.versions.get(id) ?? [],
       rolloutOf: (id) => this.rollouts.get(id),
       lockOf: (id) => [...this.deployments.values()].find(({ affectedApps }) => affectedApps.includes(id))?.id,
+      requestFailureOf: () => undefined,
+      routeIncidentsOf: () => undefined,
       lastFailureOf: (id) => this.failures.get(id),
       eventsOf: () => [],
       endedTasksOf: () => [],

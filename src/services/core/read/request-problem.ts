@@ -1,0 +1,120 @@
+/** Describes an app's failing requests, with the instances, dependency and change that may explain them. Pure; times are Unix ms. */
+
+import { formatAge, workloadName } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import { clearlyExceeds, failureRateOf, MIN_REQUESTS, sumOutcomes } from '../../diagnosis/failure-rate.js';
+import { withVersionNumbers } from '../../records/app-versions.js';
+import type { App } from '../../records/apps.js';
+import { taskIdOf } from '../../records/instances.js';
+import { SEVERITIES, type ServiceProblem } from '../../records/problems.js';
+import type { Advice } from '../../records/verdict.js';
+import { dependenciesOf, findFailingDependency } from '../decisions/failing-dependency.js';
+import { TRAFFIC_BUCKET_MS } from '../model/traffic-store.js';
+import type { ServicesView } from '../model/view.js';
+
+const MAX_NAMES = 3;
+const INSTANCE_WINDOW_MS = 60_000;
+/** A change is a likely cause of the failures that begin within this time. */
+const RECENT_CHANGE_MS = 600_000;
+
+/** The likeliest cause. Its `clause` is part of the summary, because notifications omit a problem's `cause`. */
+interface Suspect {
+  readonly clause: string;
+  readonly advice: Advice;
+  readonly agentIds?: readonly string[];
+}
+
+export function findRequestProblem(view: ServicesView, app: App, now: number): ServiceProblem | undefined {
+  const { id, requestCheck, routes } = app.spec;
+  const incidents = routes && view.routeIncidentsOf(id);
+  if (incidents === undefined || requestCheck === false || app.isDeleting) return undefined;
+  const all = [...incidents.values()];
+  const since = Math.min(...all.map((incident) => incident.since));
+  const { failures, requests } = sumOutcomes(all.map(({ outcomes }) => outcomes));
+  const { failing, areOthersServing } = findFailingInstances(view, id, Math.max(since, now - INSTANCE_WINDOW_MS), now);
+  const change = findLastChange(view, app, since);
+  const logs = sh`mesoctl app logs ${workloadName(id)}`;
+  const { advice, agentIds, clause }: Suspect = suspectDependency(view, app, since, now) ??
+    (areOthersServing ? suspectInstances(failing) : undefined) ??
+    (change && suspectChange(change, logs)) ?? {
+      clause: '',
+      advice: { text: 'Check its logs, and the services that it uses.', commands: [logs] },
+    };
+  const cause = [
+    `${failures} of the last ${requests} requests failed`,
+    failing.length > 0 && `failing instances: ${listSome(failing.map(({ host, taskId }) => `${taskId} on ${host}`))}`,
+    change && `the last change was ${change.text}, ${formatAge(change.leadMs / 1000)} before the failures began`,
+  ];
+  const code = all.some(({ isCritical }) => isCritical) ? 'requests-failing' : 'requests-degraded';
+  const summary = `fails ${code === 'requests-failing' ? '' : 'some '}requests to ${listSome([...incidents.keys()])}${clause}`;
+  const details = { summary, cause: cause.filter(Boolean).join('; '), since, advice, agentIds };
+  return { kind: 'app', id, code, severity: SEVERITIES[code], ...details };
+}
+
+function findFailingInstances(view: ServicesView, appId: string, from: number, now: number) {
+  const instances = view.instancesOf(appId);
+  const counts = view.traffic.byInstance(appId, from, now).filter((one) => instances.get(one.instanceId)?.isReady);
+  const bad = counts.filter((one) => clearlyExceeds(one, 0, 1));
+  const others = sumOutcomes(counts.filter((one) => !clearlyExceeds(one, 0, 1)));
+  const failing = bad.flatMap(({ agentId, instanceId }) => {
+    const instance = instances.get(instanceId);
+    return instance?.place?.agentId === agentId
+      ? { agentId, host: instance.place.host, taskId: taskIdOf(instance) }
+      : [];
+  });
+  const areOthersServing =
+    others.requests >= MIN_REQUESTS &&
+    !clearlyExceeds(others, 0) &&
+    clearlyExceeds(sumOutcomes(bad), failureRateOf(others));
+  return { failing, areOthersServing };
+}
+
+/** Returns the newest version of the app or of a dependency that precedes the failures. `since` is the start of a bucket. */
+function findLastChange(view: ServicesView, app: App, since: number) {
+  const isEarlier = ({ version }: App) => Date.parse(version) < since + TRAFFIC_BUCKET_MS.fine;
+  const [last] = [app, ...dependenciesOf(view, app)]
+    .flatMap(({ spec }) => withVersionNumbers(view.versionsOf(spec.id)).find(isEarlier) ?? [])
+    .sort((a, b) => Date.parse(b.version) - Date.parse(a.version));
+  if (last === undefined) return undefined;
+  const name = workloadName(last.spec.id);
+  const text = `version ${last.number} of ${name}${last.by?.principal ? ` by ${last.by.principal}` : ''}`;
+  return { name, text, isFirst: last.number === 1, leadMs: Math.max(0, since - Date.parse(last.version)) };
+}
+
+function suspectDependency(view: ServicesView, app: App, since: number, now: number): Suspect | undefined {
+  const dependency = findFailingDependency(view, app, since, now);
+  if (dependency === undefined) return undefined;
+  const name = workloadName(dependency.appId);
+  return {
+    clause: `, and its dependency ${name} ${dependency.condition}`,
+    advice: { text: `Repair ${name} first.`, commands: [sh`mesoctl why app ${name}`] },
+    agentIds: dependency.agentId === undefined ? [] : [dependency.agentId],
+  };
+}
+
+function suspectInstances(failing: ReturnType<typeof findFailingInstances>['failing']): Suspect | undefined {
+  if (failing.length === 0) return undefined;
+  const named = failing.slice(0, MAX_NAMES);
+  return {
+    clause: ` on ${listSome([...new Set(failing.map(({ host }) => host))])}`,
+    advice: {
+      text: 'Its other instances work. Check the logs of the failing ones, and whether their agents reach the services that the app uses.',
+      commands: named.map(({ taskId }) => sh`mesoctl task logs ${taskId}`),
+    },
+    agentIds: named.map(({ agentId }) => agentId),
+  };
+}
+
+function suspectChange(change: NonNullable<ReturnType<typeof findLastChange>>, logs: string): Suspect | undefined {
+  if (change.isFirst || change.leadMs >= RECENT_CHANGE_MS) return undefined;
+  const text = 'Check its logs. If that change is the cause, roll it back or deploy a corrected definition.';
+  return {
+    clause: `, after ${change.text}`,
+    advice: { text, commands: [logs, sh`mesoctl app history ${change.name}`] },
+  };
+}
+
+function listSome(names: readonly string[]): string {
+  const more = names.length - MAX_NAMES;
+  return `${names.slice(0, MAX_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}

@@ -1,0 +1,52 @@
+/** Decides when the failed requests of a route become a problem, and when that problem ends. Pure; times are Unix ms. */
+
+import {
+  clearlyExceeds,
+  failureRateOf,
+  type Outcomes,
+  sumOutcomes,
+  TOLERATED_RATE,
+  takeLatest,
+} from './failure-rate.js';
+
+export interface RouteIncident {
+  readonly since: number;
+  /** The last time at which too many requests were failing, and the recent requests at that time. */
+  readonly seenAt: number;
+  readonly outcomes: Outcomes;
+  readonly isCritical: boolean;
+}
+
+/** The requests of five seconds. */
+type Bucket = Outcomes & { readonly at: number };
+
+/** Requests must fail in this many consecutive slices. A slice is 10 s, or longer if it would have too few requests. */
+const SLICES = 4;
+const SLICE = { buckets: 2, requests: 4 };
+/** The first rate is below a half, so that one broken instance of two is critical from the start. */
+const CRITICAL_RATE = { enter: 0.4, leave: 0.2 };
+const RECOVERY_MS = 30_000;
+
+/** Returns the route's incident after the latest buckets, which are ordered oldest first. */
+export function reviewIncident(
+  open: RouteIncident | undefined,
+  series: readonly Bucket[],
+  now: number,
+): RouteIncident | undefined {
+  const rest = [...series];
+  const slices = Array.from({ length: SLICES }, () =>
+    rest.splice(rest.length - takeLatest(rest, SLICE.requests, SLICE.buckets).length),
+  );
+  const isFailing = (buckets: readonly Bucket[]) => failureRateOf(sumOutcomes(buckets)) > TOLERATED_RATE;
+  // The oldest slice is left out, because the failures may have begun within it.
+  const outcomes = sumOutcomes(slices.slice(0, -1).flat());
+  const rate = failureRateOf(outcomes);
+  if (slices.every(isFailing) && clearlyExceeds(outcomes, 0)) {
+    const onset = series.slice(rest.length).find((bucket) => isFailing([bucket]));
+    const isCritical = rate >= (open?.isCritical ? CRITICAL_RATE.leave : CRITICAL_RATE.enter);
+    return { since: open?.since ?? onset?.at ?? now, seenAt: now, outcomes, isCritical };
+  }
+  if (open === undefined) return undefined;
+  if (rate > TOLERATED_RATE) return { ...open, seenAt: now, outcomes };
+  return Math.abs(now - open.seenAt) < RECOVERY_MS ? open : undefined;
+}

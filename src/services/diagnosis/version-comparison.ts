@@ -1,0 +1,112 @@
+/**
+ * Decides whether a new version fails more requests than its predecessor. Times are monotonic ms.
+ *
+ * A test that is repeated at every report eventually passes by chance, and failures come in bursts. An excess therefore
+ * only raises a suspicion, which separate requests must confirm after a pause.
+ */
+
+import {
+  clearlyExceeds,
+  failureRateOf,
+  MIN_REQUESTS,
+  type Outcomes,
+  rateIntervalOf,
+  sumOutcomes,
+  takeLatest,
+} from './failure-rate.js';
+
+/** The requests of the new version since the previous sample, and those of its predecessor in the same time. */
+interface Sample extends Outcomes {
+  readonly atMs: number;
+  readonly old: Outcomes;
+}
+
+/** The pause before a confirmation. A shorter burst, such as a warm-up, fails no version. */
+const BURST_MS = 7_000;
+/** The longest time for which an unconfirmed suspicion delays a deployment. */
+const MAX_SUSPICION_MS = 30_000;
+const WINDOW_MS = 300_000;
+const MAX_SAMPLES = 600;
+/** The number of latest requests that show how a version is doing now. */
+const RECENT_REQUESTS = 20;
+
+export class VersionComparison {
+  /** The evidence, while the new version is known to fail more requests. */
+  failure: string | undefined;
+  /** The number of requests that the new version has had. */
+  requests = 0;
+  #samples: readonly Sample[] = [];
+  #suspectedAtMs: number | undefined;
+  #baseline: Outcomes;
+  readonly #rateAtChange: number;
+
+  /** `baseline` has the predecessor's requests so far. `before` is the series of all the app's requests up to the change. */
+  constructor(baseline: Outcomes, before: readonly Outcomes[]) {
+    this.#baseline = baseline;
+    this.#rateAtChange = recentRateOf(before);
+  }
+
+  /** Whether the version has failed, or a recent suspicion awaits its confirmation. */
+  isInDoubt(nowMs: number): boolean {
+    if (this.failure !== undefined) return true;
+    return this.#suspectedAtMs !== undefined && nowMs - this.#suspectedAtMs < MAX_SUSPICION_MS;
+  }
+
+  /** Discards the evidence against the new version. */
+  reset(): void {
+    this.#samples = [];
+    this.#suspectedAtMs = undefined;
+    this.failure = undefined;
+  }
+
+  /** Adds the requests that each version has had since the previous call. */
+  observe(own: Outcomes, old: Outcomes, nowMs: number): void {
+    this.requests += own.requests;
+    this.#baseline = sumOutcomes([this.#baseline, old]);
+    const added = own.requests + old.requests > 0 ? [{ ...own, old, atMs: nowMs }] : [];
+    const samples = [...this.#samples.filter(({ atMs }) => nowMs - atMs < WINDOW_MS), ...added].slice(-MAX_SAMPLES);
+    this.#samples = samples;
+    const expected = this.#expectedRate();
+    const total = sumOutcomes(samples);
+    const isSuspect =
+      recentRateOf(samples) > expected && clearlyExceeds(total, expected, 1) && !beganToFailAlone(samples, expected);
+    if (!isSuspect) {
+      this.#suspectedAtMs = undefined;
+      this.failure = undefined;
+      return;
+    }
+    this.#suspectedAtMs ??= nowMs;
+    const fromMs = this.#suspectedAtMs + BURST_MS;
+    const { failures, requests } = this.#baseline;
+    if (clearlyExceeds(sumOutcomes(samples.filter(({ atMs }) => atMs > fromMs)), expected))
+      this.failure ??= `${total.failures} of ${total.requests} requests failed, against ${failures} of ${requests} with the previous version`;
+  }
+
+  /** Returns the highest failure rate that the app could have without the change. */
+  #expectedRate(): number {
+    // Any change of an app that failed most requests may be its fix.
+    if (this.#baseline.requests < MIN_REQUESTS || this.#rateAtChange > 0.5) return 1;
+    const ofOld = recentRateOf(this.#samples.map(({ old }) => old));
+    return Math.max(rateIntervalOf(this.#baseline).high, this.#rateAtChange, ofOld);
+  }
+}
+
+function recentRateOf(series: readonly Outcomes[]): number {
+  return failureRateOf(sumOutcomes(takeLatest(series, RECENT_REQUESTS)));
+}
+
+/**
+ * Whether the version served well at first, and fails only now that its predecessor has gone. Nothing then shows that
+ * the predecessor would do better, because a dependency that the scheduler cannot see may have failed.
+ */
+function beganToFailAlone(samples: readonly Sample[], expected: number): boolean {
+  const ofOld = sumOutcomes(takeLatest(samples, RECENT_REQUESTS).map(({ old }) => old));
+  if (ofOld.requests >= MIN_REQUESTS) return false;
+  const total = sumOutcomes(samples);
+  let early = sumOutcomes([]);
+  return samples.some((sample) => {
+    early = sumOutcomes([early, sample]);
+    const late = { requests: total.requests - early.requests, failures: total.failures - early.failures };
+    return !clearlyExceeds(early, expected, 1) && clearlyExceeds(late, rateIntervalOf(early).high);
+  });
+}

@@ -1,0 +1,280 @@
+import { describe, expect, test } from 'vitest';
+import { assertPresent } from '../../../../src/base/assert.js';
+import { backendEndpointOf, backendsOf } from '../../../../src/services/core/decisions/backends.js';
+import { appStatusOf } from '../../../../src/services/core/read/problems.js';
+import { generateSymptoms } from '../../../../src/services/core/read/symptoms.js';
+import { taskIdOf } from '../../../../src/services/records/instances.js';
+import type { AppSpec, RolloutSpec } from '../../../../src/services/spec/app-spec.js';
+import { routesOf } from '../../../../src/services/spec/network/routes.js';
+import type { ServiceSpec } from '../../../../src/services/spec/project-spec.js';
+import { app, ProjectSimulation, shop } from './project-simulation.js';
+
+const WEB = '/shop/web';
+const ROUTED: Partial<AppSpec> = {
+  instances: 2,
+  portDefinitions: [{ port: 0, protocol: 'tcp', labels: {} }],
+  routes: [{ url: 'http://shop.test' }],
+};
+const STOP_FIRST = { upgradeStrategy: { minimumHealthCapacity: 0, maximumOverCapacity: 0 } };
+const rollout = (given: Partial<RolloutSpec> = {}): Partial<AppSpec> => ({
+  rollout: { canary: 0, autoPromote: false, minHealthySeconds: 0, onFailure: 'rollback', drainSeconds: 2, ...given },
+});
+const web = (version: string, given: Partial<AppSpec> = {}) =>
+  app('web', `serve ${version}`, { db: 'ready' }, { ...ROUTED, ...given });
+const project = (service: ServiceSpec, db = 'serve db') => shop([service, app('db', db)]);
+
+/** Adds an ingress that reports every 2 s. The version `bad` fails all its requests. */
+class Site extends ProjectSimulation {
+  perSecond = 10;
+  judgesReleases = true;
+  /** The share of requests that fail on every instance. */
+  sharedRate = 0;
+  brokenInstance: string | undefined;
+  /** The highest share of the backends that the version `bad` has had. */
+  badShare = 0;
+  /** The successive severities of the problem of failing requests. */
+  readonly severities: (string | undefined)[] = [undefined];
+  #seconds = 0;
+  #owedFailures = 0;
+
+  override run(seconds: number): void {
+    for (let left = seconds; left > 0; left--) {
+      super.run(1);
+      if (++this.#seconds % 2 === 0) this.#report();
+      const severity = this.symptom?.severity;
+      if (severity !== this.severities.at(-1)) this.severities.push(severity);
+    }
+  }
+
+  /** Changes an app outside a release. */
+  change({ spec }: ServiceSpec): void {
+    const basedOn = this.core.view.apps.get(spec.id)?.version ?? null;
+    this.ask({ type: 'apps', apps: [{ id: spec.id, spec: spec as AppSpec, basedOn }], force: true });
+    this.settle();
+  }
+
+  get symptom() {
+    return [...generateSymptoms(this.core.view, this.core.jobs, this.unixMs)].find(
+      (one) => one?.id === 'requests/shop/web',
+    );
+  }
+
+  get status() {
+    return appStatusOf(this.core.view, assertPresent(this.core.view.apps.get(WEB), WEB), this.unixMs);
+  }
+
+  #report(): void {
+    const spec = this.core.view.apps.get(WEB)?.spec;
+    if (spec === undefined || this.perSecond === 0) return;
+    const backends = backendsOf(this.core.view, WEB);
+    const requests = Math.ceil((2 * this.perSecond) / (backends.length || 1));
+    const common = { app: WEB, route: routesOf(spec)[0]?.key ?? '', requests, latency: [requests, 0, 0, 0, 0, 0, 0] };
+    const bad = backends.filter((one) => one.spec.cmd === 'serve bad');
+    this.badShare = Math.max(this.badShare, bad.length / (backends.length || 1));
+    const samples = backends.map((one) => {
+      const isBroken =
+        bad.includes(one) || one.instance.id === this.brokenInstance || this.commands.includes('serve bad-db');
+      this.#owedFailures = (this.#owedFailures % 1) + requests * (isBroken ? 1 : this.sharedRate);
+      return { ...common, backend: backendEndpointOf(one, 0), failures: Math.floor(this.#owedFailures) };
+    });
+    if (samples.length === 0) samples.push({ ...common, backend: undefined, failures: requests });
+    this.post({
+      kind: 'traffic',
+      principal: 'edge',
+      report: { ingress: 'edge', judgesReleases: this.judgesReleases, samples },
+    });
+    this.settle();
+  }
+}
+
+function serving(given: Partial<AppSpec> = {}, settings: Partial<Site> = {}): Site {
+  const site = Object.assign(new Site(), settings);
+  site.addAgent('a2');
+  expect(site.release(project(web('v1', given)))).toBe('succeeded');
+  site.run(60);
+  return site;
+}
+
+function timeRelease(site: Site, service: ServiceSpec) {
+  const start = site.elapsedMs;
+  return { state: site.release(project(service)), seconds: (site.elapsedMs - start) / 1000 };
+}
+
+const V1 = ['serve db', 'serve v1', 'serve v1'];
+
+describe('a release that fails requests', () => {
+  test.for([
+    ['start-first', {}],
+    ['stop-first', STOP_FIRST],
+  ] as const)('is rolled back within 30 s: %s', ([, given]) => {
+    const site = serving(given);
+    const { seconds, state } = timeRelease(site, web('bad', given));
+    expect([state, site.commands]).toEqual(['rolled-back', V1]);
+    expect(seconds).toBeLessThanOrEqual(30);
+    expect(site.summary.release.verdict).toMatchObject({
+      code: 'unhealthy',
+      message: expect.stringMatching(/(\d+) of \1 requests failed, against 0 of \d+ with the previous version/),
+      subject: { task: expect.stringContaining('shop_web') },
+    });
+  });
+
+  test('is rolled back at one request a second, which takes longer than the stability period', () => {
+    expect(serving(STOP_FIRST, { perSecond: 1 }).release(project(web('bad', STOP_FIRST)))).toBe('rolled-back');
+  });
+
+  test.for([true, false])('reaches only its canary, with auto_promote: %s', (autoPromote) => {
+    const given = { instances: 4, ...rollout({ canary: 1, autoPromote }) };
+    const site = serving(given);
+    expect([site.release(project(web('bad', given))), site.badShare]).toEqual(['rolled-back', 0.2]);
+  });
+
+  test.for(['v1', 'v2'])('is rolled back if the broken service is behind web %s', (version) => {
+    const slow = rollout({ minHealthySeconds: 6 });
+    const site = serving(slow);
+    expect([site.release(project(web(version, slow), 'serve bad-db')), site.commands]).toEqual(['rolled-back', V1]);
+    expect(site.summary.release.verdict.message).toContain('shop/web fails since shop/db changed');
+  });
+
+  test('fails again when it is repeated with on_failure: none, and accepts its fix', () => {
+    const site = serving();
+    const spec = project(web('bad'));
+    const kept = { ...spec, release: { ...spec.release, onFailure: 'none' } } as const;
+    expect([site.release(kept), site.release(kept), site.release(project(web('v2')))]).toEqual([
+      'failed',
+      'failed',
+      'succeeded',
+    ]);
+  });
+
+  test('succeeds if the ingress does not judge releases, and the problem names the change', () => {
+    const site = serving({}, { judgesReleases: false });
+    expect(site.release(project(web('bad')))).toBe('succeeded');
+    site.run(30);
+    expect(site.symptom?.title).toBe(
+      'app /shop/web fails requests to http://shop.test, after version 2 of shop/web by ann',
+    );
+  });
+
+  test('succeeds without a problem with request_check: false, which changes in place', () => {
+    const site = serving();
+    expect(site.release(project(web('bad', { requestCheck: false })))).toBe('succeeded');
+    site.run(60);
+    expect(site.severities).toEqual([undefined]);
+    const { taskIds } = site;
+    site.release(project(web('bad')));
+    expect([site.taskIds, site.symptom?.severity]).toEqual([taskIds, 'CRITICAL']);
+  });
+
+  test('succeeds if it is a rollback', () => {
+    const site = serving({}, { perSecond: 0 });
+    site.release(project(web('bad')));
+    site.release(project(web('v2')));
+    site.perSecond = 10;
+    site.run(30);
+    expect(site.release(project(web('bad')))).toBe('succeeded');
+  });
+});
+
+describe('a good release', () => {
+  test('takes as long with traffic as without, and raises no problem at 1% of failures', () => {
+    const site = serving(STOP_FIRST, { sharedRate: 0.01 });
+    const next = web('v2', STOP_FIRST);
+    expect(timeRelease(site, next)).toEqual(timeRelease(serving(STOP_FIRST, { perSecond: 0 }), next));
+    expect(site.release(project(web('v3', { ...STOP_FIRST, ...rollout({ minHealthySeconds: 50 }) })))).toBe(
+      'succeeded',
+    );
+    site.run(60);
+    expect(site.severities).toEqual([undefined]);
+  });
+
+  test('promotes its canary even if the reports end', () => {
+    const site = serving();
+    site.perSecond = 0;
+    expect(site.release(project(web('v2', rollout({ canary: 1, autoPromote: true }))))).toBe('succeeded');
+  });
+
+  test.for([1, 5, 11])('stays if the database crashes after %i s, and the problem names it', (seconds) => {
+    const site = serving(STOP_FIRST);
+    site.deploy(project(web('v2', STOP_FIRST)));
+    site.run(seconds);
+    site.overrides.set('serve db', 'crash 0');
+    site.sharedRate = 1;
+    site.run(60);
+    expect(site.summary.release.state).toBe('succeeded');
+    expect(site.symptom).toMatchObject({
+      title: expect.stringContaining('its dependency shop/db'),
+      advice: { commands: ['mesoctl why app shop/db'] },
+    });
+  });
+
+  test('stays if an unknown dependency fails after the old version has gone', () => {
+    const site = serving();
+    site.deploy(project(web('v2')));
+    site.run(8);
+    site.sharedRate = 1;
+    expect(site.finish()).toBe('succeeded');
+  });
+
+  test('stays if the app had begun to fail just before', () => {
+    const site = serving(STOP_FIRST);
+    site.sharedRate = 1;
+    site.run(8);
+    expect(site.release(project(web('v2', STOP_FIRST)))).toBe('succeeded');
+  });
+});
+
+describe('an app whose update fails requests', () => {
+  test.for([
+    ['rollback', 0, 'returned', 'ready'],
+    ['rollback', 1, 'returned', 'ready'],
+    ['pause', 0, undefined, 'unhealthy'],
+    ['pause', 1, 'paused', 'unhealthy'],
+    ['none', 0, undefined, 'unhealthy'],
+    ['none', 1, 'rolling', 'unhealthy'],
+  ] as const)('follows on_failure: %s with %i canaries', ([onFailure, canary, state, code]) => {
+    const site = serving();
+    site.change(web('bad', rollout({ onFailure, canary, autoPromote: true })));
+    site.run(40);
+    expect([site.core.view.rolloutOf(WEB)?.state, site.status.verdict.code]).toEqual([state, code]);
+    site.change(web('v2'));
+    site.run(30);
+    expect(site.status.verdict.code).toBe('ready');
+    expect(site.core.view.versionsOf(WEB).find(({ spec }) => spec.cmd === 'serve bad')?.isUnproven).toBe(true);
+  });
+});
+
+describe('the problem of failing requests', () => {
+  test('names the one failing instance and its agent within 45 s, and ends after the repair', () => {
+    const site = serving();
+    const { instance, place } = assertPresent(backendsOf(site.core.view, WEB)[1], 'a second backend');
+    site.brokenInstance = instance.id;
+    site.run(45);
+    expect(site.symptom).toMatchObject({
+      title: `app /shop/web fails requests to http://shop.test on ${place.host}`,
+      reason: expect.stringContaining(`failing instances: ${taskIdOf(instance)} on ${place.host}; the last change`),
+      agent_ids: [place.agentId],
+    });
+    expect(site.status.problem?.code).toBe('requests-failing');
+    site.brokenInstance = undefined;
+    site.run(70);
+    expect(site.severities).toEqual([undefined, 'CRITICAL', undefined]);
+  });
+
+  test('ignores a burst, and stays one warning while a minority fails on and off', () => {
+    const site = serving();
+    for (const [rate, seconds] of [
+      [1, 15],
+      [0, 90],
+      [0.15, 50],
+      [0, 30],
+      [0.15, 50],
+    ] as const) {
+      site.sharedRate = rate;
+      site.run(seconds);
+    }
+    expect(site.severities).toEqual([undefined, 'WARNING']);
+    site.perSecond = 0;
+    site.run(340);
+    expect(site.symptom).toBeUndefined();
+  });
+});
