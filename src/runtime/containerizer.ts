@@ -207,6 +207,8 @@ export interface ContainerTermination {
   readonly finishedAtMs?: number | undefined;
   readonly maxRssKb?: number | undefined;
   readonly cpuTimeMs?: number | undefined;
+  /** The cores in use just before a kill began. The agent adds this from its samples. */
+  readonly cpusBeforeKill?: number | undefined;
 }
 
 export type RecoveredContainer =

@@ -13,6 +13,7 @@ export const DAY_MS = 86_400_000;
 
 const CPU_LABEL = 'mesoctl.cpu_seconds';
 const PEAK_LABEL = 'mesoctl.peak_mem_mb';
+const KILL_LABEL = 'mesoctl.cpus_before_kill';
 const MAX_ACCOUNT_LENGTH = 256;
 /** Patterns for the task ids of apps and jobs, as built in services/records/instance-id.ts and run-id.ts. */
 const APP_TASK = /^(.+)\.instance-[^.]+\.(?:_app|[a-z0-9-]+)\.\d+$/;
@@ -89,6 +90,16 @@ export function parseRunUsageLabels(labels: mesos.Labels | undefined): RunUsage 
   const cpuSeconds = Number(labelValue(labels, CPU_LABEL));
   if (!Number.isFinite(cpuSeconds)) return undefined;
   return { cpuSeconds, peakMemMb: Number(labelValue(labels, PEAK_LABEL)) || undefined };
+}
+
+/** Returns the label with the cores that a task was using when its kill began. Only the tasks of apps get it. */
+export function buildKillUsageLabels(taskId: string, cpus: number | undefined): mesos.Label[] {
+  return cpus === undefined || !APP_TASK.test(taskId) ? [] : [{ key: KILL_LABEL, value: cpus.toFixed(3) }];
+}
+
+export function parseKillUsageLabel(labels: mesos.Labels | undefined): number | undefined {
+  const cpus = Number(labelValue(labels, KILL_LABEL));
+  return Number.isFinite(cpus) ? cpus : undefined;
 }
 
 function labelValue(labels: mesos.Labels | undefined, wanted: string): string | undefined {

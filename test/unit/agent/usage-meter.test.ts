@@ -4,7 +4,7 @@ import { UsageMeter } from '../../../src/daemon/agent/usage/usage-meter.js';
 import { UsageReportSchedule } from '../../../src/daemon/link/usage-schedule.js';
 import { formatContainerTaskId, formatInstanceId } from '../../../src/services/records/instance-id.js';
 import { formatMemberId, scheduledRunId } from '../../../src/services/records/run-id.js';
-import { emptyAmounts, parseRunUsageLabels, parseUsageKey } from '../../../src/wire/usage.js';
+import { emptyAmounts, parseKillUsageLabel, parseRunUsageLabels, parseUsageKey } from '../../../src/wire/usage.js';
 import { CoreHarness } from './core-harness.js';
 
 const MB = 2 ** 20;
@@ -67,6 +67,22 @@ test('a run that ends between two samples is charged once, and its status has it
     load: { cpus: 0.05, instances: 0 },
   });
   expect(meter.take()).toEqual([]);
+});
+
+test.each([
+  [true, 0.5],
+  [false, undefined],
+])('the status of a task that was killed (%s) has the usage between its start and its kill: %s', (isKilled, cpus) => {
+  const { agent, meter, start, time } = setUp();
+  const containerId = start(appTask('a'));
+  for (const [step, cpuSecs] of [0, 8, 10, 10].entries()) {
+    time.secs = 4 * step;
+    meter.update();
+    meter.record(containerId, { cpuSecs });
+    if (isKilled && step === 2) agent.kill(appTask('a'));
+  }
+  agent.terminate(containerId, meter.finish({ containerId, waitStatus: 15 }));
+  expect(parseKillUsageLabel(agent.drain().at(-1)?.labels)).toBe(cpus);
 });
 
 test('the steady load omits young and unmeasured instances', () => {

@@ -35,6 +35,9 @@ interface Metered {
   reported?: Sample;
   /** The cores used between the two most recently reported samples. */
   cpus?: number;
+  /** The end of the latest window before any kill, and the cores used during that window. */
+  recent?: { readonly end: Sample; readonly cpus?: number };
+  isBeingKilled?: boolean;
   peakMb: number;
   mbSeconds: number;
   hasEnded?: true;
@@ -51,6 +54,8 @@ const MAX_SAMPLE_AGE_SECS = 300;
  * A task that runs for less time than this has too few samples, so its peak memory is charged for its whole run time.
  */
 const SHORT_TASK_SECS = 5;
+/** The shortest window of recent CPU usage. It is brief, so that it excludes the start of a short-lived task. */
+const RECENT_WINDOW_SECS = 3;
 
 export class UsageMeter {
   readonly #containers = new Map<string, Metered>();
@@ -99,6 +104,10 @@ export class UsageMeter {
     metered.mbSeconds += mbSeconds;
     metered.peakMb = Math.max(metered.peakMb, sample.memMb);
     metered.last = sample;
+    metered.recent ??= { end: sample };
+    const { end } = metered.recent;
+    if (!metered.isBeingKilled && sample.at - end.at >= RECENT_WINDOW_SECS)
+      metered.recent = { end: sample, cpus: (sample.cpuSecs - end.cpuSecs) / (sample.at - end.at) };
   }
 
   /**
@@ -122,7 +131,8 @@ export class UsageMeter {
     if (ranSecs < SHORT_TASK_SECS)
       this.#group(key).amounts.used_mem_mb_seconds += Math.max(0, peakMb * ranSecs - mbSeconds);
     this.#endedCpuSecs.set(key, (this.#endedCpuSecs.get(key) ?? 0) + cpuSecs - (reported?.cpuSecs ?? 0));
-    return { ...termination, cpuTimeMs: cpuSecs * 1000, maxRssKb: peakMb * 1024 || undefined };
+    const cpusBeforeKill = metered.isBeingKilled ? metered.recent?.cpus : undefined;
+    return { ...termination, cpusBeforeKill, cpuTimeMs: cpuSecs * 1000, maxRssKb: peakMb * 1024 || undefined };
   }
 
   /** Returns the usage accumulated since the previous call. */
@@ -174,6 +184,7 @@ export class UsageMeter {
     addAllocation(this.#group(metered.key).amounts, resources, Math.max(0, now - metered.allocatedUntil));
     metered.resources = resources;
     metered.allocatedUntil = now;
+    metered.isBeingKilled = container.kill !== undefined;
     if (container.phase === 'running') metered.runningSince ??= now;
   }
 

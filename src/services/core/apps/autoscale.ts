@@ -5,9 +5,10 @@
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import type { Load } from '../../../wire/gen/mesoctl-usage.js';
-import { MIN_USAGE_INTERVAL_MS, STEADY_AFTER_SECS } from '../../../wire/usage.js';
+import { emptyLoad, MIN_USAGE_INTERVAL_MS, STEADY_AFTER_SECS } from '../../../wire/usage.js';
 import { isRolloutActive } from '../../records/apps.js';
-import type { Autoscale } from '../../spec/app-spec.js';
+import { type Instance, taskIdOf } from '../../records/instances.js';
+import type { AppSpec, Autoscale } from '../../spec/app-spec.js';
 import { recordAppEvent, recordInHistory } from '../events/record-events.js';
 import { isBeingReleased } from '../model/releases.js';
 import type { AppEntry } from '../state/app-entry.js';
@@ -32,15 +33,28 @@ export function autoscaleApps(context: ServicesContext): void {
 function autoscaleApp(context: ServicesContext, appEntry: AppEntry, range: Autoscale): void {
   const { app } = appEntry;
   const { id, instances: count } = app.spec;
-  const load = context.state.usage.get(id);
-  const waiting = appEntry.countWaiting(app.lastConfigChangeAt);
-  const hold = findHold(context, appEntry, waiting);
+  const { unixMs } = context.now;
+  const instances = [...appEntry.instances.values()];
+  const overloaded = listOverloadedCpus(appEntry, range, unixMs);
+  const isOverloaded = overloaded.length > 0;
+  const reported = context.state.usage.get(id);
+  // The report can still include tasks that have ended, perhaps without ever finishing their start.
+  const ended = Math.max(
+    0,
+    (reported?.steady_instances ?? 0) - instances.filter((one) => !isYoung(one, unixMs)).length,
+  );
+  const isInflated = ended + instances.filter((one) => isInSlowStart(one, unixMs)).length > TOLERANCE * count;
+  const load = isOverloaded ? withOverloaded(isInflated ? undefined : reported, overloaded, app.spec) : reported;
+  // The backoff after an overload is no sign of a full cluster.
+  const delayed = isOverloaded ? instances.filter(({ notBefore = 0 }) => notBefore > unixMs).length : 0;
+  const waiting = appEntry.countWaiting(app.lastConfigChangeAt) - delayed;
+  const hold = findHold(context, appEntry, waiting, isOverloaded);
   if (hold !== undefined || load === undefined || load.steady_requested_cpus <= 0) {
     const cause = load ? 'no instance has run for a minute yet' : 'no agent reports its CPU usage';
     appEntry.autoscaling = { version: app.version, reason: `The count is held, because ${hold ?? cause}.` };
     return;
   }
-  const placed = [...appEntry.instances.values()].filter(({ place }) => place !== undefined).length;
+  const placed = instances.filter(({ place }) => place !== undefined).length;
   const needed = recommendCount(load, range.cpu, count, placed);
   const wanted = Math.min(range.max, Math.max(range.min, needed));
   const atMs = context.now.monotonicMs;
@@ -48,11 +62,12 @@ function autoscaleApp(context: ServicesContext, appEntry: AppEntry, range: Autos
   // the current count.
   const known = appEntry.autoscaling?.version === app.version ? appEntry.autoscaling.recommendations : undefined;
   const higher = (known ?? [{ count, atMs }]).filter((one) => one.count > wanted && atMs - one.atMs < SHRINK_WINDOW_MS);
-  const isWarmingUp = wanted > count && countWarmingUp(appEntry, context.now.unixMs) > TOLERANCE * count;
+  const isWarmingUp = wanted > count && isInflated && !isOverloaded;
   const growth = waiting > 0 || isWarmingUp ? 0 : Math.max(count, MIN_GROWTH_LIMIT);
   const next = wanted > count ? Math.min(wanted, count + growth) : Math.min(count, higher[0]?.count ?? wanted);
 
   const usage = `CPU usage is ${Math.round((100 * load.steady_cpus) / load.steady_requested_cpus)}% of the request`;
+  const killed = isOverloaded ? ', including those that failed their health checks under load' : '';
   let limit = '';
   if (next > wanted) limit = ` It shrinks to ${wanted} once the usage has been this low for 5 minutes.`;
   else if (next < wanted && waiting > 0) limit = ` It needs ${wanted}, but is waiting to place ${waiting}.`;
@@ -60,7 +75,7 @@ function autoscaleApp(context: ServicesContext, appEntry: AppEntry, range: Autos
   else if (needed !== wanted && next === wanted) limit = ` It is at its ${needed > next ? 'maximum' : 'minimum'}.`;
   appEntry.autoscaling = {
     version: app.version,
-    reason: `${usage}, measured on ${formatCountWithNoun(load.steady_instances, 'instance')}.${limit}`,
+    reason: `${usage}, measured on ${formatCountWithNoun(load.steady_instances, 'instance')}${killed}.${limit}`,
     recommendations: [...higher, { count: wanted, atMs }],
   };
   if (next === count) return;
@@ -71,12 +86,20 @@ function autoscaleApp(context: ServicesContext, appEntry: AppEntry, range: Autos
   recordInHistory(context, appEntry, { isScaling: true, text: `autoscaled ${message}` });
 }
 
-function findHold({ state }: ServicesContext, { app, instanceIndex, rollout }: AppEntry, waiting: number) {
+function findHold(
+  { state }: ServicesContext,
+  { app, instanceIndex, rollout }: AppEntry,
+  waiting: number,
+  isOverloaded: boolean,
+) {
   if (app.spec.instances === 0) return 'the app is stopped';
   if (!state.framework.isConnected) return 'the scheduler is not connected to a master';
   // Allow autoscaling during a rolling update (except for its canary phase) if instances await placement. The app can
   // then only shrink, which may free resources that the rollout needs.
   if (waiting > 0 && rollout?.state === 'rolling' && rollout.isPromoted !== false) return undefined;
+  // An overload keeps a deployment from finishing, and without old instances there is nothing else to take the load.
+  const isAdvancing = rollout === undefined || rollout.state === 'rolling' || rollout.state === 'returning';
+  if (isOverloaded && isAdvancing && rollout?.isPromoted !== false && instanceIndex.configCount === 1) return undefined;
   if (isRolloutActive(rollout) || state.lockOf(app.spec.id) !== undefined || isBeingReleased(state, app))
     return 'a deployment is in progress';
   // Suspend autoscaling after an unfinished deployment, because added instances would run the failed version.
@@ -87,15 +110,41 @@ function findHold({ state }: ServicesContext, { app, instanceIndex, rollout }: A
 }
 
 /**
- * Counts the instances whose startup CPU usage may still inflate the measured load, which lags by up to three reports.
+ * Whether the instance's startup CPU usage may still inflate the measured load, which lags by up to three reports.
  * Scaling up in response would only add more startup load.
  */
-function countWarmingUp({ instances }: AppEntry, nowMs: number): number {
-  return [...instances.values()].filter(({ hasBeenReady, health, task }) => {
-    const ageMs = nowMs - (task?.startedAt ?? nowMs);
-    if (ageMs < 1000 * STEADY_AFTER_SECS || ageMs > MAX_WARM_UP_MS) return false;
-    return !hasBeenReady || health.some(({ firstSuccessAt = 0 }) => nowMs - firstSuccessAt < 3 * MIN_USAGE_INTERVAL_MS);
-  }).length;
+function isInSlowStart(instance: Instance, nowMs: number): boolean {
+  const { hasBeenReady, health, task } = instance;
+  if (isYoung(instance, nowMs) || nowMs - (task?.startedAt ?? nowMs) > MAX_WARM_UP_MS) return false;
+  return !hasBeenReady || health.some(({ firstSuccessAt = 0 }) => nowMs - firstSuccessAt < 3 * MIN_USAGE_INTERVAL_MS);
+}
+
+function isYoung({ task }: Instance, nowMs: number): boolean {
+  return nowMs - (task?.startedAt ?? nowMs) < 1000 * STEADY_AFTER_SECS;
+}
+
+/**
+ * Returns the cores of each task that was killed as unhealthy while above the target, and whose replacement cannot be
+ * measured yet. Forgets the tasks that can no longer count.
+ */
+function listOverloadedCpus({ app, instances, killUsage }: AppEntry, { cpu }: Autoscale, nowMs: number): number[] {
+  if (killUsage.isEmpty) return [];
+  const current = [...instances.values()].filter(({ configId }) => configId === app.lastConfigChangeAt);
+  const predecessors = current
+    .filter((one) => isYoung(one, nowMs) || isInSlowStart(one, nowMs))
+    .flatMap(({ failures }) => (failures?.code === 'unhealthy' ? failures.taskId : []));
+  killUsage.retainOnly([...predecessors, ...current.map((one) => taskIdOf(one))]);
+  return predecessors.map((id) => killUsage.cpusOf(id)).filter((cpus) => cpus > cpu * app.spec.cpus);
+}
+
+function withOverloaded(reported: Load | undefined, overloaded: readonly number[], { cpus }: AppSpec): Load {
+  const load = reported ?? emptyLoad();
+  return {
+    ...load,
+    steady_instances: load.steady_instances + overloaded.length,
+    steady_cpus: overloaded.reduce((sum, used) => sum + used, load.steady_cpus),
+    steady_requested_cpus: load.steady_requested_cpus + overloaded.length * cpus,
+  };
 }
 
 /**

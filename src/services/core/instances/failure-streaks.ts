@@ -31,6 +31,8 @@ export function withKillForFailure(
 ): Instance {
   const failed = withTaskFailure(context, appEntry, instance, task);
   appEntry.killedForFailure.push(failed);
+  if (appEntry.app.spec.autoscale && instance.hasBeenReady && instance.failures)
+    appEntry.killUsage.inherit(task.taskId, instance.failures.taskId);
   return failed;
 }
 

@@ -16,7 +16,7 @@ export class KillUsage {
 
   /**
    * Lets a task that is being killed share the latest measurement with its predecessor. A measurement arrives only when
-   * a task exits, and a grace period can outlast the replacement.
+   * a task exits, which can take its whole grace period.
    */
   inherit(taskId: string, predecessorId: string): void {
     this.#cpus.set(incarnationOf(taskId), this.#entryOf(predecessorId));

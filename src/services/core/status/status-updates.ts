@@ -8,6 +8,7 @@
 import { isImageFailure, isPlatformMissing, isSandboxFault, parseFailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isFailedLaunch } from '../../../wire/task-state.js';
+import { parseKillUsageLabel } from '../../../wire/usage.js';
 import { currentStreakOf } from '../../diagnosis/failure-streak.js';
 import { agentCheckIndexOf } from '../../placement/task/check-targets.js';
 import type { TaskFailureCode } from '../../records/apps.js';
@@ -83,6 +84,9 @@ function handleTask(context: ServicesContext, { container, instanceId }: ParsedT
     handleUnknownTask(context, status);
     return;
   }
+  // A task that was never ready has had no requests, so its usage says nothing about the load.
+  const cpus = appEntry.app.spec.autoscale && instance.hasBeenReady ? parseKillUsageLabel(status.labels) : undefined;
+  if (cpus !== undefined) appEntry.killUsage.record(status.task_id.value, cpus);
   if (container !== undefined) {
     handleContainer(context, appEntry, instance, container, status);
     return;

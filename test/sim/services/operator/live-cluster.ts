@@ -19,6 +19,7 @@ import { assignServicePorts } from '../../../../src/services/spec/network/servic
 import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';
+import { buildKillUsageLabels } from '../../../../src/wire/usage.js';
 import { secretVariablesOf } from '../fake-secrets.js';
 import { ServicesSimulation, type ServicesSimulationOptions } from '../services-simulation.js';
 import { CHECK_TIMING, WRONG_COMMAND, WRONG_PATH } from './definitions.js';
@@ -46,6 +47,8 @@ export interface Task {
   /** True if the task's agent has been unreachable, so the scheduler may have replaced the task. */
   wasLost?: boolean;
   isPulling?: boolean;
+  /** The cores that the task is using, which its agent reports if it is killed. */
+  cpus?: number;
   agentCheckFailures: number;
 }
 
@@ -316,7 +319,10 @@ export class LiveCluster {
     if (task.isStopping === true) return;
     task.isStopping = true;
     const ms = task.runningSinceMs === undefined ? 0 : this.#options.stopSeconds * 1000;
-    this.#after(ms, () => this.#update(task, 'TASK_KILLED', more));
+    const labels = buildKillUsageLabels(task.id, task.cpus);
+    this.#after(ms, () =>
+      this.#update(task, 'TASK_KILLED', labels.length > 0 ? { ...more, labels: { labels } } : more),
+    );
   }
 
   /* -------------------------------------------------------------- checks */

@@ -153,13 +153,13 @@ export function handleContainerExit(
           killedAfterGraceSeconds: expiredGraceSeconds(termination, kill),
         })
       : outcomeOfExecutorEnd(termination, kill, isAware);
-  const { cpuTimeMs, maxRssKb } = termination;
+  const { cpusBeforeKill, cpuTimeMs, maxRssKb } = termination;
   const usage =
     cpuTimeMs === undefined ? undefined : { cpuSeconds: cpuTimeMs / 1000, peakMemMb: maxRssKb && maxRssKb / 1024 };
   markContainerTerminated(
     context,
     container,
-    { ...outcome, failureCause: termination.failureCause, usage },
+    { ...outcome, failureCause: termination.failureCause, usage, cpusBeforeKill },
     termination.waitStatus,
   );
 }

@@ -23,6 +23,7 @@ export interface TaskOutcome {
   /** The grace period that expired before SIGKILL. See `TaskNotices`. */
   readonly killedAfterGraceSeconds?: number | undefined;
   readonly usage?: RunUsage | undefined;
+  readonly cpusBeforeKill?: number | undefined;
 }
 
 /** Tolerated skew between the wall-clock deadline and its monotonic timer. */
