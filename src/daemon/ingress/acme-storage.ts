@@ -1,17 +1,34 @@
 /** The file in which Traefik stores its ACME account and certificates. Traefik reads it only when it starts. */
+import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeDurably } from '../../base/system/durable-file.js';
 import type { Logger } from '../../base/system/logger.js';
-import type { LoadedCertificate } from './certificate-directory.js';
+import type { CertificateValidity, LoadedCertificate } from './certificate-directory.js';
 import { ACME_RESOLVER, coverageOf } from './traefik-config.js';
 
-type AcmeStorage = Record<string, { Certificates?: { domain: { main: string; sans?: string[] } }[] | null }>;
+interface StoredCertificate {
+  readonly domain: { readonly main: string; readonly sans?: string[] };
+  /** The PEM chain in base64. */
+  readonly certificate: string;
+}
+
+type AcmeStorage = Record<string, { Certificates?: StoredCertificate[] | null }>;
 
 /** With a single file, the certificates of a staging server would stay in use after the switch to production. */
 export function acmeStoragePath(workDir: string, directoryUrl: string): string {
   return join(workDir, `acme-${new URL(directoryUrl).hostname}.json`);
+}
+
+/** Rejects if the file is damaged, or if Traefik is just rewriting it. */
+export async function readAcmeCertificates(file: string): Promise<readonly CertificateValidity[]> {
+  if (!existsSync(file)) return [];
+  const storage: AcmeStorage = JSON.parse((await readFile(file, 'utf8')) || '{}');
+  return (storage[ACME_RESOLVER]?.Certificates ?? []).map(({ certificate, domain: { main, sans = [] } }) => {
+    const { validFrom, validTo } = new X509Certificate(Buffer.from(certificate, 'base64'));
+    return { hosts: [main, ...sans], issuedMs: Date.parse(validFrom), expiresMs: Date.parse(validTo) };
+  });
 }
 
 /**

@@ -8,9 +8,12 @@ import { extractCertificates, extractPrivateKey } from '../../security/certifica
 import { PolledDirectory } from './polled-directory.js';
 import type { HostCertificate } from './traefik-config.js';
 
-export interface LoadedCertificate extends HostCertificate {
+export interface CertificateValidity extends Pick<HostCertificate, 'hosts'> {
+  readonly issuedMs: number;
   readonly expiresMs: number;
 }
+
+export type LoadedCertificate = CertificateValidity & HostCertificate;
 
 export class CertificateDirectory {
   certificates: readonly LoadedCertificate[] = [];
@@ -75,7 +78,13 @@ function parseCertificate(text: string, keys: ReadonlyMap<string, string>): Load
   if (hosts.length === 0) throw new Error('the certificate has no subject alternative name');
   const keyPem = keys.get(publicKeyOf(leaf.toString()));
   if (keyPem === undefined) throw new Error('no key in the directory matches the certificate');
-  return { hosts, chainPem: chain.join(''), keyPem, expiresMs: Date.parse(leaf.validTo) };
+  return {
+    hosts,
+    chainPem: chain.join(''),
+    keyPem,
+    issuedMs: Date.parse(leaf.validFrom),
+    expiresMs: Date.parse(leaf.validTo),
+  };
 }
 
 /** Omits certificates that newer ones replace. Of certbot's cert.pem and fullchain.pem, the longer chain is kept. */

@@ -13,4 +13,7 @@ export interface IngressOptions {
   readonly extraConfigDir: string | undefined;
   readonly configOnlyDir: string | undefined;
   readonly traefikArgs: readonly string[];
+  /** False if the operator runs Traefik, or has turned off the metrics of its services. */
+  readonly countsRequests: boolean;
+  readonly judgesReleases: boolean;
 }

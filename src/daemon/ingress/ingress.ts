@@ -1,5 +1,6 @@
 /**
- * Keeps Traefik's configuration in step with the route table, the certificates and the extra files.
+ * Keeps Traefik's configuration in step with the route table, the certificates and the extra files, and reports
+ * what Traefik serves.
  *
  * Invariant: once there is a configuration, no failure of the cluster, the token or the disk stops it from being served.
  */
@@ -14,18 +15,29 @@ import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
 import { Semaphore } from '../../base/system/semaphore.js';
 import { type FollowRoutesOptions, followRoutes } from '../../services/api/connection/follow-routes.js';
-import type { IngressInfo } from '../../services/records/routes.js';
-import { acmeStoragePath, repairAcmeStorage } from './acme-storage.js';
+import type { IngressInfo, Route } from '../../services/records/routes.js';
+import {
+  type RouteCertificate,
+  TRAFFIC_REPORT_INTERVAL_MS,
+  type TrafficSample,
+} from '../../services/records/traffic.js';
+import { acmeStoragePath, readAcmeCertificates, repairAcmeStorage } from './acme-storage.js';
 import { CertificateDirectory } from './certificate-directory.js';
 import { ExtraConfig } from './extra-config.js';
 import { publishFile, readSavedTable, saveTable } from './ingress-files.js';
 import type { IngressOptions } from './ingress-options.js';
+import { MetricsEndpoint } from './metrics-endpoint.js';
+import { findRouteCertificates } from './route-certificates.js';
 import { buildTraefikConfig } from './traefik-config.js';
+import type { CountedTarget } from './traefik-metrics.js';
+import { TrafficReporter } from './traffic-reporter.js';
 
 const CONFIG_FILE = 'mesoctl.yml';
 const POLL_INTERVAL_MS = 2_000;
 /** Changes within this time after a write are combined. */
 const MIN_WRITE_INTERVAL_MS = 200;
+/** Scrapes fail while Traefik starts. */
+const TOLERATED_SCRAPE_FAILURES = 5;
 const CREDENTIAL_ERRORS: readonly MesoErrorCode[] = [
   'NOT_AUTHENTICATED',
   'AUTH_EXPIRED',
@@ -39,13 +51,17 @@ export class Ingress {
   readonly configDir: string;
   readonly #certificates: CertificateDirectory | undefined;
   readonly #extraConfig: ExtraConfig | undefined;
+  readonly #metrics: MetricsEndpoint | undefined;
   readonly #writer = new Semaphore(1);
   readonly #logLimiter = new LogRateLimiter(systemClock);
   #table: readonly unknown[] | undefined;
   #savedTable: readonly unknown[] | undefined;
   #publishedText: string | undefined;
   #hasFailedWrite = false;
-  #isConnected = false;
+  #targets: ReadonlyMap<string, CountedTarget> = new Map();
+  #failedScrapes = 0;
+  /** Undefined while the ingress is not connected to a scheduler. */
+  #connection: { readonly reporter: TrafficReporter | undefined; readonly routes: readonly Route[] } | undefined;
   /** Aborted to subscribe again with a new announcement. */
   #subscription = new AbortController();
 
@@ -59,6 +75,7 @@ export class Ingress {
     this.configDir = configOnlyDir ?? join(workDir, 'traefik');
     if (certDir !== undefined) this.#certificates = new CertificateDirectory(certDir, systemClock, logger);
     if (traefik !== undefined) this.#extraConfig = new ExtraConfig(options, this.configDir, traefik, logger);
+    if (options.countsRequests) this.#metrics = new MetricsEndpoint();
   }
 
   /** Writes the configuration from the saved table, without contacting the cluster. */
@@ -76,8 +93,17 @@ export class Ingress {
     while (!this.#hasConfig && !signal.aborted) await pause(MIN_WRITE_INTERVAL_MS, signal);
   }
 
-  /** Repairs the ACME storage before a start of Traefik. Never rejects. */
-  async prepareAcme(): Promise<void> {
+  async beforeTraefikStarts(): Promise<readonly string[]> {
+    await this.#prepareAcme();
+    return (await this.#metrics?.open(this.options.traefikArgs)) ?? [];
+  }
+
+  afterTraefikExits(): void {
+    this.#metrics?.close();
+  }
+
+  /** Repairs the ACME storage. Never rejects. */
+  async #prepareAcme(): Promise<void> {
     const { acme, workDir } = this.options;
     if (acme === undefined) return;
     const file = acmeStoragePath(workDir, acme.directory);
@@ -97,15 +123,26 @@ export class Ingress {
     signal: AbortSignal,
   ): Promise<void> {
     signal.addEventListener('abort', () => this.#subscription.abort());
+    let reporter: TrafficReporter | undefined;
+    const lookUpAddress = async (lookupSignal: AbortSignal) => {
+      const address = await cluster.lookUpAddress(lookupSignal);
+      reporter = address && new TrafficReporter({ address, access: cluster.access }, this.options, this.logger);
+      return address;
+    };
     while (!signal.aborted) {
       this.#subscription = new AbortController();
-      const feed = { ...cluster, ingress: this.#announcement(), onError: (error: unknown) => this.#onFeedError(error) };
+      const feed = {
+        ...cluster,
+        lookUpAddress,
+        ingress: this.#announcement(),
+        onError: (error: unknown) => this.#onFeedError(error),
+      };
       for await (const routes of followRoutes(feed, this.#subscription.signal)) {
-        if (!this.#isConnected) {
+        if (this.#connection === undefined) {
           this.logger.info({ routes: routes.length }, 'received the route table');
           this.#logLimiter.reset();
         }
-        this.#isConnected = true;
+        this.#connection = { reporter, routes };
         this.#table = routes;
         await this.#write();
         await pause(MIN_WRITE_INTERVAL_MS, signal);
@@ -120,6 +157,37 @@ export class Ingress {
       if ((await this.#refreshFiles()) || this.#hasFailedWrite) await this.#write();
       if (!isDeepStrictEqual(announced, this.#announcement())) this.#subscription.abort();
     }
+  }
+
+  /** Reports request counts and certificates until `signal` aborts. Without a scheduler, the counts are discarded. */
+  async reportTraffic(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const samples = await this.#scrape(signal);
+      const { reporter, routes = [] } = this.#connection ?? {};
+      await reporter
+        ?.report(samples, () => this.#listCertificates(routes), signal)
+        .catch((error) => signal.aborted || this.#logError(error, 'cannot report requests and certificates; retrying'));
+      await pause(Math.max(TRAFFIC_REPORT_INTERVAL_MS, this.#metrics?.restMs ?? 0), signal);
+    }
+  }
+
+  async #scrape(signal: AbortSignal): Promise<readonly TrafficSample[]> {
+    try {
+      const samples = (await this.#metrics?.scrape(this.#targets, signal)) ?? [];
+      this.#failedScrapes = 0;
+      return samples;
+    } catch (error) {
+      if (++this.#failedScrapes > TOLERATED_SCRAPE_FAILURES)
+        this.#logError(error, "cannot read Traefik's metrics, so failing requests go unnoticed; retrying");
+      return [];
+    }
+  }
+
+  async #listCertificates(routes: readonly Route[]): Promise<readonly RouteCertificate[]> {
+    const { acme, configOnlyDir, workDir } = this.options;
+    const hasStorage = acme !== undefined && configOnlyDir === undefined;
+    const ordered = hasStorage ? await readAcmeCertificates(acmeStoragePath(workDir, acme.directory)) : [];
+    return findRouteCertificates(routes, this.#certificates?.certificates ?? [], ordered);
   }
 
   /** Returns whether the certificates may have changed. */
@@ -161,18 +229,19 @@ export class Ingress {
 
   async #publish(table: readonly unknown[]): Promise<void> {
     const certificates = this.#certificates?.certificates ?? [];
-    const { invalid, text } = buildTraefikConfig(table, certificates, this.options);
+    const { invalid, targets, text } = buildTraefikConfig(table, certificates, this.options, this.#metrics?.user);
     if (invalid.length > 0 && this.#logLimiter.isDue('invalid'))
       this.logger.error({ count: invalid.length, first: invalid[0] }, 'ignoring routes that this release cannot serve');
     if (text === this.#publishedText) return;
     // With --config-only, Traefik may run as another user. Only the group may read private keys.
     await publishFile(this.configDir, CONFIG_FILE, text, certificates.length === 0 ? 0o644 : 0o640);
     this.#publishedText = text;
+    this.#targets = targets;
     this.logger.debug({ routes: table.length }, 'wrote the Traefik configuration');
   }
 
   #onFeedError(error: unknown): void {
-    this.#isConnected = false;
+    this.#connection = undefined;
     const needsLogin = error instanceof MesoError && CREDENTIAL_ERRORS.includes(error.code);
     if (needsLogin && !this.#hasConfig) throw error;
     this.#logError(

@@ -1,4 +1,5 @@
 /** Translates the route table into Traefik's dynamic configuration. Pure. DESIGN.md explains the shape. */
+import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { type Group, groupBy } from '../../base/group-by.js';
 import { formatAddress } from '../../net/address.js';
@@ -6,13 +7,14 @@ import { isAcmeHost } from '../../services/records/routes.js';
 import { wildcardOf } from '../../services/spec/network/match-request.js';
 import type { IngressOptions } from './ingress-options.js';
 import { AMBIGUOUS_PATH, findPathGuards, type PathGuard, spellingsOf } from './path-guards.js';
+import type { CountedTarget } from './traefik-metrics.js';
 
 const port = z.int().min(1).max(65535);
 /** An agent may have any hostname. Omitting the whole route for it would pass the requests to a shorter route. */
 const usableBackends = z
   .array(z.object({ host: z.string(), port }))
   .transform((all) => all.filter(({ host }) => /^[\w.:-]+$/.test(host)));
-const target = { app: z.string(), role: z.string(), backends: usableBackends };
+const target = { key: z.string().default(''), app: z.string(), role: z.string(), backends: usableBackends };
 /** Traefik evaluates the file as a template and rules as expressions, so no other characters may reach it. */
 const routeSchema = z.discriminatedUnion('scheme', [
   z.object({ ...target, scheme: z.literal('tcp'), listen: port }),
@@ -39,12 +41,23 @@ export interface HostCertificate {
   readonly keyPem: string;
 }
 
-export const ENTRY_POINTS = { http: 'web', https: 'websecure', tcp: (listen: number) => `tcp-${listen}` } as const;
+export const ENTRY_POINTS = {
+  http: 'web',
+  https: 'websecure',
+  metrics: 'mesoctl-metrics',
+  tcp: (listen: number) => `tcp-${listen}`,
+} as const;
 export const ACME_RESOLVER = 'acme';
 const RETRY = 'mesoctl-retry';
 const REDIRECT = 'mesoctl-redirect';
 const BAD_REQUEST = 'mesoctl-bad-request';
 const UNAVAILABLE = 'mesoctl-unavailable';
+const METRICS = 'mesoctl-metrics';
+const NO_BACKEND = 'mesoctl-no-backend';
+/** No program can listen on port 0. */
+const REFUSING_BACKEND = { host: '127.0.0.1', port: 0 };
+/** With more pairs of a route and a backend, the routes of an app share their services, so that reloads stay fast. */
+const MAX_COUNTED_PAIRS = 5_000;
 const ANY_REQUEST = 'PathPrefix(`/`)';
 const CONNECT_ATTEMPTS = 5;
 /** Traefik takes quadratic time in the number of sibling routers, and in the number of keys of a YAML mapping. */
@@ -52,17 +65,27 @@ const MAX_GROUP_SIZE = 100;
 /** Exceeds the priority that any path can add. */
 const HOST_PRIORITY = 10_000;
 
-/** Returns the YAML text, and the entries of the table that were omitted because they are not valid routes. */
+interface TraefikConfig {
+  readonly text: string;
+  /** The entries of the table that were omitted because they are not valid routes. */
+  readonly invalid: readonly unknown[];
+  /** The services whose requests are counted, by name. */
+  readonly targets: ReadonlyMap<string, CountedTarget>;
+}
+
+/** `metricsUser` is the htpasswd entry of the metrics endpoint. Without it, no requests are counted. */
 export function buildTraefikConfig(
   table: readonly unknown[],
   certificates: readonly HostCertificate[],
   options: ConfigOptions,
-): { readonly text: string; readonly invalid: readonly unknown[] } {
+  metricsUser?: string,
+): TraefikConfig {
   const parsed = table.map((route) => routeSchema.safeParse(route).data);
   const routes = parsed.filter((route) => route !== undefined);
   const httpRoutes = routes.filter((route) => route.scheme !== 'tcp');
   const tcpRoutes = routes.filter((route) => route.scheme === 'tcp');
   const http = new HttpConfig(options.httpsPort, options.acme === undefined ? [] : acmeHosts(httpRoutes, certificates));
+  if (metricsUser !== undefined) http.countRequests(metricsUser, httpRoutes);
   for (const peers of groupBy(httpRoutes, priorityOf).values())
     for (const group of splitIntoGroups(peers)) http.addGroup(group);
   for (const group of splitIntoGroups(routesHiddenFromAnyHost(httpRoutes))) http.addBarrier(group);
@@ -75,7 +98,7 @@ export function buildTraefikConfig(
     formatSections('tcp', tcpSections(tcpRoutes.filter(({ listen }) => options.listenPorts.has(listen)))),
     pairs.length === 0 ? '' : `tls: ${JSON.stringify({ certificates: pairs })}\n`,
   ].join('');
-  return { text, invalid: table.filter((_, i) => parsed[i] === undefined) };
+  return { text, invalid: table.filter((_, i) => parsed[i] === undefined), targets: http.targets };
 }
 
 /** A tree of routers: a root for each scheme, groups of routes with one priority, and a leaf for each target. */
@@ -83,14 +106,32 @@ class HttpConfig {
   readonly routers: Section = new Map();
   readonly services: Section = new Map([[UNAVAILABLE, loadBalancerOf([])]]);
   readonly middlewares: Section = new Map([[RETRY, { retry: { attempts: CONNECT_ATTEMPTS } }]]);
+  readonly targets = new Map<string, CountedTarget>();
   readonly #tls: object;
   readonly #nameCounts = new Map<string, number>();
+  #countsBy: 'route' | 'target' | undefined;
 
   constructor(httpsPort: number, acmeHosts: readonly string[]) {
     this.middlewares.set(REDIRECT, { redirectScheme: { scheme: 'https', port: `${httpsPort}`, permanent: true } });
     // Each host has its own certificate, so a host that fails validation does not affect the others.
     const domains = acmeHosts.map((main) => ({ main }));
     this.#tls = domains.length === 0 ? {} : { certResolver: ACME_RESOLVER, domains };
+  }
+
+  /** Adds the metrics endpoint. Call it before the routes are added. */
+  countRequests(user: string, routes: readonly HttpRoute[]): void {
+    const pairs = routes.reduce((sum, { backends }) => sum + Math.max(1, backends.length), 0);
+    this.#countsBy = pairs <= MAX_COUNTED_PAIRS ? 'route' : 'target';
+    this.middlewares.set(METRICS, { basicAuth: { users: [user] } });
+    this.middlewares.set(NO_BACKEND, {
+      errors: { status: ['502'], statusRewrites: { 502: 503 }, service: UNAVAILABLE },
+    });
+    this.routers.set(METRICS, {
+      rule: ANY_REQUEST,
+      entryPoints: [ENTRY_POINTS.metrics],
+      middlewares: [METRICS],
+      service: 'prometheus@internal',
+    });
   }
 
   /** Adds routes of equal priority. They have the same scheme, and no request matches two of them. */
@@ -105,7 +146,8 @@ class HttpConfig {
     }
     // Traefik drops a router whose middleware is missing. Its requests must not reach a less protected route.
     this.routers.set(`${name}-fallback`, { rule: ANY_REQUEST, priority: 1, parentRefs: [name], service: UNAVAILABLE });
-    for (const sameTarget of groupBy(routes, targetOf).values()) this.#addLeaf(name, sameTarget);
+    const leaves = groupBy(routes, (route) => (this.#countsBy === 'route' ? route : targetOf(route)));
+    for (const sameTarget of leaves.values()) this.#addLeaf(name, sameTarget);
   }
 
   /** Answers 404 for the unmatched paths of these routes' hosts, before a route with the host `*` can get them. */
@@ -154,13 +196,33 @@ class HttpConfig {
       chain.push(name);
     }
     if (backends.length > 1) chain.push(RETRY);
+    if (backends.length === 0 && this.#countsBy !== undefined) chain.push(NO_BACKEND);
     this.routers.set(name, {
       rule: ruleOf(routes),
       parentRefs: [group],
       middlewares: unlessEmpty(chain),
       service: name,
     });
-    this.services.set(name, loadBalancerOf(backends));
+    this.services.set(
+      name,
+      this.#countsBy === undefined ? loadBalancerOf(backends) : this.#addCounted(name, routes[0]),
+    );
+  }
+
+  /**
+   * Adds a service for each backend, and returns their parent. Traefik counts only the requests that it forwards, so a
+   * route without backends gets one that refuses them, and `NO_BACKEND` turns the resulting 502 into 503.
+   */
+  #addCounted(parent: string, { app, backends, key }: HttpRoute): object {
+    const services = (backends.length === 0 ? [undefined] : backends).map((backend) => {
+      const counted = { app, route: key, backend };
+      // Counters outlive a reload, so a name must never pass to another target.
+      const name = `${parent}-${createHash('sha256').update(JSON.stringify(counted)).digest('hex').slice(0, 12)}`;
+      this.services.set(name, loadBalancerOf([backend ?? REFUSING_BACKEND]));
+      this.targets.set(name, counted);
+      return { name };
+    });
+    return { weighted: { services } };
   }
 
   #uniqueName(stem: string): string {

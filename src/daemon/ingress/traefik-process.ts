@@ -124,22 +124,29 @@ function acmeSettingsOf({ acme, workDir }: IngressOptions): readonly string[] {
   ];
 }
 
+interface TraefikHooks {
+  /** Resolves with further flags for this one process. */
+  beforeTraefikStarts(): Promise<readonly string[]>;
+  afterTraefikExits(): void;
+}
+
 /** Keeps Traefik running until `signal` aborts. Throws BAD_INPUT if its very first start fails. */
 export async function superviseTraefik(
   program: string,
   args: readonly string[],
-  beforeStart: () => Promise<void>,
+  hooks: TraefikHooks,
   logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
   for (let failures = 0; !signal.aborted; failures++) {
     await waitForListenAddresses(args, logger, signal);
-    await beforeStart();
+    const ownArgs = await hooks.beforeTraefikStarts();
     if (signal.aborted) return;
     const startedMs = systemClock.now().monotonicMs;
-    const child = startTraefik(program, args, 'inherit');
+    const child = startTraefik(program, [...ownArgs, ...args], 'inherit');
     logger.info({ traefikPid: child.pid }, 'started Traefik');
     const exit = await waitForExit(child, signal);
+    hooks.afterTraefikExits();
     if (signal.aborted) return;
     if (systemClock.now().monotonicMs - startedMs >= STABLE_MS) failures = 0;
     else if (failures === 0 && exit === 1)

@@ -59,7 +59,11 @@ describe('the Traefik configuration', () => {
   ])('omits only the route with %j', (change) => {
     const invalid = { ...route, ...change };
     const { text } = buildTraefikConfig([route], [], optionsOf());
-    expect(buildTraefikConfig([invalid, route], [], optionsOf())).toEqual({ text, invalid: [invalid] });
+    expect(buildTraefikConfig([invalid, route], [], optionsOf())).toEqual({
+      text,
+      invalid: [invalid],
+      targets: new Map(),
+    });
   });
 
   test('omits only the backend whose host is invalid', () => {

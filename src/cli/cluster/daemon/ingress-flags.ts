@@ -19,6 +19,7 @@ export interface IngressFlags {
   readonly 'acme-directory'?: string | undefined;
   readonly 'extra-config'?: string | undefined;
   readonly 'config-only'?: string | undefined;
+  readonly 'judge-releases'?: boolean | undefined;
   readonly name?: string | undefined;
   readonly 'work-dir'?: string | undefined;
 }
@@ -46,6 +47,13 @@ export function parseIngressFlags(flags: IngressFlags, traefikArgs: readonly str
   const reserved = traefikArgs.find((arg) => /^--?(configfile|providers\.file)\b/i.test(arg));
   if (reserved !== undefined)
     throw invalidFlagError(reserved, 'Traefik would ignore the routes: use --extra-config or --config-only instead');
+  const judgesReleases = flags['judge-releases'] === true;
+  const metricsOff = traefikArgs.find((arg) =>
+    /^--?metrics(\.prometheus(\.addServicesLabels)?)?=(false|f|0)$/i.test(arg),
+  );
+  const countBlocker = flags['config-only'] === undefined ? metricsOff : '--config-only';
+  if (judgesReleases && countBlocker !== undefined)
+    throw invalidFlagError('--judge-releases', `no requests are counted with ${countBlocker}: remove one of the two`);
   const isRoot = process.geteuid?.() === 0;
   return {
     name,
@@ -59,6 +67,8 @@ export function parseIngressFlags(flags: IngressFlags, traefikArgs: readonly str
     extraConfigDir: readableDirectory('--extra-config', flags['extra-config']),
     configOnlyDir: readableDirectory('--config-only', flags['config-only']),
     traefikArgs,
+    countsRequests: countBlocker === undefined,
+    judgesReleases,
   };
 }
 

@@ -47,6 +47,7 @@ export async function runIngress(flags: StartFlags, traefikArgs: readonly string
     const loops: Loop[] = [
       (signal) => ingress.followTable({ access, lookUpAddress }, signal),
       (signal) => ingress.followFiles(signal),
+      (signal) => ingress.reportTraffic(signal),
     ];
     if (traefik !== undefined) {
       await requireFreePorts(options);
@@ -55,7 +56,7 @@ export async function runIngress(flags: StartFlags, traefikArgs: readonly string
         // load balancer.
         await ingress.waitForRoutes(signal);
         const args = traefikArgsOf(options, ingress.configDir);
-        await superviseTraefik(traefik, args, () => ingress.prepareAcme(), logger, signal);
+        await superviseTraefik(traefik, args, ingress, logger, signal);
       });
     }
     await ingress.restore();

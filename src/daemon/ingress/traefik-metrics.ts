@@ -1,0 +1,55 @@
+/** Turns the cumulative Prometheus metrics of one Traefik process into the counts between two scrapes. Pure. */
+import { getOrInsert } from '../../base/get-or-insert.js';
+import {
+  addCounts,
+  LATENCY_BOUNDS_MS,
+  type RequestCounts,
+  type TrafficSample,
+} from '../../services/records/traffic.js';
+
+/** What the requests of a Traefik service are counted for. */
+export type CountedTarget = Pick<TrafficSample, 'app' | 'backend' | 'route'>;
+
+const BUCKET_LINE =
+  /^traefik_service_request_duration_seconds_bucket\{code="(\d+)",method="\w+",protocol="([\w-]+)",service="([\w-]+)@file",le="([^"]+)"\} (\S+)$/gm;
+/** The duration of a stream is no latency. */
+const STREAM_PROTOCOLS = ['websocket', 'sse'];
+
+export class RequestCounter {
+  #previous = new Map<string, { readonly target: CountedTarget | undefined; readonly total: RequestCounts }>();
+
+  /** Returns the requests since the previous call. `targets` has the current services by name. */
+  advance(metrics: string, targets: ReadonlyMap<string, CountedTarget>): readonly TrafficSample[] {
+    const previous = this.#previous;
+    this.#previous = new Map();
+    return [...parseTotals(metrics)].flatMap(([service, total]) => {
+      const before = previous.get(service);
+      // Traefik exports a removed service once more, and starts at zero if the service returns.
+      const target = targets.get(service) ?? before?.target;
+      this.#previous.set(service, { target, total });
+      const added = addCounts(total, before?.total, -1);
+      const wasReset = Math.min(added.failures, added.requests - added.failures, ...added.latency) < 0;
+      const counts = wasReset ? total : added;
+      return target === undefined || counts.requests === 0 ? [] : { ...target, ...counts };
+    });
+  }
+}
+
+/** The operator may have chosen other buckets. Each is then added to the first of ours that contains its upper bound. */
+function parseTotals(metrics: string): ReadonlyMap<string, RequestCounts> {
+  const totals = new Map<string, { requests: number; failures: number; latency: number[] }>();
+  const zero = () => ({ requests: 0, failures: 0, latency: new Array<number>(LATENCY_BOUNDS_MS.length + 1).fill(0) });
+  // The buckets of a histogram are cumulative, in ascending order, and end with +Inf.
+  let faster = 0;
+  for (const [, status, protocol = '', service = '', bound, value] of metrics.matchAll(BUCKET_LINE)) {
+    const count = Number(value) - faster;
+    faster = bound === '+Inf' ? 0 : Number(value);
+    if (count === 0) continue;
+    const total = getOrInsert(totals, service, zero);
+    total.requests += count;
+    if (Number(status) >= 500) total.failures += count;
+    const bucket = LATENCY_BOUNDS_MS.filter((ms) => bound === '+Inf' || ms / 1000 < Number(bound)).length;
+    if (!STREAM_PROTOCOLS.includes(protocol)) total.latency[bucket] = (total.latency[bucket] ?? 0) + count;
+  }
+  return totals;
+}
