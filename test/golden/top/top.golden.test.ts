@@ -236,6 +236,18 @@ for (const [name, keys, sizes = ['80x24']] of SERVICE_SCENES)
       compare(`${name}-${size}.txt`, new ServicesDriver(sizeOf(size)).press(keys).text());
     });
 
+for (const [name, keys, size] of [
+  ['apps-traffic', '8', '80x24'],
+  ['apps-traffic', '8', '120x40'],
+  ['app-traffic', '8 j j enter', '80x24'],
+] as const)
+  it(`draws ${name} at ${size}`, () => {
+    const driver = new ServicesDriver(sizeOf(size));
+    const traffic = { perSecond: 1240, failureRatio: 0.125, p95Ms: { min: 100, max: 300 } };
+    for (const [id, app] of driver.apps) if (id === '/shop/web') driver.apps.set(id, { ...app, traffic });
+    compare(`${name}-${size}.txt`, driver.press(keys).text());
+  });
+
 it('draws the apps screen when services are absent or unreachable', () => {
   const driver = new ServicesDriver();
   driver.trouble = { kind: 'none' };
