@@ -156,6 +156,18 @@ groups:
         annotations:
           summary: "The app {{ $labels.app }} lacks instances, or its tasks keep failing: `mesoctl why app {{ $labels.app }}` gives the cause."
 
+      # The second condition ignores routes with fewer than 10 failures in five minutes.
+      - alert: MesoctlRouteErrors
+        expr: >
+          sum by (job, route, app, role) (rate(mesoctl_services_route_failures_total[5m]))
+          / sum by (job, route, app, role) (rate(mesoctl_services_route_requests_total[5m])) > 0.05
+          and sum by (job, route, app, role) (increase(mesoctl_services_route_failures_total[5m])) >= 10
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.route }} fail: see `mesoctl why app {{ $labels.app }}`."
+
       - alert: MesoctlDeploymentIncomplete
         expr: max by (job, app, role) (mesoctl_services_app_problem{problem=~"deployment-failed|rolled-back|secret-unavailable|outdated|stalled|unplaced"}) == 1
         for: 5m

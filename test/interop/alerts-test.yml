@@ -281,6 +281,30 @@ tests:
           - { labels: '{alertname="MesoctlDeploymentIncomplete"}', value: 1 }
           - { labels: '{alertname="MesoctlJobBlocked"}', value: 1 }
 
+  - name: routes
+    interval: 1m
+    input_series:
+      - series: 'mesoctl_services_route_requests_total{job="s", instance="a", route="failing", app="/web", role="*"}'
+        values: "0+600x30"
+      - series: 'mesoctl_services_route_failures_total{job="s", instance="a", route="failing", app="/web", role="*"}'
+        values: "0+60x30"
+      - series: 'mesoctl_services_route_requests_total{job="s", instance="a", route="background", app="/web", role="*"}'
+        values: "0+6000x30"
+      - series: 'mesoctl_services_route_failures_total{job="s", instance="a", route="background", app="/web", role="*"}'
+        values: "0+60x30"
+      - series: 'mesoctl_services_route_requests_total{job="s", instance="a", route="quiet", app="/web", role="*"}'
+        values: "0+10x30"
+      - series: 'mesoctl_services_route_failures_total{job="s", instance="a", route="quiet", app="/web", role="*"}'
+        values: "0+1x30"
+    promql_expr_test:
+      - expr: count by (route) (ALERTS{alertname="MesoctlRouteErrors", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (route) (ALERTS{alertname="MesoctlRouteErrors", alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{route="failing"}', value: 1 }
+
   - name: secrets
     interval: 1m
     input_series:

@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { OperatorClient } from '../../src/client/operator-client.js';
+import { LATENCY_BOUNDS_MS } from '../../src/services/records/traffic.js';
 import { get, type Json, scalars, TestScheduler } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath, projectRoot, until } from '../harness/process.mjs';
@@ -14,11 +16,13 @@ vi.setConfig({ testTimeout: TEST_TIMEOUT_MS, hookTimeout: TEST_TIMEOUT_MS });
 const ALERTS = join(projectRoot, 'monitoring/alerts.yml');
 const DASHBOARD = join(projectRoot, 'monitoring/dashboard.json');
 /** The values that Grafana would substitute for the dashboard's variables. */
-const VARIABLES = { $masters: 'masters', $agents: 'agents', $__rate_interval: '5m' };
+const VARIABLES = { $masters: 'masters', $agents: 'agents', $services: 'services', $__rate_interval: '5m' };
 
 let cluster: Cluster;
 let scheduler: TestScheduler | undefined;
 let prometheus: PrometheusServer;
+/** The address of the services scheduler. */
+let services: string;
 
 test('promtool accepts the alert rules, and each alert fires when it should', async () => {
   await promtool(['check', 'rules', ALERTS]);
@@ -27,14 +31,29 @@ test('promtool accepts the alert rules, and each alert fires when it should', as
 
 describe('with three masters and an agent', () => {
   beforeAll(async () => {
-    cluster = await startCluster({ masters: 3, agents: 1, agent: { resources: 'cpus:4;mem:1024;disk:1024' } });
+    cluster = await startCluster({
+      masters: 3,
+      agents: 1,
+      master: { args: ['--services'] },
+      agent: { resources: 'cpus:4;mem:1024;disk:1024' },
+    });
+    const client = new OperatorClient({ masters: cluster.masters.map(({ address }) => address).join() });
+    const lease_get = { namespace: 'services', name: 'scheduler' };
+    services = await until('the services scheduler runs', async () => {
+      const response = await client.callExtension({ type: 'LEASE_GET', lease_get }).catch(() => undefined);
+      return response?.lease?.value;
+    });
     const job = (name: string, daemons: readonly Daemon[]) => ({
       job_name: name,
       static_configs: [{ targets: daemons.map(({ address }) => address) }],
     });
     prometheus = await startPrometheus(cluster.scratchDir, {
       rule_files: [ALERTS],
-      scrape_configs: [job('masters', cluster.masters), job('agents', cluster.agents)],
+      scrape_configs: [
+        job('masters', cluster.masters),
+        job('agents', cluster.agents),
+        { job_name: 'services', metrics_path: '/metrics/prometheus', static_configs: [{ targets: [services] }] },
+      ],
     });
   });
 
@@ -80,6 +99,7 @@ async function waitForDashboardData(): Promise<number> {
   await until(
     'every query has data',
     async () => {
+      await reportRequests();
       const left = await Promise.all(empty.map(isEmpty));
       empty = empty.filter((_, at) => left[at]);
       return empty.length === 0;
@@ -87,6 +107,17 @@ async function waitForDashboardData(): Promise<number> {
     { deadlineMs: SCRAPE_DEADLINE_MS, pollMs: 1_000, explain: () => JSON.stringify(empty, undefined, 2) },
   );
   return queries.length;
+}
+
+function sendToServices(method: string, path: string, body: object): Promise<Response> {
+  const headers = { 'content-type': 'application/json' };
+  return fetch(`http://${services}${path}`, { method, headers, body: JSON.stringify(body) });
+}
+
+async function reportRequests(): Promise<void> {
+  const latency = [...LATENCY_BOUNDS_MS.map(() => 1), 1];
+  const samples = [{ app: '/site', route: 'http://site.test', requests: latency.length, failures: 1, latency }];
+  expect((await sendToServices('POST', '/mesoctl/v1/routes/reports', { ingress: 'edge', samples })).status).toBe(200);
 }
 
 function resolve(expr: string): string {
@@ -99,6 +130,8 @@ async function generateActivity(): Promise<void> {
     for (const master of cluster.masters) if ((await get(`${master.url}/state`)).status === 200) return master;
     return undefined;
   });
+  const site = { cmd: 'true', instances: 0, portDefinitions: [{ port: 0 }], routes: ['http://site.test'] };
+  await until('the route exists', async () => (await sendToServices('PUT', '/v2/apps/site', site)).ok);
   // A name that a user chose must reach Prometheus unchanged.
   const name = 'a "shop"\\\n\u0000</script> é';
   scheduler = await TestScheduler.subscribe(leader.url, {
