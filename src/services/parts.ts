@@ -47,21 +47,21 @@ export function createServicesDeps(options: ServicesDepsOptions): ServicesDeps {
     store: new Store({ access, masters, namespace: SERVICES_NAMESPACE }),
     createCore(storeBytes) {
       const random = createBufferedRandom();
+      const memoryBytes = getHeapStatistics().heap_size_limit;
+      const limits = { maxServicePort: options.maxServicePort, memoryBytes, storeBytes };
       const core = new ServicesCore({
         random,
         uuid: randomUuid,
         match: matchOffersInTimeSlices,
         assignServicePorts,
         archiveBytes: () => storeBytes() * ARCHIVE_SHARE,
-        storeBytes,
-        memoryBytes: getHeapStatistics().heap_size_limit,
+        ...limits,
         launchTimeoutMs: options.launchTimeoutMs,
         stabilityPeriodMs: options.stabilityPeriodMs,
         scopeSubnet: options.scopeSubnet,
-        maxServicePort: options.maxServicePort,
         jobs: new JobScheduler({ random, nextDue, clockSteps }),
       });
-      return { core, view: core.view, jobs: core.jobs };
+      return { core, view: core.view, jobs: core.jobs, limits };
     },
     openListener: (listener) =>
       startHttp({

@@ -123,9 +123,8 @@ export const MONITORED_LIMITS = {
   'route-certificate': {
     ...EXPIRY,
     summary: "A route's certificate",
-    title: ({ item }) => `the certificate for ${item}`,
-    remedy:
-      "Replace it in --cert-dir of each ingress. If it comes from ACME, the ingress's log says why the renewal fails.",
+    title: ({ item, name }) => `the certificate for ${item} on ingress ${name}`,
+    remedy: "Replace it in --cert-dir. If it comes from ACME, the ingress's log says why the renewal fails.",
   },
   'node-certificate': {
     ...EXPIRY,

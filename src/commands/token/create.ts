@@ -1,4 +1,4 @@
-import { driverTokenFlag } from '../../cli/access/account/account-flags.js';
+import { accessTokenFlags } from '../../cli/access/account/account-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
@@ -24,7 +24,7 @@ export default class TokenCreate extends BaseCommand {
   static override flags = {
     join: Flags.option({ summary: 'create a join token for this node type', options: ['agent', 'master'] as const })(),
     user: Flags.string({ summary: 'user to create the token for (default: you)', helpValue: 'USER' }),
-    ...driverTokenFlag,
+    ...accessTokenFlags,
     ttl: Flags.string({
       summary: 'time until expiry, or never (default 90days; agents 24hrs, masters 1hrs)',
       helpValue: 'DURATION',
@@ -40,7 +40,9 @@ export default class TokenCreate extends BaseCommand {
     const { flags } = await this.parse(TokenCreate);
     const { withSession } = await import('../../cli/shared/sessions/session.js');
     const { createToken } = await import('../../cli/access/account/tokens.js');
-    const { driver, join, json, replace, ttl, user, uses } = flags;
-    await withSession(flags, (session) => createToken({ driver, join, json, replace, ttl, user, uses }, session));
+    const { driver, join, json, renewable, replace, ttl, user, uses } = flags;
+    await withSession(flags, (session) =>
+      createToken({ driver, join, json, renewable, replace, ttl, user, uses }, session),
+    );
   }
 }

@@ -1,6 +1,6 @@
 import {
   accessLevelFlagOptions,
-  driverTokenFlag,
+  accessTokenFlags,
   userArgs,
   userSettingsFlags,
 } from '../../cli/access/account/account-flags.js';
@@ -30,7 +30,7 @@ export default class UserCreate extends BaseCommand {
   static override flags = {
     level: Flags.option({ ...accessLevelFlagOptions, required: true })(),
     ...userSettingsFlags,
-    ...driverTokenFlag,
+    ...accessTokenFlags,
     password: Flags.boolean({ summary: 'also prompt for a web UI password', default: false }),
   };
 
@@ -38,8 +38,8 @@ export default class UserCreate extends BaseCommand {
     const { args, flags } = await this.parse(UserCreate);
     const { withSession } = await import('../../cli/shared/sessions/session.js');
     const { createUser } = await import('../../cli/access/account/users.js');
-    const { json, level, password, role } = flags;
+    const { driver, json, level, password, renewable, role } = flags;
     const settings = { name: args.user, level, role, runAs: flags['run-as'], password: password || undefined, json };
-    await withSession(flags, (session) => createUser({ ...settings, driver: flags.driver }, session));
+    await withSession(flags, (session) => createUser({ ...settings, driver, renewable }, session));
   }
 }

@@ -224,3 +224,8 @@ function generalName(name: SubjectAltName): Buffer {
   if (name.kind === 'address') return implicit(7, name.bytes);
   return implicit(name.kind === 'uri' ? 6 : 2, Buffer.from(name.text));
 }
+
+/** Returns the end of a PEM certificate's validity, in Unix seconds. */
+export function validUntilOf(certificate: string): number {
+  return Date.parse(new X509Certificate(certificate).validTo) / 1000;
+}

@@ -7,16 +7,21 @@
  * A team is also limited to its `share` of each limit, for every caller.
  */
 
+import { groupBy } from '../../base/group-by.js';
 import { formatCount } from '../../base/text/format.js';
+import type { ProblemSubject } from '../../wire/gen/mesoctl-problems.js';
 import type { Team } from '../../wire/gen/mesoctl-teams.js';
+import { isNearLimit, type Reading } from '../../wire/monitored-limits.js';
 import { matchesRolePattern } from './matching.js';
-import { type Teams, teamOf, teamsOf } from './teams.js';
+import { soleTeamOf, type Teams, teamOf, teamsOf } from './teams.js';
 
 /** The roles and role patterns of an account. Undefined for an unbound caller. */
 export type BoundRoles = readonly string[] | undefined;
 
 export interface SharedLimit {
   readonly max: number;
+  /** The fields of its readings. `item` names what is limited. */
+  readonly reading: Partial<Reading> & { readonly item: string };
   /** Formats an amount with its unit. */
   format(amount: number): string;
 }
@@ -43,7 +48,7 @@ export function isBoundTo(boundRoles: BoundRoles, role: string): boolean {
 }
 
 export function countLimit(max: number, pluralNoun: string): SharedLimit {
-  return { max, format: (amount) => `${formatCount(amount)} ${pluralNoun}` };
+  return { max, reading: { item: pluralNoun }, format: (amount) => `${formatCount(amount)} ${pluralNoun}` };
 }
 
 /**
@@ -74,6 +79,44 @@ export function findExceededTeamShare(
   const share = teamShareOf(limit.max, team);
   if (after <= Math.max(share, before)) return undefined;
   return `team ${team.name} would have ${limit.format(after)}, and its "share" allows ${limit.format(share)}`;
+}
+
+export interface LimitUse {
+  readonly subject?: ProblemSubject;
+  readonly roles?: readonly string[] | undefined;
+  readonly used: number;
+}
+
+/**
+ * Returns the cluster's reading of a limit, and those of the teams that are near their shares. `uses` are summed, and
+ * the largest of `consumers` is named.
+ */
+export function readShares(limit: SharedLimit, uses: readonly LimitUse[], teams: Teams, consumers = uses): Reading[] {
+  const measure = (own: readonly LimitUse[], candidates: readonly LimitUse[] = []) => {
+    const { subject, used } = candidates.reduce((a, b) => (b.used > a.used ? b : a), { used: 0 });
+    return { used: own.reduce((sum, one) => sum + one.used, 0), largest: subject && { subject, used } };
+  };
+  const ownerOf = ({ roles }: LimitUse) => soleTeamOf(teams, roles);
+  const consumersByTeam = groupBy(consumers, ownerOf);
+  const ofTeams = [...groupBy(uses, ownerOf)].flatMap(([team, own]) =>
+    team === undefined ? [] : readTeamShare(limit, team, measure(own, consumersByTeam.get(team))),
+  );
+  return [{ kind: 'shared-limit', ...limit.reading, limit: limit.max, ...measure(uses, consumers) }, ...ofTeams];
+}
+
+/** Returns the team's reading of a limit if it is near its share, and otherwise nothing. */
+export function readTeamShare(limit: SharedLimit, team: Team, use: Pick<Reading, 'largest' | 'used'>): Reading[] {
+  const { in_bytes, item } = limit.reading;
+  const owner = { subject: { kind: 'role', id: team.name }, role: team.name };
+  const reading: Reading = {
+    kind: 'team-share',
+    ...owner,
+    ...use,
+    in_bytes,
+    item,
+    limit: teamShareOf(limit.max, team),
+  };
+  return isNearLimit(reading, 0) ? [reading] : [];
 }
 
 /** Limits on a team's roles, because each role adds work for the allocator. Roles outside teams are not limited. */

@@ -22,6 +22,7 @@ import { MIN_USAGE_INTERVAL_MS } from '../../wire/usage.js';
 import type { ServicesView } from '../core/model/view.js';
 import type { JobsView } from '../core/protocol/job-protocol.js';
 import type { ServicesEffect, ServicesEvent, StoredRecord } from '../core/protocol/protocol.js';
+import type { LimitSettings } from '../core/validation/shared-limits.js';
 import { RecordCodec } from '../store/record-codec.js';
 import { AgentWatcher } from './agent-watcher.js';
 import { ChangeReporter } from './change-reporter.js';
@@ -32,6 +33,7 @@ import { FeatureGate } from './feature-gate.js';
 import { FrameworkConnection } from './framework.js';
 import { ImageCalls, type PullEffect } from './image-calls.js';
 import { maintainJournal } from './journal-maintenance.js';
+import { generateLimitReadings } from './limit-readings.js';
 import { PortClients } from './port-clients.js';
 import { Prober } from './prober.js';
 import { RequestDispatcher } from './request-dispatcher.js';
@@ -47,6 +49,7 @@ export interface ServicesCoreWithViews {
   readonly core: Core<ServicesEvent, ServicesEffect>;
   readonly view: ServicesView;
   readonly jobs: JobsView;
+  readonly limits?: LimitSettings;
 }
 
 export interface TermOptions {
@@ -103,7 +106,8 @@ export async function runSchedulingTerm(
     onChange: (role) => scopes.markChanged(machine.view.scopes.ids().filter((id) => id.role === role)),
   });
   const scopes = new ScopePublisher({ clients, view: machine.view, operator, epoch, logger, signal });
-  const symptoms = new SymptomReporter({ ...machine, operator, epoch, clock, logger, signal });
+  const readLimits = () => generateLimitReadings(machine, termStore.space, clock.now().unixMs / 1000);
+  const symptoms = new SymptomReporter({ ...machine, readLimits, operator, epoch, clock, logger, signal });
   const driverVolumes = new DriverVolumeGate(machine.view, operator);
   const post = (event: ServicesEvent) => {
     if (event.kind === 'connected') {

@@ -6,10 +6,12 @@
 import type { Clock } from '../../base/clock.js';
 import { getErrorMessage, isUnknownCall, MesoError } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
+import { PacedCache } from '../../base/system/paced-cache.js';
 import { pause } from '../../base/system/pause.js';
 import { forEachInTimeSlices } from '../../base/system/time-slices.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { Symptom } from '../../wire/gen/mesoctl-problems.js';
+import { type Reading, summarizeReadings } from '../../wire/monitored-limits.js';
 import type { ServicesView } from '../core/model/view.js';
 import type { JobsView } from '../core/protocol/job-protocol.js';
 import { generateSymptoms } from '../core/read/symptoms.js';
@@ -23,6 +25,7 @@ interface ReporterOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly signal: AbortSignal;
+  readLimits(): Iterable<readonly Reading[]>;
 }
 
 const INTERVAL_MS = 2_000;
@@ -36,6 +39,7 @@ const PAUSE_FACTOR = 50;
 const PAUSE_PER_APP_MS = 1;
 const TIMEOUT_MS = 10_000;
 const SYMPTOMS_PER_CALL = 250;
+const MAX_READINGS = 1_000;
 
 interface Collection {
   /** The JSON of all symptoms, by id. */
@@ -50,6 +54,12 @@ export class SymptomReporter {
    * leader is too old to accept symptoms.
    */
   #leader: { sent?: ReadonlyMap<string, string> | undefined } | undefined;
+  #sentLimits = '';
+  readonly #limits = new PacedCache(async () => {
+    const groups: (readonly Reading[])[] = [];
+    await forEachInTimeSlices(this.options.readLimits(), (group) => void groups.push(group));
+    return groups.flat().slice(0, MAX_READINGS);
+  });
 
   constructor(private readonly options: ReporterOptions) {}
 
@@ -100,11 +110,22 @@ export class SymptomReporter {
   ): Promise<ReadonlyMap<string, string>> {
     const { epoch, operator, signal } = this.options;
     const removed = [...(sent?.keys() ?? [])].filter((id) => !current.has(id));
-    for (let reset = sent === undefined; reset || updated.length + removed.length > 0; reset = false) {
+    const readings = await this.#limits.get();
+    const summary = summarizeReadings(readings);
+    let limits = summary === (sent ? this.#sentLimits : summarizeReadings([])) ? undefined : { readings };
+    for (let reset = sent === undefined; reset || limits || updated.length + removed.length > 0; reset = false) {
       const batch = { updated: updated.splice(0, SYMPTOMS_PER_CALL), removed: removed.splice(0, SYMPTOMS_PER_CALL) };
-      const report_symptoms = { ...batch, lease_token: epoch, reset, has_more: updated.length + removed.length > 0 };
+      const report_symptoms = {
+        ...batch,
+        limits,
+        lease_token: epoch,
+        reset,
+        has_more: updated.length + removed.length > 0,
+      };
       await operator.callExtension({ type: 'REPORT_SYMPTOMS', report_symptoms }, { signal, timeoutMs: TIMEOUT_MS });
+      limits = undefined;
     }
+    this.#sentLimits = summary;
     return current;
   }
 }

@@ -6,8 +6,16 @@
 
 import { formatBytes } from '../../base/text/format.js';
 import type { StoreCapacity } from '../../client/store.js';
-import { countLimit, findExceededLimit, findExceededTeamShare } from '../../security/rules/shares.js';
+import {
+  countLimit,
+  findExceededLimit,
+  findExceededTeamShare,
+  readShares,
+  readTeamShare,
+  type SharedLimit,
+} from '../../security/rules/shares.js';
 import type { Team } from '../../wire/gen/mesoctl-teams.js';
+import type { Reading } from '../../wire/monitored-limits.js';
 import { decodePartsRef } from './codec.js';
 import { parsePartKeyNumber } from './record-keys.js';
 import type { KeyChanges } from './value-parts.js';
@@ -30,6 +38,7 @@ export interface StoreOwner {
   createIsOwnedKey(): (key: string) => boolean;
 }
 
+const UNITS = ['bytes', 'keys'] as const;
 const ADMITTED_SHARE = 0.8;
 const RECEIPTS_SHARE = 1 / 16;
 const JOURNAL_SHARE = 1 / 16;
@@ -93,20 +102,39 @@ export class StoreUsageTracker {
     };
   }
 
+  readLimits(): Reading[] {
+    return UNITS.flatMap((unit) => readShares(this.#limits[unit], [{ used: this.#stored[unit] }], new Map()));
+  }
+
+  /** Returns the team's readings that are near its share. It is measured only if the whole store is that large. */
+  readTeamShare(team: Team, createIsOwnedKey: StoreOwner['createIsOwnedKey']): Reading[] {
+    const read = (own: StoreCost) =>
+      UNITS.flatMap((unit) => readTeamShare(this.#limits[unit], team, { used: own[unit] }));
+    return read(this.#stored).length === 0 ? [] : read(this.#measure({ id: '', createIsOwnedKey }));
+  }
+
+  get #stored(): StoreCost {
+    return { bytes: this.#bytes, keys: this.#sizes.size };
+  }
+
+  get #limits(): Record<keyof StoreCost, SharedLimit> {
+    const reading = { kind: 'store', item: 'the store', in_bytes: true } as const;
+    const records = { item: 'stored records', remedy: 'Delete apps or jobs.' };
+    return {
+      bytes: { max: this.capacity.bytes * ADMITTED_SHARE, format: formatBytes, reading },
+      keys: { ...countLimit(this.capacity.keys * ADMITTED_SHARE, 'records'), reading: records },
+    };
+  }
+
   #shareRefusalOf(cost: StoreCost, owner: StoreOwner): string | undefined {
     const total = { bytes: this.#bytes + this.#reserved.bytes, keys: this.#sizes.size + this.#reserved.keys };
-    const limits = {
-      bytes: { max: this.capacity.bytes * ADMITTED_SHARE, format: formatBytes },
-      keys: countLimit(this.capacity.keys * ADMITTED_SHARE, 'records'),
-    };
+    const limits = this.#limits;
     const findExceeded = (own: StoreCost) =>
-      (['bytes', 'keys'] as const)
-        .map((unit) => {
-          const after = { total: total[unit] + cost[unit], own: own[unit] + cost[unit] };
-          if (owner.team !== undefined) return findExceededTeamShare(limits[unit], owner.team, own[unit], after.own);
-          return findExceededLimit(limits[unit], { total: total[unit], own: own[unit] }, after);
-        })
-        .find(Boolean);
+      UNITS.map((unit) => {
+        const after = { total: total[unit] + cost[unit], own: own[unit] + cost[unit] };
+        if (owner.team !== undefined) return findExceededTeamShare(limits[unit], owner.team, own[unit], after.own);
+        return findExceededLimit(limits[unit], { total: total[unit], own: own[unit] }, after);
+      }).find(Boolean);
     // Measuring the owner is slow, so skip it while the whole store is smaller than the owner's share.
     const cause = findExceeded(total) && findExceeded(this.#measure(owner));
     return cause && `The change does not fit into the store, so nothing was changed: ${cause}. Delete apps or jobs`;

@@ -94,6 +94,10 @@ export interface Token {
   driver?: boolean | undefined;
   /** digest of the rule that admitted a CI job */
   ci_rule?: string | undefined;
+  /** set for a renewable token: each use moves its expiry this far ahead */
+  renewal_seconds?: number | undefined;
+  /** a recent use; stored daily, and only if the token is renewable or ends soon */
+  used_at?: number | undefined;
 }
 export const Token: MessageType<Token> = messageType('mesoctl.security.v1.Token', () => [
   { no: 1, name: "id", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -107,6 +111,8 @@ export const Token: MessageType<Token> = messageType('mesoctl.security.v1.Token'
   { no: 9, name: "replaces_agent", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 10, name: "driver", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 11, name: "ci_rule", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 12, name: "renewal_seconds", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 13, name: "used_at", label: 'optional', kind: 'scalar', scalar: 'double' },
 ]);
 
 export interface Authority {
@@ -369,6 +375,8 @@ export interface CreateToken {
   replaces_agent?: string | undefined;
   /** makes the access token usable by v0 drivers through CRAM-MD5 */
   driver?: boolean | undefined;
+  /** the access token expires only after `ttl_seconds` without use */
+  renewable?: boolean | undefined;
 }
 export const CreateToken: MessageType<CreateToken> = messageType('mesoctl.security.v1.CreateToken', () => [
   { no: 1, name: "user", label: 'optional', kind: 'scalar', scalar: 'string' },
@@ -377,6 +385,7 @@ export const CreateToken: MessageType<CreateToken> = messageType('mesoctl.securi
   { no: 4, name: "uses", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 5, name: "replaces_agent", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 6, name: "driver", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 7, name: "renewable", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface CreatedToken {

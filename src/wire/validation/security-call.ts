@@ -69,6 +69,9 @@ function validateRestrictions(roles: readonly string[], runAs: readonly string[]
       );
 }
 
+/** The leader needs several seconds to learn of a use. */
+const MIN_RENEWABLE_TTL_SECONDS = 60;
+
 function validateToken(token: security.CreateToken): Rejection | undefined {
   const { join, replaces_agent, ttl_seconds: ttl, user, uses } = token;
   if (join === 'UNKNOWN_ROLE') return invalid('create_token.join', 'to be MASTER or AGENT');
@@ -79,6 +82,8 @@ function validateToken(token: security.CreateToken): Rejection | undefined {
     return invalid('create_token.ttl_seconds', `to be 0 to ${MAX_TTL_SECONDS}`);
   if (join !== undefined && token.driver === true)
     return invalid('create_token.driver', "to be unset when 'join' is set");
+  if (token.renewable === true && (join !== undefined || (ttl !== undefined && ttl < MIN_RENEWABLE_TTL_SECONDS)))
+    return reject('invalid', 'Only an access token with a lifetime of at least a minute can be renewable');
   if (join === undefined && uses !== undefined) return invalid('create_token.uses', "to be unset unless 'join' is set");
   if (uses !== undefined && uses > MAX_USES) return invalid('create_token.uses', `to be at most ${MAX_USES}`);
   if (join !== 'AGENT' && replaces_agent !== undefined)

@@ -49,6 +49,7 @@ test('every master route has the expected realm and permission', () => {
     '/api/mesoctl/v1/renew': 'open',
     '/api/mesoctl/v1/layers': 'extension: change_secrets',
     '/api/mesoctl/v1/replicas': 'open',
+    '/api/mesoctl/v1/readings': 'open',
     '/v2': 'agents: own',
     '/api/mesoctl/v1/review': 'open',
     '/api/mesoctl/v1/sso': 'open',

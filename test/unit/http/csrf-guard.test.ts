@@ -119,6 +119,7 @@ const MASTER_READ_ONLY_PATHS = [
   ...[
     '/api/mesoctl/v1/ca',
     '/api/mesoctl/v1/replicas',
+    '/api/mesoctl/v1/readings',
     '/v2',
     '/api/mesoctl/v1/sso',
     '/allocator/offer_constraints_debug',

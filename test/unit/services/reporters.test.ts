@@ -25,6 +25,7 @@ function setUp() {
   const options = {
     view: { framework, apps: new Map(), projects: new Map(), orphans: () => [], failingAgents },
     jobs: { jobs: new Map() },
+    readLimits: () => [],
     operator: { callExtension },
     clock: { now: () => ({ unixMs: 0 }) },
     logger: { debug() {} },

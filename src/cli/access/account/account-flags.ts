@@ -18,7 +18,11 @@ export const accessLevelFlagOptions = {
   options: [...ACCESS_LEVELS, 'member', 'ingress'],
 } as const;
 
-export const driverTokenFlag = {
+export const accessTokenFlags = {
+  renewable: Flags.boolean({
+    summary: 'create a token for a daemon, whose lifetime starts again with each use',
+    default: false,
+  }),
   driver: Flags.boolean({
     summary: 'create a token that frameworks on the v0 driver can use as their secret',
     default: false,

@@ -70,6 +70,7 @@ export function tokenToJson(token: Token) {
     expires_at: toJsonTimestamp(token.expires_at),
     uses_left: token.uses_left ?? null,
     replaces_agent: token.replaces_agent ?? null,
+    renewable: token.renewal_seconds !== undefined,
   };
 }
 

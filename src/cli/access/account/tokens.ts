@@ -29,6 +29,7 @@ export interface CreateTokenOptions {
   readonly replace: string | undefined;
   /** Whether legacy scheduler drivers can also authenticate with the token. */
   readonly driver?: boolean | undefined;
+  readonly renewable?: boolean | undefined;
   readonly json: boolean;
 }
 
@@ -40,7 +41,7 @@ export async function createToken(options: CreateTokenOptions, session: AccountS
   const end =
     token.expires_at === undefined
       ? 'The token never expires'
-      : `The token expires ${formatRelativeTime(token.expires_at, nowMs() / 1000)}`;
+      : `The token expires ${formatExpiry(token, nowMs() / 1000)}`;
   const uses =
     token.uses_left === undefined ? '' : `, allows ${token.uses_left === 1 ? 'one use' : `${token.uses_left} uses`}`;
   console.printMessage(
@@ -49,7 +50,7 @@ export async function createToken(options: CreateTokenOptions, session: AccountS
   return undefined;
 }
 
-function requestOf({ driver, join, replace, ttl, user, uses }: CreateTokenOptions): CreateToken {
+function requestOf({ driver, join, renewable, replace, ttl, user, uses }: CreateTokenOptions): CreateToken {
   if (join !== undefined && (user !== undefined || driver === true))
     throw new MesoError(
       'BAD_INPUT',
@@ -67,6 +68,7 @@ function requestOf({ driver, join, replace, ttl, user, uses }: CreateTokenOption
     uses,
     replaces_agent: replace,
     driver: driver || undefined,
+    renewable: renewable || undefined,
   };
 }
 
@@ -80,6 +82,10 @@ function ttlFrom(text: string | undefined): number | undefined {
       suggestions: ['--ttl 24hrs', '--ttl never'],
     });
   return ms / 1000;
+}
+
+export function formatExpiry({ expires_at, renewal_seconds }: Token, now: number): string {
+  return `${formatRelativeTime(expires_at, now)}${renewal_seconds && now < (expires_at ?? 0) ? ' if unused' : ''}`;
 }
 
 export function driverTokenInstructions({ user = '' }: Token): string {
@@ -114,7 +120,7 @@ function tableOf(tokens: readonly Token[], now: number): string {
   const rows = tokens.map((token) => [
     token.id,
     purposeOf(token),
-    formatRelativeTime(token.expires_at, now),
+    formatExpiry(token, now),
     token.uses_left === undefined ? '' : String(token.uses_left),
     token.created_at === undefined ? '' : formatRelativeTime(token.created_at, now),
     replaceControlChars(token.created_by ?? ''),

@@ -26,7 +26,7 @@ import {
   tokenToJson,
   userToJson,
 } from './account-records.js';
-import { driverTokenInstructions } from './tokens.js';
+import { driverTokenInstructions, formatExpiry } from './tokens.js';
 
 export interface UserSettings {
   readonly name: string;
@@ -41,13 +41,14 @@ export interface UserSettings {
 }
 
 export async function createUser(
-  settings: UserSettings & { readonly driver?: boolean },
+  settings: UserSettings & { readonly driver?: boolean; readonly renewable?: boolean },
   session: AccountSession,
 ): Promise<void> {
   const { client, console } = session;
   const { name } = settings;
   const user = await setUser(settings, true, session);
-  const { secret, token } = await requestNewToken({ user: name, driver: settings.driver || undefined }, session);
+  const wanted = { user: name, driver: settings.driver || undefined, renewable: settings.renewable || undefined };
+  const { secret, token } = await requestNewToken(wanted, session);
   if (settings.json) {
     await console.print(
       await formatJsonOrYaml('json', { ...userToJson(user), token: { secret, ...tokenToJson(token) } }),
@@ -55,7 +56,7 @@ export async function createUser(
     return;
   }
   console.printMessage(
-    `Created ${name} (${formatLevel(user)}). The token is shown only once (expires ${formatRelativeTime(token.expires_at, session.nowMs() / 1000)}).`,
+    `Created ${name} (${formatLevel(user)}). The token is shown only once (expires ${formatExpiry(token, session.nowMs() / 1000)}).`,
   );
   await console.print(`${secret}\n`);
   warnIfMayBeRoot(user, session);

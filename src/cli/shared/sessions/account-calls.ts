@@ -83,6 +83,10 @@ function explain(error: unknown, { type }: Call): unknown {
 
 export async function requestNewToken(create_token: CreateToken, session: AccountSession): Promise<CreatedToken> {
   const created = await callAccountApi({ type: 'CREATE_TOKEN', create_token }, 'created_token', 'the token', session);
+  if (create_token.renewable === true && created?.token.renewal_seconds === undefined)
+    session.console.printMessage(
+      'Warning: the leader is too old for --renewable, so this token will expire. Replace it after the upgrade.',
+    );
   if (created !== undefined) return created;
   throw new MesoError('PROTOCOL', 'the CREATE_TOKEN response contains no token');
 }

@@ -13,11 +13,12 @@ import { isUnconfirmed } from './external-rights.js';
 /** Returns whether the caller's account and credential still exist, have not expired, and grant the same rights. */
 export function isCallerStillValid(records: Pick<RecordStore, 'all' | 'get'>, caller: Caller, nowMs: number): boolean {
   const { credential, expiresAtMs, isRoot, level, principal, proof } = caller;
-  if (expiresAtMs !== undefined && nowMs >= expiresAtMs) return false;
+  const token = credential === undefined ? undefined : TOKEN_RECORD_TABLE.find(records, credential);
+  const isRenewable = proof === 'token' && token?.token.renewal_seconds !== undefined;
+  if (!isRenewable && expiresAtMs !== undefined && nowMs >= expiresAtMs) return false;
   // Root, the services process and --credentials principals have no account.
   if (level === undefined || isRoot === true || isServicesCaller(caller)) return true;
   const user = USER_RECORD_TABLE.find(records, principal ?? '');
-  const token = credential === undefined ? undefined : TOKEN_RECORD_TABLE.find(records, credential);
   if (user === undefined || (credential !== undefined && (token === undefined || isOrphanedToken(records, token))))
     return false;
   // A ticket may outlive the token that it was issued for.

@@ -13,7 +13,7 @@ export const PROVIDER_RECORDS = new TypedRecords('sso', SsoProvider);
 export const PROVIDER_ID = 'provider';
 /** The `ExternalIdentity.issuer` of the account of a team's CI jobs. */
 export const CI_ISSUER = 'ci';
-const MAX_UNCONFIRMED_MS = 3_600_000;
+export const MAX_UNCONFIRMED_MS = 3_600_000;
 
 export function findProvider(records: Pick<RecordStore, 'get'>): SsoProvider | undefined {
   return PROVIDER_RECORDS.find(records, PROVIDER_ID);

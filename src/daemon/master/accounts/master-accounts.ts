@@ -9,6 +9,7 @@
  */
 
 import type { Clock } from '../../../base/clock.js';
+import { groupBy } from '../../../base/group-by.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { KeyRing } from '../../../net/key-ring.js';
 import { type Caller, ROOT_PRINCIPAL, SERVICES_PRINCIPAL } from '../../../security/caller.js';
@@ -19,6 +20,7 @@ import {
   findExceededLimit,
   findExceededTeamShare,
   isBoundTo,
+  readShares,
   shareOf,
   teamShareOf,
 } from '../../../security/rules/shares.js';
@@ -34,6 +36,7 @@ import {
 } from '../../../security/tokens/tokens.js';
 import type * as security from '../../../wire/gen/mesoctl-security.js';
 import type { Team } from '../../../wire/gen/mesoctl-teams.js';
+import type { Reading } from '../../../wire/monitored-limits.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import {
   accountToCaller,
@@ -55,9 +58,11 @@ import { CI_ISSUER, isUnconfirmed } from './external-rights.js';
 import { JoinTokenRedeemer } from './join-token-redeemer.js';
 import { expectUnchanged, planAccountDeletion, planUnlisting } from './name-reuse.js';
 import { deleteOutdatedTokens } from './token-cleanup.js';
+import { TokenUseTracker } from './token-use.js';
 
 export const MAX_USERS = 10_000;
 export const MAX_TOKENS = 100_000;
+const TOKEN_COUNT = countLimit(MAX_TOKENS, 'tokens');
 const SESSION_MS = 12 * 3_600_000;
 /** Default token lifetime, in seconds. */
 const ACCESS_TTL = 90 * 86_400;
@@ -76,12 +81,14 @@ export interface MasterAccountsOptions {
 }
 
 export class MasterAccounts implements Accounts {
+  readonly uses: TokenUseTracker;
   readonly #options: MasterAccountsOptions;
   readonly #passwords = new PasswordHasher();
   readonly #joins: JoinTokenRedeemer;
 
   constructor(options: MasterAccountsOptions) {
     this.#options = options;
+    this.uses = new TokenUseTracker(options.records);
     this.#joins = new JoinTokenRedeemer(options.records, options.clock);
   }
 
@@ -145,6 +152,7 @@ export class MasterAccounts implements Accounts {
     const what = proof === 'session' ? 'session' : 'access token';
     if (user === undefined || user.account !== account)
       return reject('unauthenticated', `The ${what} belongs to a deleted user`);
+    this.uses.note(token.id, nowMs / 1000);
     if (isTokenExpired(token, nowMs))
       return reject('unauthenticated', `The ${what} expired ${formatTimeSinceExpiry(token, nowMs)}`);
     if (isUnconfirmed(user.user, nowMs))
@@ -307,6 +315,17 @@ export class MasterAccounts implements Accounts {
       .sort((a, b) => (a.created_at ?? 0) - (b.created_at ?? 0));
   }
 
+  /** Returns the readings of the tokens in use, and of their number. */
+  readLimits(): Reading[] {
+    const records = this.#records;
+    const byUser = groupBy(TOKEN_RECORD_TABLE.all(records), ({ token }) => token.user ?? '');
+    const counts = Array.from(byUser, ([id, { length }]) => {
+      const user = USER_RECORD_TABLE.find(records, id);
+      return { subject: { kind: 'user', id }, roles: user && publicUser(records, user).roles, used: length };
+    });
+    return [...readShares(TOKEN_COUNT, counts, readTeams(records)), ...this.uses.readLimits(this.#now)];
+  }
+
   findToken(id: string): security.Token | undefined {
     return TOKEN_RECORD_TABLE.find(this.#records, id)?.token;
   }
@@ -346,7 +365,8 @@ export class MasterAccounts implements Accounts {
       const exceeded = by === name ? findExceededTokenShare(this.#records, user) : undefined;
       if (exceeded !== undefined)
         return reject('conflict', `Cannot create a token for ${name}: ${exceeded}. Delete unused tokens`);
-      const owned = { ...token, user: name, driver: isForDriver || undefined };
+      const renewal_seconds = wanted.renewable === true ? ttl : undefined;
+      const owned = { ...token, user: name, renewal_seconds, driver: isForDriver || undefined };
       const presented = formatAccessToken({ id, secret });
       const stored = {
         token: owned,
@@ -425,14 +445,13 @@ export function findExceededTokenShare(records: RecordStore, account: security.S
     TOKEN_RECORD_TABLE.all(records).filter(({ token }) =>
       rolesByUser.get(token.user ?? '')?.some((role) => isBoundTo(owner, role)),
     ).length;
-  const limit = countLimit(MAX_TOKENS, 'tokens');
   for (const team of teams) {
     const count = countOf(rolesOfTeam(team));
-    const cause = findExceededTeamShare(limit, team, count, count + 1);
+    const cause = findExceededTeamShare(TOKEN_COUNT, team, count, count + 1);
     if (cause !== undefined) return cause;
   }
   const own = countOf(roles);
-  return findExceededLimit(limit, { total, own }, { total: total + 1, own: own + 1 });
+  return findExceededLimit(TOKEN_COUNT, { total, own }, { total: total + 1, own: own + 1 });
 }
 
 function changeRights(before: security.User, wanted: security.SetUser): security.User | Rejection {

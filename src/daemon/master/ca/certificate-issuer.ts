@@ -112,7 +112,7 @@ export class CertificateIssuer {
 
   async #certify(
     node: NodeRoleAndId,
-    { address, request }: CertificateRequester,
+    { address, request, shown }: CertificateRequester,
     more: readonly RecordValue[],
   ): Promise<JoinAnswer | Rejection> {
     const { clock, keys, masters, records } = this.#options;
@@ -134,12 +134,14 @@ export class CertificateIssuer {
       nowMs,
     });
     const read = new X509Certificate(certificate);
+    // A master signs its own certificates, and requests a renewal only to update its record.
+    const inUse = node.role === 'master' && request.token === undefined ? (shown ?? read) : read;
     const record: NodeRecord = {
       role: node.role === 'master' ? 'MASTER' : 'AGENT',
       key: computeCaPin(read),
       hostname: hosts[0],
       address,
-      valid_until: Date.parse(read.validTo) / 1000,
+      valid_until: Date.parse(inUse.validTo) / 1000,
       authority: caFingerprint(keys.agentCa),
       authorities: authorities.length,
     };

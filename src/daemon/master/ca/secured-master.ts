@@ -13,15 +13,23 @@ import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { RaftTlsSettings } from '../../../raft/node/settings.js';
-import { type CertificateAuthority, computeCaPin, publicKeyOf } from '../../../security/certificates/certificate.js';
+import {
+  type CertificateAuthority,
+  computeCaPin,
+  publicKeyOf,
+  validUntilOf,
+} from '../../../security/certificates/certificate.js';
 import { isHostnameOrIp } from '../../../security/certificates/names.js';
 import type { KeysNotice } from '../../../wire/gen/mesoctl-link.js';
 import type { JoinRequest } from '../../../wire/gen/mesoctl-security.js';
+import { agentNameOf } from '../../../wire/machine-name.js';
+import { isNearLimit, type Reading } from '../../../wire/monitored-limits.js';
 import type { buildListenerTlsSettings } from '../../auth/nodes/operator-tls.js';
 import { requestCertificate } from '../../auth/nodes/request-certificate.js';
 import type { MasterConfig } from '../../config/master-config.js';
 import { type AccountServices, MasterAccounts } from '../accounts/master-accounts.js';
 import { startTokenCleanup } from '../accounts/token-cleanup.js';
+import type { AgentView } from '../core/model/view.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';
 import { AgentIdNodeBindings } from './agent-owners.js';
 import { caFingerprint } from './ca-chain.js';
@@ -38,6 +46,8 @@ const RENEWALS_PER_SECOND = 50;
  * issued the certificate while its clock was wrong, peers reject the master until the renewal.
  */
 const KEYS_CHECK_INTERVAL_MS = 60_000;
+/** A master replaces its certificate right after it joins, which needs no new record. */
+const RECORD_TOLERANCE_SECONDS = 3_600;
 
 export interface MasterSecurityComponentsOptions {
   readonly config: MasterConfig;
@@ -58,6 +68,8 @@ export class MasterSecurityComponents {
   readonly #mode: MasterSecurity['mode'];
   readonly #options: MasterSecurityComponentsOptions;
   readonly #cleanups: (() => void)[] = [];
+  /** Updates this master's node record at the last known leader, if it is missing or outdated. */
+  #register: (() => Promise<void>) | undefined;
 
   private constructor({ keys, mode }: MasterSecurity, options: MasterSecurityComponentsOptions) {
     this.#options = options;
@@ -106,6 +118,9 @@ export class MasterSecurityComponents {
       keys.renew().catch((error: unknown) => {
         logger.error({ error: getErrorMessage(error) }, "failed to renew this master's certificate");
       });
+      this.#register?.().catch((error: unknown) => {
+        logger.debug({ reason: getErrorMessage(error) }, "failed to update this master's node record");
+      });
       // Do not finish a CA rotation shortly after a clock jump: retiring the old CA early would lock out offline nodes.
       if (steps.unsettledForMs(clock.now()) === 0 && options.isLeading())
         this.caManager.finishOutdated().catch((error: unknown) => {
@@ -149,6 +164,20 @@ export class MasterSecurityComponents {
     return members.every(({ isConnected, isPlaintext, isSelf }) => isSelf || (isConnected && !isPlaintext));
   }
 
+  /** Returns the readings of the CA, the tokens, and those connected agents whose certificates expire soon. */
+  readLimits(agents: Iterable<Pick<AgentView, 'connected' | 'id' | 'info'>>): Reading[] {
+    const { clock, registry } = this.#options;
+    const now = clock.now().unixMs / 1000;
+    const readings: Reading[] = [{ kind: 'ca', expires_at: validUntilOf(this.keys.authority.certificate) }];
+    for (const { connected, id, info } of agents) {
+      const expires_at = readNodeRecord(registry.records, this.owners.ownerOf(id) ?? '')?.valid_until;
+      const reading: Reading = { kind: 'node-certificate', item: 'agent', expires_at };
+      if (connected && isNearLimit(reading, now))
+        readings.push({ ...reading, subject: { kind: 'agent', id, name: agentNameOf(id, info) } });
+    }
+    return [...readings, ...this.accounts.readLimits()];
+  }
+
   /** Returns a renewal notice if the agent's certificate is from an older CA or the agent still trusts a retired CA. */
   keysNoticeFor(nodeId: string): KeysNotice | undefined {
     const { records } = this.#options.registry;
@@ -166,10 +195,8 @@ export class MasterSecurityComponents {
    */
   onLeader(address: string | undefined, ownIp: string): void {
     const { logger } = this.#options;
-    const entered =
-      address === undefined
-        ? this.caManager.begin().then(() => this.#registerSelf(ownIp))
-        : this.#registerAtLeader(address);
+    this.#register = () => (address === undefined ? this.#registerSelf(ownIp) : this.#registerAtLeader(address));
+    const entered = address === undefined ? this.caManager.begin().then(this.#register) : this.#register();
     entered.catch((error: unknown) => {
       logger.info({ leader: address, reason: getErrorMessage(error) }, 'failed to add this master to the node list');
     });
@@ -180,20 +207,21 @@ export class MasterSecurityComponents {
    * cluster has none.
    */
   async #registerAtLeader(leader: string): Promise<void> {
-    if (this.#hasNodeRecord) return;
+    if (this.#isNodeRecordCurrent) return;
     const trust = { role: 'master', keys: this.keys.ring } as const;
     await requestCertificate({ masters: [leader], path: '/api/mesoctl/v1/renew', request: this.#request, trust });
   }
 
   async #registerSelf(address: string): Promise<void> {
-    if (this.#hasNodeRecord) return;
+    if (this.#isNodeRecordCurrent) return;
     const shown = new X509Certificate(this.keys.ring.identity.certificate);
     const answer = await this.issuer.renew({ request: this.#request, address, shown });
     if (isRejection(answer)) throw new MesoError('REFUSED', answer.message);
   }
 
-  get #hasNodeRecord(): boolean {
-    return readNodeRecord(this.#options.registry.records, this.keys.node.id) !== undefined;
+  get #isNodeRecordCurrent(): boolean {
+    const { valid_until = 0 } = readNodeRecord(this.#options.registry.records, this.keys.node.id) ?? {};
+    return valid_until > validUntilOf(this.keys.ring.identity.certificate) - RECORD_TOLERANCE_SECONDS;
   }
 
   get #request(): JoinRequest {

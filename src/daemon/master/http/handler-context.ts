@@ -22,6 +22,7 @@ import type { ConnectionId, MasterEvent } from '../core/protocol.js';
 import type { HistoryRecorder } from '../history/history-recorder.js';
 import type { ImageStore } from '../images/image-store.js';
 import type { Notifier } from '../notifications/notifier.js';
+import type { MasterReadings } from '../problems/master-readings.js';
 import type { ProblemTracker } from '../problems/problem-tracker.js';
 import type { DriverVolumeRecords } from '../registry/driver-volume-records.js';
 import type { Registry } from '../registry/registry.js';
@@ -53,6 +54,7 @@ export interface MasterHandlerContext {
   readonly secrets: SecretStore;
   readonly images: ImageStore;
   readonly problems: ProblemTracker;
+  readonly readings: MasterReadings;
   /** The records of which roles own each driver volume. Undefined in an open cluster. */
   readonly driverVolumes?: DriverVolumeRecords | undefined;
   /** Account management. Undefined in an open cluster. */

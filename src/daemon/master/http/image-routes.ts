@@ -6,7 +6,6 @@ import { isRejection, reject } from '../../../base/rejection.js';
 import { PUBLIC_ACCESS, requiresAction } from '../../../http/auth/access.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { Router } from '../../../http/router.js';
-import { getVerifiedPeerNode } from '../../../net/peer.js';
 import { isDigest } from '../../../runtime/provision/reference.js';
 import { matchesRolePattern } from '../../../security/rules/matching.js';
 import {
@@ -20,6 +19,7 @@ import { blobsOf, imageIdOf } from '../images/image-records.js';
 import { REPLICAS_PATH, type ReplicaRequest, TRANSFER_STALL_MS } from '../images/replication.js';
 import type { MasterHandlerContext } from './handler-context.js';
 import { requireLeader } from './leader-only.js';
+import { requireMasterCaller } from './master-routes.js';
 
 const REGISTRY_PATH = /^\/v2\/(.+)\/(manifests|blobs)\/([^/]+)$/;
 const CHUNK_BYTES = 256 * 1024;
@@ -80,10 +80,7 @@ async function* gunzipBody(exchange: Exchange): AsyncGenerator<Buffer> {
 }
 
 async function serveMaster(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
-  // Require a master's certificate only in a fully secured cluster. During the transition, some masters have none yet.
-  const needsCertificate = context.nodes !== undefined && context.nodes.openClients === undefined;
-  if (needsCertificate && getVerifiedPeerNode(exchange.request.socket)?.role !== 'master')
-    return exchange.reject(reject('unauthenticated', "Cannot copy image layers: a master's certificate is required"));
+  if (!requireMasterCaller(context, exchange, 'copy image layers')) return;
   if (exchange.method !== 'POST') {
     const isSent = await sendBlob(context, exchange, exchange.path.slice(REPLICAS_PATH.length + 1));
     return isSent ? undefined : exchange.reject(reject('not-found', 'this master does not have the blob'));

@@ -51,6 +51,7 @@ import {
 } from './legacy/read-endpoints.js';
 import { handleRegistry } from './legacy/registry.js';
 import { handleWeights } from './legacy/weights.js';
+import { addReadingsRoute } from './master-routes.js';
 import { createOperatorApi } from './v1/operator-api.js';
 import { createSchedulerApi } from './v1/scheduler-api.js';
 
@@ -116,6 +117,7 @@ export function addMasterRoutes(router: Router, context: MasterHandlerContext): 
   addJoiningRoutes(router, context);
   addSsoRoute(router, context);
   addImageRoutes(router, context);
+  addReadingsRoute(router, context);
   addTicketRevocationCheckRoute(router, context);
   addDaemonRoutes(router, context, (caller) => filterContextForCaller(context, caller));
   // The log is the only file that a master exposes here.

@@ -14,6 +14,7 @@ import type { SecretAction } from '../../../security/rules/actions.js';
 import type { Approver } from '../../../security/rules/approver.js';
 import { formatClusterManifest, parseClusterImageName, type SizedBlob } from '../../../wire/cluster-images.js';
 import type * as images from '../../../wire/gen/mesoctl-images.js';
+import type { Reading } from '../../../wire/monitored-limits.js';
 import { readTeams } from '../accounts/account-records.js';
 import type { RecordValue } from '../registry/record-store.js';
 import type { Registry } from '../registry/registry.js';
@@ -22,7 +23,14 @@ import { failedResultToRejection } from '../registry/registry-result.js';
 import { isOutsider, readProjectClaims } from '../secrets/name-owners.js';
 import { type BlobSource, BlobStore, UNCOMMITTED_MS } from './blob-store.js';
 import { blobsOf, IMAGE_RECORDS, ImageCatalog, imageIdOf, REPOSITORY_RECORDS, totalSizeOf } from './image-records.js';
-import { chooseRoles, findExceededImageLimit, MAX_IMAGE_BYTES, type ParsedPush, parsePush } from './push-rules.js';
+import {
+  chooseRoles,
+  findExceededImageLimit,
+  MAX_IMAGE_BYTES,
+  type ParsedPush,
+  parsePush,
+  readImageLimits,
+} from './push-rules.js';
 import { BlobReplication, type ReplicationOptions, waitBriefly } from './replication.js';
 
 const MAINTENANCE_INTERVAL_MS = 30_000;
@@ -77,6 +85,11 @@ export class ImageStore {
     registry.records.onChange((changed) => changed.some(({ kind }) => kind === 'image') && void this.maintain());
     const timer = setInterval(() => void this.maintain(), MAINTENANCE_INTERVAL_MS).unref();
     signal.addEventListener('abort', () => clearInterval(timer), { once: true });
+  }
+
+  readLimits(): Reading[] {
+    const { config, registry } = this.#options;
+    return readImageLimits(this.#usageByRepository(), config.imageStoreLimitBytes, readTeams(registry.records));
   }
 
   onLeadership(hasLeader: boolean): void {
@@ -321,12 +334,7 @@ export class ImageStore {
   }
 
   #usageWith(image: images.StoredImage, roles: readonly string[], tag: string | undefined) {
-    const usages = new Map<string, { readonly roles: readonly string[]; readonly entries: Map<string, number> }>();
-    for (const [id, { roles = [], tags = [] }] of REPOSITORY_RECORDS.entries(this.#options.registry.records))
-      usages.set(id, { roles, entries: new Map(tags.map(({ name }) => [`${id}:${name}`, 0])) });
-    for (const one of this.catalog.all()) usages.get(one.repository)?.entries.set(imageIdOf(one), 0);
-    for (const { digest, repositories, size } of this.catalog.blobs.values())
-      for (const id of repositories) usages.get(id)?.entries.set(digest, size);
+    const usages = this.#usageByRepository();
     const before = usages.get(image.repository) ?? { roles, entries: new Map<string, number>() };
     usages.delete(image.repository);
     const entries = new Map(before.entries).set(imageIdOf(image), 0);
@@ -337,6 +345,16 @@ export class ImageStore {
       entries: new Map([[one.digest, one.size]]),
     }));
     return { others: [...usages.values(), ...reserved], before, after: { roles, entries } };
+  }
+
+  #usageByRepository() {
+    const usages = new Map<string, { readonly roles: readonly string[]; readonly entries: Map<string, number> }>();
+    for (const [id, { roles = [], tags = [] }] of REPOSITORY_RECORDS.entries(this.#options.registry.records))
+      usages.set(id, { roles, entries: new Map(tags.map(({ name }) => [`${id}:${name}`, 0])) });
+    for (const one of this.catalog.all()) usages.get(one.repository)?.entries.set(imageIdOf(one), 0);
+    for (const { digest, repositories, size } of this.catalog.blobs.values())
+      for (const id of repositories) usages.get(id)?.entries.set(digest, size);
+    return usages;
   }
 
   async #commit(image: images.StoredImage, roles: string[], tag: string | undefined) {

@@ -12,12 +12,14 @@ import {
   findExceededLimit,
   findExceededTeamShare,
   isBoundTo,
+  readShares,
   type SharedLimit,
 } from '../../../security/rules/shares.js';
 import { rolesOfTeam, soleTeamOf, type Teams, teamOf, teamsOf } from '../../../security/rules/teams.js';
 import { SECRET_LIMITS, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
 import { type ClusterImageName, parseClusterImageName, type SizedBlob } from '../../../wire/cluster-images.js';
 import type { PushImage, StoredImage } from '../../../wire/gen/mesoctl-images.js';
+import type { Reading } from '../../../wire/monitored-limits.js';
 import { validateRolePattern } from '../../../wire/validation/roles.js';
 
 export const MAX_IMAGE_BYTES = 10 * 2 ** 30;
@@ -148,10 +150,31 @@ export function findExceededImageLimit(
     const [from, to] = [measure(was), measure(willBe)];
     return (team && findExceededTeamShare(limit, team, from.ofTeam, to.ofTeam)) ?? findExceededLimit(limit, from, to);
   };
-  const bytes = { max: maxBytes, format: (amount: number) => `${formatBytes(amount)} of images` };
-  return (
-    check(bytes, (entries) => [...entries.values()].reduce((a, b) => a + b, 0)) ?? check(ENTRIES, ({ size }) => size)
-  );
+  return listLimits(maxBytes)
+    .map(([limit, amountOf]) => check(limit, amountOf))
+    .find(Boolean);
+}
+
+export function readImageLimits(
+  byName: ReadonlyMap<string, RepositoryUsage>,
+  maxBytes: number,
+  teams: Teams,
+): Reading[] {
+  const owners = mergeByOwner([...byName.values()], teams);
+  return listLimits(maxBytes).flatMap(([limit, amountOf]) => {
+    const measure = ({ entries, roles }: RepositoryUsage) => ({ roles, used: amountOf(entries) });
+    const consumers = Array.from(byName, ([id, one]) => ({ ...measure(one), subject: { kind: 'repository', id } }));
+    return readShares(limit, owners.map(measure), teams, consumers);
+  });
+}
+
+function listLimits(max: number): [SharedLimit, amountOf: (entries: RepositoryUsage['entries']) => number][] {
+  const reading = { kind: 'image-store', item: 'the image store', in_bytes: true } as const;
+  const bytes = { max, reading, format: (amount: number) => `${formatBytes(amount)} of images` };
+  return [
+    [bytes, (entries) => [...entries.values()].reduce((a, b) => a + b, 0)],
+    [ENTRIES, ({ size }) => size],
+  ];
 }
 
 function mergeByOwner(repositories: readonly RepositoryUsage[], teams: Teams): readonly RepositoryUsage[] {

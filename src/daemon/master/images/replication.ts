@@ -1,16 +1,14 @@
 /** Copies blobs between masters: for a push before its commit, and in the background for a master that lacks some. */
 import { addAbortSignal } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { getErrorMessage } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
-import { type HttpResponse, readBody, sendRequest } from '../../../client/http-request.js';
-import { readResponseError } from '../../../client/response-error.js';
-import { splitAddress } from '../../../net/address.js';
-import type { TlsTrustConfig } from '../../../net/trust.js';
+import { readBody } from '../../../client/http-request.js';
 import type { RaftMemberView } from '../../../raft/node/protocol.js';
 import type { SizedBlob } from '../../../wire/cluster-images.js';
+import { type MasterRequestOptions, sendToMaster } from '../registry/master-request.js';
 import type { Registry } from '../registry/registry.js';
 import type { BlobStore } from './blob-store.js';
 
@@ -36,18 +34,13 @@ interface ReplicaStatus {
 }
 
 const BRIEF_WAIT_MS = 2_000;
-const CONNECT_TIMEOUT_MS = 5_000;
 const RESPONSE_TIMEOUT_MS = 10_000;
 export const TRANSFER_STALL_MS = 60_000;
 const MAX_STATUS_BYTES = 16 << 20;
 
-export interface ReplicationOptions {
+export interface ReplicationOptions extends MasterRequestOptions {
   readonly logger: Logger;
   readonly registry: Pick<Registry, 'members'>;
-  /** The TLS settings for connections to other masters. Undefined means plain HTTP. */
-  readonly trust: TlsTrustConfig | undefined;
-  /** Aborts when the master stops. */
-  readonly signal: AbortSignal;
 }
 
 /**
@@ -146,7 +139,7 @@ export class BlobReplication {
     let failure: string | undefined;
     for (const member of others.sort((a, b) => Number(b.isLeader) - Number(a.isLeader)))
       try {
-        const { body } = await this.#send(member, `${REPLICAS_PATH}/${blob.digest}`);
+        const { body } = await sendToMaster(member, this.options, `${REPLICAS_PATH}/${blob.digest}`);
         body.setTimeout(TRANSFER_STALL_MS, () => body.destroy());
         await this.blobs.write(blob, addAbortSignal(this.options.signal, body)).finally(() => body.destroy());
         return undefined;
@@ -163,29 +156,12 @@ export class BlobReplication {
     try {
       if (member.isSelf) return await this.answer(request);
       const json = JSON.stringify(request, ['blobs', 'digest', 'size', 'fetches']);
-      const response = await this.#send(member, REPLICAS_PATH, json);
+      const response = await sendToMaster(member, this.options, REPLICAS_PATH, json);
       const body = await readBody(response, { maxBytes: MAX_STATUS_BYTES, timeoutMs: RESPONSE_TIMEOUT_MS });
       return JSON.parse(body.toString()) as ReplicaStatus;
     } catch (error) {
       return { missing: request.blobs.map(({ digest }) => digest), failure: getErrorMessage(error) };
     }
-  }
-
-  async #send({ apiAddress = '', isConnected }: RaftMemberView, path: string, body?: string): Promise<HttpResponse> {
-    const address = splitAddress(apiAddress);
-    if (address === undefined || !isConnected) throw new MesoError('CONNECTION_LOST', 'it is not connected');
-    const response = await sendRequest({
-      address,
-      path,
-      body,
-      headers: {},
-      connectTimeoutMs: CONNECT_TIMEOUT_MS,
-      responseTimeoutMs: RESPONSE_TIMEOUT_MS,
-      access: { trust: this.options.trust },
-      signal: this.options.signal,
-    });
-    if (response.status !== 200) throw await readResponseError(response, 'the request');
-    return response;
   }
 
   async #members(): Promise<readonly RaftMemberView[]> {

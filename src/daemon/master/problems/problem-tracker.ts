@@ -7,7 +7,13 @@ import type { Clock } from '../../../base/clock.js';
 import { getErrorMessage } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { RaftMemberView } from '../../../raft/node/protocol.js';
-import type { Problem, ProblemList, ReportSymptoms, Symptom } from '../../../wire/gen/mesoctl-problems.js';
+import type {
+  LimitReading,
+  Problem,
+  ProblemList,
+  ReportSymptoms,
+  Symptom,
+} from '../../../wire/gen/mesoctl-problems.js';
 import type { MasterView } from '../core/model/view.js';
 import { MAX_PROBLEMS } from './limits.js';
 import { type ProblemViewer, renderProblems } from './render.js';
@@ -22,6 +28,7 @@ interface TrackerDeps {
   members(): Promise<readonly RaftMemberView[]>;
   /** Returns the token of the scheduler's lease, or undefined if the lease is free. */
   leaseToken(): Promise<number | undefined>;
+  readings(members: readonly RaftMemberView[]): Promise<readonly LimitReading[]>;
   onChange(): void;
 }
 
@@ -43,6 +50,10 @@ export class ProblemTracker {
   /** The open problems by id. Empty unless this master leads. */
   get open(): ReadonlyMap<string, Problem> {
     return this.#term.open;
+  }
+
+  get readings(): readonly LimitReading[] {
+    return this.#term.readings;
   }
 
   /**
@@ -104,10 +115,11 @@ export class ProblemTracker {
     try {
       if (!this.#isRestored) term.restore(await this.#load());
       const [members, leaseToken] = await Promise.all([deps.members(), deps.leaseToken()]);
+      const readings = await deps.readings(members);
       const view = deps.view();
       if (term !== this.#term || view.electedAtUnixMs === undefined) return;
       this.#isRestored = true;
-      const transitions = term.evaluate({ leaseToken, members, now: deps.clock.now().unixMs / 1000, view });
+      const transitions = term.evaluate({ leaseToken, members, now: deps.clock.now().unixMs / 1000, readings, view });
       if (view.watchers > 0) deps.onChange();
       for (const listener of this.#listeners) listener(transitions, term.unconfirmed);
     } catch (error) {

@@ -14,12 +14,14 @@ import {
   findExceededLimit,
   findExceededTeamShare,
   isBoundTo,
+  readShares,
   type SharedLimit,
 } from '../../../security/rules/shares.js';
 import { soleTeamOf, teamOf, teamsOf } from '../../../security/rules/teams.js';
 import type { SecretClaim } from '../../../security/secrets/project-claims.js';
 import { formatSecretReference, SECRET_LIMITS, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
 import type * as secrets from '../../../wire/gen/mesoctl-secrets.js';
+import type { Reading } from '../../../wire/monitored-limits.js';
 import { readTeams } from '../accounts/account-records.js';
 import type { SecretChange } from '../core/secrets.js';
 import { areBytesEqual, type RecordStore } from '../registry/record-store.js';
@@ -45,6 +47,7 @@ const MAX_TOMBSTONES = 10_000;
 const SECRET_COUNT = countLimit(SECRET_LIMITS.secrets, 'secrets');
 const SECRET_BYTES: SharedLimit = {
   max: SECRET_LIMITS.totalBytes,
+  reading: { item: 'secret values', in_bytes: true },
   format: (bytes) => `${Number((bytes / 2 ** 20).toFixed(2))} MiB of secret values, including their earlier versions`,
 };
 /**
@@ -236,6 +239,16 @@ export class SecretStore {
     const current = this.reader.decrypt(name, stored);
     const keepsValue = !isRejection(current) && (if_absent === true || areBytesEqual(current.value, source.value));
     return keepsValue ? undefined : source.value;
+  }
+
+  readLimits(): Reading[] {
+    const teams = readTeams(this.#records);
+    const sizes = Array.from(SECRET_RECORDS.entries(this.#records), ([, stored]) => ({
+      roles: stored.roles,
+      used: totalValueBytes(stored),
+    }));
+    const counts = sizes.map(({ roles }) => ({ roles, used: 1 }));
+    return [...readShares(SECRET_BYTES, sizes, teams), ...readShares(SECRET_COUNT, counts, teams)];
   }
 
   /** Returns a number that is at least as high as every version that the name has ever had. */

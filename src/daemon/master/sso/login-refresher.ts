@@ -8,8 +8,9 @@ import type { Logger } from '../../../base/system/logger.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
 import type { Auditor } from '../../../http/audit/auditor.js';
 import type { StoredUser } from '../../../wire/gen/mesoctl-security.js';
+import type { Reading } from '../../../wire/monitored-limits.js';
 import { accountToCaller, isTokenExpired, TOKEN_RECORD_TABLE, USER_RECORD_TABLE } from '../accounts/account-records.js';
-import { findProvider, isUnconfirmed } from '../accounts/external-rights.js';
+import { findProvider, isUnconfirmed, MAX_UNCONFIRMED_MS } from '../accounts/external-rights.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import { proposalErrorToRejection } from '../registry/registry-result.js';
 import type { Seal, SealedValues } from '../secrets/sealed-values.js';
@@ -46,6 +47,13 @@ export class LoginRefresher {
     return this.#signedIn()
       .map((stored) => this.#attempts.get(stored)?.error)
       .find(Boolean);
+  }
+
+  /** Returns when the first of the accounts whose refresh fails loses its access, if there is one. */
+  readLimits(): Reading[] {
+    const failing = this.#signedIn().filter((stored) => this.#attempts.get(stored)?.error !== undefined);
+    const confirmedAt = Math.min(...failing.map(({ user }) => user.external?.confirmed_at ?? 0));
+    return failing.length === 0 ? [] : [{ kind: 'sso', expires_at: confirmedAt + MAX_UNCONFIRMED_MS / 1000 }];
   }
 
   /**

@@ -14,10 +14,13 @@ import { TeamRecords } from '../accounts/team-records.js';
 import type { MasterView } from '../core/model/view.js';
 import type { MasterEvent } from '../core/protocol.js';
 import { ImageStore } from '../images/image-store.js';
+import { exposeLimits } from '../metrics/expose-limits.js';
 import type { MetricSources } from '../metrics/master-metrics.js';
 import { MasterMetrics } from '../metrics/master-metrics.js';
+import { MasterReadings } from '../problems/master-readings.js';
 import { ProblemTracker } from '../problems/problem-tracker.js';
 import { DriverVolumeRecords } from '../registry/driver-volume-records.js';
+import type { MasterRequestOptions } from '../registry/master-request.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';
 import { readRunLimits } from '../registry/run-limit-records.js';
 import { SecretStore } from '../secrets/secret-store.js';
@@ -70,22 +73,39 @@ export function createShell(
     logger,
     view: () => shell.handlerContext.view(),
     members: async () => (await registry.members()).members,
+    readings: (members) => readings.collect(members),
     leaseToken: async () => {
       const lease = await store.holderOf(SCHEDULER_LEASE);
       return lease && Number(lease.token);
     },
     onChange: () => shell.handlerContext.post(problemsEvent),
   });
+  const toMasters: MasterRequestOptions = {
+    signal: removeListenerLimit(master.context.lifecycle.signal),
+    trust: secured
+      ? { role: 'master', keys: secured.keys.ring, plainToo: master.context.security === 'optional' }
+      : buildMasterTlsTrust(tls),
+  };
   const images = new ImageStore({
     clock: systemClock,
     config,
     logger,
     registry,
     approver: master.approver,
-    signal: removeListenerLimit(master.context.lifecycle.signal),
-    trust: secured
-      ? { role: 'master', keys: secured.keys.ring, plainToo: master.context.security === 'optional' }
-      : buildMasterTlsTrust(tls),
+    ...toMasters,
+  });
+  const readings: MasterReadings = new MasterReadings({
+    ...toMasters,
+    clock: systemClock,
+    config,
+    logger,
+    secured,
+    readRecords: () => [
+      ...images.readLimits(),
+      ...secrets.readLimits(),
+      ...(sso?.refresher.readLimits() ?? []),
+      ...(secured?.readLimits(shell.handlerContext.view().agents.values()) ?? []),
+    ],
   });
   const driverVolumes = secured && new DriverVolumeRecords(registry.records);
   const onInvalidCall = () => metrics.countInvalidSchedulerCall();
@@ -135,6 +155,7 @@ export function createShell(
       approver: master.approver,
       secrets,
       problems,
+      readings,
       driverVolumes,
       images,
       sso,
@@ -158,6 +179,7 @@ export function createShell(
     expose: (term, into, visible) => {
       master.announcer?.expose(into);
       if (master.relay !== undefined) addRelayMetrics(into, master.relay.counts());
+      if (visible === undefined && problems.readings.length > 0) exposeLimits(into, problems.readings);
       return metrics.expose(metricSourcesOf(term, registry, { secrets, store }, visible), into);
     },
     electionEvents: () => [
@@ -175,6 +197,7 @@ export function createShell(
       metrics.onLeadership(leadership.kind);
       store.onLeadership(leadership.kind === 'leading');
       secrets.onLeadership(leadership.kind === 'leading');
+      readings.clear();
       problems.onLeadership(leadership.kind === 'leading');
       images.onLeadership(leadership.kind === 'leading' || leadership.kind === 'following');
       sso?.onLeadership(leadership.kind === 'leading');

@@ -103,7 +103,11 @@ export function serveWebUi(
       records: handlerContext.registry.records,
     });
   if (access !== undefined) {
-    const isValid = (reader: Caller) => access.isStillValid(reader);
+    const isValid = (reader: Caller) => {
+      // An open stream keeps its token in use.
+      secured?.accounts.uses.note(reader.credential ?? '', systemClock.now().unixMs / 1000);
+      return access.isStillValid(reader);
+    };
     const revalidate = () => {
       shell.term.streams.closeRevoked(isValid);
       handlerContext.store.closeRevokedWatches(isValid);

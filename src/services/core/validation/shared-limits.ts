@@ -9,10 +9,12 @@ import {
   findExceededRoleShare,
   findExceededTeamShare,
   isBoundTo,
+  readShares,
   type SharedLimit,
   teamShareOf,
 } from '../../../security/rules/shares.js';
 import { type Teams, teamOf, teamsOf } from '../../../security/rules/teams.js';
+import { isNearLimit, type Reading } from '../../../wire/monitored-limits.js';
 import { SCOPE_WIRE_LIMITS } from '../../../wire/scopes.js';
 import { SERVICE_PORT_RANGE } from '../../../wire/service-port-range.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -20,6 +22,7 @@ import { isOnHostNetwork } from '../../spec/app-traits.js';
 import { countServicePorts, servicePortsOf } from '../../spec/network/service-ports.js';
 import { maxInstancesOf } from '../../spec/rules/autoscale-rules.js';
 import { measureDefinition } from '../../spec/rules/definition-size.js';
+import type { ServicesView } from '../model/view.js';
 import type { JobChange } from '../protocol/job-protocol.js';
 import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
 import type { ServicesContext } from '../step/context.js';
@@ -85,6 +88,7 @@ const INSTANCE_BYTES = 800;
 function memoryLimit(memoryBytes: number): DefinitionLimit {
   return {
     max: memoryBytes / 2,
+    reading: { item: 'scheduler memory', in_bytes: true },
     format: (bytes) => `${formatBytes(bytes)} of scheduler memory for definitions and instances`,
     status: 409,
     fix: 'Scale down or delete apps, or raise --services-memory on all masters',
@@ -109,18 +113,42 @@ function storeLimit(storeBytes: number): DefinitionLimit {
   };
 }
 
-export function checkSharedLimits(
-  { options: { maxServicePort, memoryBytes, storeBytes }, state: { apps, teams } }: ServicesContext,
-  changes: readonly AppChange[],
-  boundRoles: BoundRoles,
-): AppChangeResult | undefined {
-  const changed = changes.flatMap(({ spec }) => spec ?? []);
-  const limits = [
+export type LimitSettings = Pick<ServicesContext['options'], 'maxServicePort' | 'memoryBytes' | 'storeBytes'>;
+
+function listLimits({ maxServicePort, memoryBytes, storeBytes }: LimitSettings): readonly DefinitionLimit[] {
+  return [
     servicePortLimit(maxServicePort),
     ...LIMITS,
     ...(memoryBytes === undefined ? [] : [memoryLimit(memoryBytes)]),
     ...(storeBytes === undefined ? [] : [storeLimit(storeBytes())]),
-  ].filter((limit, position) => {
+  ];
+}
+
+/** Yields the readings of each limit that are near it. Apps are visited only if their upper bounds are near it too. */
+export function* generateSharedLimitReadings(
+  settings: LimitSettings,
+  { apps, teams }: ServicesView,
+): Generator<Reading[]> {
+  for (const [position, limit] of listLimits(settings).entries()) {
+    const read = (amounts: Iterable<readonly [string, number]>) => {
+      const uses = Array.from(amounts, ([id, used]) => ({ subject: { kind: 'role', id }, roles: [id], used }));
+      const reading = { ...limit.reading, remedy: `${limit.fix}.` };
+      return readShares({ ...limit, reading }, uses, teams).filter((one) => isNearLimit(one, 0));
+    };
+    const mayBeNear = read(apps.sumByRole(`limit ${position}`, (spec) => limit.count([spec]))).length > 0;
+    const specs = mayBeNear ? [...apps.values()].flatMap(({ isDeleting, spec }) => (isDeleting ? [] : spec)) : [];
+    const byRole = groupBy(specs, ({ role }) => role);
+    yield read(Array.from(byRole, ([role, own]) => [role, limit.count(own)]));
+  }
+}
+
+export function checkSharedLimits(
+  { options, state: { apps, teams } }: ServicesContext,
+  changes: readonly AppChange[],
+  boundRoles: BoundRoles,
+): AppChangeResult | undefined {
+  const changed = changes.flatMap(({ spec }) => spec ?? []);
+  const limits = listLimits(options).filter((limit, position) => {
     if (limit.count(changed) === 0) return false;
     const amountOf = (spec: AppSpec) => limit.count([spec]);
     const sums = new Map(apps.sumByRole(`limit ${position}`, amountOf));
