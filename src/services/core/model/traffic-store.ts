@@ -4,6 +4,7 @@
  */
 
 import { getOrInsert } from '../../../base/get-or-insert.js';
+import { groupBy } from '../../../base/group-by.js';
 import type { ConfigId } from '../../records/apps.js';
 import { addCounts, type RequestCounts, type RouteCertificate, type TrafficSample } from '../../records/traffic.js';
 import { CountRing } from './count-ring.js';
@@ -16,7 +17,9 @@ const INSTANCE_BUCKETS = 13;
 const CERTIFICATE_TTL_MS = 180_000;
 /** An app has at most 20 routes, so this is at least five versions. */
 const MAX_SERIES_PER_APP = 200;
-const MAX_CERTIFICATE_LISTS = 512;
+const MAX_CERTIFICATES = 100_000;
+/** A shorter list counts as this long, which limits the number of lists. */
+const MIN_LIST_WEIGHT = 200;
 
 type Resolution = keyof typeof TRAFFIC_BUCKET_MS;
 
@@ -53,12 +56,18 @@ interface AppTraffic {
 
 type ServedCertificate = RouteCertificate & { readonly ingress: string };
 
+interface CertificateList {
+  readonly principal: string | undefined;
+  readonly list: readonly ServedCertificate[];
+  readonly updatedAt: number;
+}
+
 export type TrafficView = Omit<TrafficStore, 'add' | 'deleteApp' | 'expire' | 'setCertificates'>;
 
 export class TrafficStore {
   readonly #apps = new Map<string, AppTraffic>();
   readonly #failedAt = new Map<string, number>();
-  readonly #certificates = new Map<string, { readonly list: readonly ServedCertificate[]; updatedAt: number }>();
+  readonly #certificates = new Map<string, CertificateList>();
 
   get isEmpty(): boolean {
     return this.#apps.size + this.#certificates.size === 0;
@@ -81,11 +90,6 @@ export class TrafficStore {
 
   lastFailureAt(appId: string): number | undefined {
     return this.#failedAt.get(appId);
-  }
-
-  /** Returns the ids of the apps with a failed request at or after `sinceMs`. */
-  failingApps(sinceMs: number): readonly string[] {
-    return [...this.#failedAt].filter(([, at]) => at >= sinceMs).map(([id]) => id);
   }
 
   /** Adds up the buckets that overlap the time from `fromMs` to `toMs`, both inclusive. */
@@ -152,8 +156,15 @@ export class TrafficStore {
     nowMs: number,
   ): void {
     const list = all.map((certificate) => ({ ...certificate, ingress }));
-    this.#certificates.set(`${ingress} ${principal}`, { list, updatedAt: nowMs });
-    evictOldest(this.#certificates, MAX_CERTIFICATE_LISTS);
+    this.#certificates.set(`${ingress} ${principal}`, { principal, list, updatedAt: nowMs });
+    const weightOf = (lists: Iterable<[string, CertificateList]>) =>
+      [...lists].reduce((sum, [, one]) => sum + Math.max(one.list.length, MIN_LIST_WEIGHT), 0);
+    // The account with the most loses a list, so that it cannot displace those of other accounts.
+    while (weightOf(this.#certificates) > MAX_CERTIFICATES) {
+      const byAccount = groupBy([...this.#certificates], ([, one]) => one.principal);
+      const [[key]] = [...byAccount.values()].reduce((a, b) => (weightOf(b) > weightOf(a) ? b : a));
+      this.#certificates.delete(key);
+    }
   }
 
   deleteApp(appId: string): void {
