@@ -62,11 +62,11 @@ export class MultihostCluster {
   }
 
   /** Call `stop` even if this rejects. */
-  async start(agentArgs: readonly string[] = []): Promise<void> {
+  async start(agentArgs: readonly string[] = [], masterArgs: readonly string[] = []): Promise<void> {
     // Tasks run as nobody, and their sandboxes are below this directory.
     chmodSync(this.site.scratchDir, 0o755);
     this.#startResolvers();
-    await this.#startMasters();
+    await this.#startMasters(masterArgs);
     await this.#startAgents(agentArgs);
     for (const [user, flags] of Object.entries(ACCOUNTS))
       await this.logIn(user, (await this.#asRoot('user', 'create', user, ...flags)).stdout.trim());
@@ -198,11 +198,11 @@ export class MultihostCluster {
     }
   }
 
-  async #startMasters(): Promise<void> {
+  async #startMasters(masterArgs: readonly string[]): Promise<void> {
     const init = ['security', 'init', '--out', this.path('cluster.pem')];
     this.#succeeded(init, await this.run('admin', init));
     const peers = this.masters.map((name) => `${name}=${this.site.raftAddressOf(name)}`).join(',');
-    const args = ['--peers', peers, '--security-file', this.path('cluster.pem'), '--services'];
+    const args = ['--peers', peers, '--security-file', this.path('cluster.pem'), '--services', ...masterArgs];
     const start = (name: string) =>
       this.site.startMaster(name, [...args, '--dns-port', `${PORTS.dns}`, '--audit-log', this.path(`${name}.audit`)]);
     await Promise.all(this.masters.map(start));
