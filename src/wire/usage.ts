@@ -16,7 +16,7 @@ const PEAK_LABEL = 'mesoctl.peak_mem_mb';
 const KILL_LABEL = 'mesoctl.cpus_before_kill';
 const MAX_ACCOUNT_LENGTH = 256;
 /** Patterns for the task ids of apps and jobs, as built in services/records/instance-id.ts and run-id.ts. */
-const APP_TASK = /^(.+)\.instance-[^.]+\.(?:_app|[a-z0-9-]+)\.\d+$/;
+const APP_TASK = /^(.+)\.instance-[^.]+\.(_app|[a-z0-9-]+)\.\d+$/;
 const JOB_TASK = /^(.+)\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?(?:_\d+)?\.\d+$/;
 
 /** What the task of a run has used. */
@@ -38,6 +38,11 @@ export function formatUsageKey(
   const workload = app === undefined ? (JOB_TASK.exec(taskId)?.[1] ?? '') : `/${app.replaceAll('_', '/')}`;
   const account = workload && (labelValue(labels, ACCOUNT_LABEL) ?? '').slice(0, MAX_ACCOUNT_LENGTH);
   return [frameworkId, resources?.[0]?.allocation_info?.role ?? '*', workload, account].join('\n');
+}
+
+/** Returns a key that all tasks of an app, or of one container of a pod, share. Undefined for other tasks. */
+export function appContainerOf(taskId: string): string | undefined {
+  return APP_TASK.exec(taskId)?.slice(1).join(' ');
 }
 
 export function parseUsageKey(key: string) {

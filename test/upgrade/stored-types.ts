@@ -4,6 +4,7 @@
  */
 
 import type { StoredMasters } from '../../src/client/contexts/stored-masters.js';
+import type { StoredImageRoot } from '../../src/daemon/agent/images/image-roots.js';
 import type { InitProcessIdentity } from '../../src/runtime/docker/init-process.js';
 import type { OutputProgressRecord } from '../../src/runtime/docker/output/output-record.js';
 import type { BridgeAttachmentPlan } from '../../src/runtime/network/bridge/bridge-plan.js';
@@ -29,6 +30,7 @@ export interface StoredTypes {
   'services/parts': ValuePartsRef;
   'images/list': ListedImage;
   'images/uses': ImageUse;
+  'images/roots': StoredImageRoot;
   'images/layers': LayerMetadata;
   'containers/network': StoredInterface;
   'containers/bridge-plan': BridgeAttachmentPlan;

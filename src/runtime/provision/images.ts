@@ -5,6 +5,12 @@ import type { ContainerRootfs } from '../launcher/launch-plan.js';
 import type { ImageOwners } from './image-owners.js';
 import type { MasterRoute } from './registry/master-transport.js';
 
+/**
+ * The need for an image that no container uses. A `required` image is never removed. A `spare` one is removed only on
+ * request, or for a pull that would otherwise fail.
+ */
+export type ImageNeed = 'required' | 'spare';
+
 /** Image settings from the agent's flags. */
 export interface ImageProvisionerOptions {
   /** Absolute path of the store. Created if missing. */
@@ -28,6 +34,8 @@ export interface ImageProvisionerOptions {
   /** The fraction of the disk that image garbage collection keeps free. Images in `excludedImages` are exempt. */
   readonly diskHeadroom: number;
   readonly excludedImages: readonly string[];
+  /** Returns the images that will be needed again, by digest. */
+  findNeeds?(): ReadonlyMap<string, ImageNeed>;
   readonly logger: Logger;
 }
 
@@ -167,7 +175,7 @@ export interface ImageProvisioner {
   /** Describes an image without pulling it. Throws IMAGE_FAILED, caused by an ImageRefusal if a retry cannot help. */
   lookUp(request: ImageLookupRequest, signal: AbortSignal): Promise<ImageSummary>;
   list(): Promise<readonly StoredImage[]>;
-  /** Removes all unused images except `excludedNames`, and returns the removed ones. */
+  /** Removes all unused images except `excludedNames` and the required ones, and returns the removed ones. */
   prune(excludedNames: readonly string[]): Promise<readonly StoredImage[]>;
   /** Evicts unused images until the disk has the configured headroom. */
   freeDiskSpace(): Promise<void>;

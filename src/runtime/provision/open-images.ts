@@ -27,6 +27,11 @@ import { LayerStore } from './store/layer-store.js';
 import { isStoreEntryName, Trash } from './store/trash.js';
 import { asSystemImage, isDirectoryImageName, readDirectoryAsImage } from './system-image.js';
 
+interface Selection {
+  readonly excludedNames?: readonly string[];
+  readonly includesSpare?: boolean;
+}
+
 /** Creates the image provisioner. It does not access the disk until `recover` is called. */
 export function createImageProvisioner(options: ImageProvisionerOptions): ImageProvisioner {
   return new LocalImages(options);
@@ -167,7 +172,7 @@ class LocalImages implements ImageProvisioner {
   }
 
   async prune(excludedNames: readonly string[]): Promise<readonly StoredImage[]> {
-    const unused = this.#unused(excludedNames);
+    const unused = this.#unused({ excludedNames, includesSpare: true });
     await this.#remove(unused);
     return unused.map((image) => this.#describe(image));
   }
@@ -182,18 +187,19 @@ class LocalImages implements ImageProvisioner {
    */
   async #freeDiskSpaceFor(packedBytes: number): Promise<boolean> {
     const { bytes: before } = await readDiskSpace(this.#options.storeDir);
-    return this.#removeUntil(({ bytes }) => bytes.free > before.free + packedBytes);
+    const isEnough = ({ bytes }: DiskSpace) => bytes.free > before.free + packedBytes;
+    return (await this.#removeUntil(isEnough)) || this.#removeUntil(isEnough, { includesSpare: true });
   }
 
   /** Evicts least recently used images until `isEnough` holds. Returns whether anything was removed. */
-  async #removeUntil(isEnough: (space: DiskSpace) => boolean): Promise<boolean> {
+  async #removeUntil(isEnough: (space: DiskSpace) => boolean, selection: Selection = {}): Promise<boolean> {
     const hasEnough = async () => isEnough(await readDiskSpace(this.#options.storeDir));
     if (await hasEnough()) return false;
     let hasRemoved = await this.#removeLayers();
     await this.#trash.empty();
-    for (const image of [...this.#unused([])].sort((a, b) => a.lastUsedAtMs - b.lastUsedAtMs)) {
+    for (const image of [...this.#unused(selection)].sort((a, b) => a.lastUsedAtMs - b.lastUsedAtMs)) {
       if (await hasEnough()) return hasRemoved;
-      await this.#remove(this.#unused([]).filter(({ digest }) => digest === image.digest));
+      await this.#remove(this.#unused(selection).filter(({ digest }) => digest === image.digest));
       await this.#trash.empty();
       hasRemoved = true;
     }
@@ -222,10 +228,13 @@ class LocalImages implements ImageProvisioner {
     }
   }
 
-  #unused(excludedNames: readonly string[]): readonly ListedImage[] {
+  /** Returns the images that may be removed. Every kind of collection starts here. */
+  #unused({ excludedNames = [], includesSpare = false }: Selection): readonly ListedImage[] {
+    const needs = this.#options.findNeeds?.();
     const excluded = new Set([...excludedNames, ...this.#options.excludedImages].map((name) => nameOf({ name })));
     const isRetained = ({ digest, names, tagDigests = [] }: ListedImage) =>
       this.#uses.containersOf(digest).length > 0 ||
+      (includesSpare ? needs?.get(digest) === 'required' : needs?.has(digest)) ||
       names.some((name) => excluded.has(name)) ||
       tagDigests.some(
         (one) => excluded.has(one.tag) && this.#list.findDigestOf(one.tag, one.roles ?? []) === one.digest,

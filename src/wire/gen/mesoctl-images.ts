@@ -19,6 +19,8 @@ export interface ResolveImage {
   pull?: boolean | undefined;
   /** 1,000 to 3,600,000 */
   timeout_ms?: number | undefined;
+  /** asks the registry even for a cached digest; ignored before 0.4.0 */
+  skips_cache?: boolean | undefined;
 }
 export const ResolveImage: MessageType<ResolveImage> = messageType('mesoctl.images.v1.ResolveImage', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -29,6 +31,7 @@ export const ResolveImage: MessageType<ResolveImage> = messageType('mesoctl.imag
   { no: 6, name: "wants_ports", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 7, name: "pull", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 8, name: "timeout_ms", label: 'optional', kind: 'scalar', scalar: 'uint32', default: 12000 },
+  { no: 9, name: "skips_cache", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface ResolvedImage {

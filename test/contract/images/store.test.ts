@@ -119,6 +119,19 @@ describe('an image', () => {
     expect(inStore('layers')).toEqual([]);
   });
 
+  test('survives low disk space if it is needed, and pruning if it is required', async () => {
+    const needs = new Map<string, 'required' | 'spare'>();
+    const images = await open({ diskHeadroom: 1, findNeeds: () => needs });
+    for (const name of ['required', 'spare', 'unneeded'] as const) {
+      save(name, { layers: [tar([{ path: name }])] });
+      const { digest } = await images.pull({ name, cached: true }, never);
+      if (name !== 'unneeded') needs.set(digest, name);
+    }
+    await images.freeDiskSpace();
+    expect(await images.prune([])).toMatchObject([{ names: ['spare'] }]);
+    expect(await images.list()).toMatchObject([{ names: ['required'] }]);
+  });
+
   test('is evicted when disk space is low, unless it is in use', async () => {
     for (const name of ['one', 'two', 'three']) save(name, { layers: [tar([{ path: name }])] });
     const all = await open({ diskHeadroom: 1 });

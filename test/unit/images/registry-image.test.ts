@@ -93,6 +93,15 @@ describe('an image is resolved', () => {
 });
 
 describe('image resolution fails', () => {
+  test.each([
+    ['1', 'with --pull'],
+    ['2', 'check the image name'],
+  ])('for a missing digest of the tag %s, and advises "%s"', async (tag, advice) => {
+    registry.putImage('shop/web', '1');
+    const remedy = expect.stringContaining(advice);
+    await expect(resolve(`shop/web:${tag}@sha256:${'0'.repeat(64)}`)).rejects.toMatchObject({ remedy });
+  });
+
   test('for an unknown tag, and lists the available tags', async () => {
     registry.serve('/v2/shop/web/tags/list', '{"name":"shop/web","tags":["1.8.1","1.8.2","bad tag"]}');
     await expect(resolve('shop/web:1.9')).rejects.toMatchObject({

@@ -2,6 +2,7 @@
 
 import { resolve as absolute, join } from 'node:path';
 import { MesoError } from '../../../base/error.js';
+import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { readTextFile } from '../../../base/system/read-text.js';
 import { DockerEngineClient } from '../../../runtime/docker/engine/engine-client.js';
@@ -11,18 +12,28 @@ import type { MasterRoute } from '../../../runtime/provision/registry/master-tra
 import { describeSystemError } from '../../../runtime/util/system-error.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import { isInlineJson } from '../../config/image-kinds.js';
+import type { AgentView } from '../core/model/view.js';
 import { ContainerImages } from './container-images.js';
 import { DockerEngineImages } from './engine-images.js';
+import { ImageRoots } from './image-roots.js';
 
 /** `override` replaces the image store in tests. */
 export function createAgentImages(
   config: AgentConfig,
   logger: Logger,
   findMasters: () => MasterRoute,
+  view: () => AgentView | undefined,
   override?: ImageProvisioner,
 ): ContainerImages {
   const { dockerConfig, dockerStoreDir, imageGc, workDir } = config;
-  const images =
+  const roots = new ImageRoots({
+    file: absolute(workDir, 'image-roots.json'),
+    clock: systemClock,
+    logger,
+    view,
+    digestOf: (containerId) => images.find(containerId)?.digest,
+  });
+  const images: ImageProvisioner =
     override ??
     createImageProvisioner({
       storeDir: absolute(dockerStoreDir ?? join(workDir, 'images')),
@@ -36,6 +47,7 @@ export function createAgentImages(
       stallTimeoutMs: config.fetcherStallTimeoutMs,
       diskHeadroom: imageGc.headroom,
       excludedImages: imageGc.excludedImages,
+      findNeeds: () => roots.findNeeds(),
       logger,
     });
   const engineImages = new DockerEngineImages({
@@ -48,7 +60,7 @@ export function createAgentImages(
     containerizers,
     imageGc: { intervalMs },
   } = config;
-  return new ContainerImages({ images, engineImages, containerizers, logger, watchIntervalMs: intervalMs });
+  return new ContainerImages({ images, roots, engineImages, containerizers, logger, watchIntervalMs: intervalMs });
 }
 
 /** Returns the content of `--docker-config`, which is inline JSON or a path. */

@@ -31,6 +31,7 @@ import { TimingWindow } from '../../metrics/timing-window.js';
 import type { RecoveredContainerState } from '../core/protocol.js';
 import type { DockerEngineImages } from './engine-images.js';
 import { readSandboxDockerConfigs } from './fetched-logins.js';
+import type { ImageRoots } from './image-roots.js';
 import { engineImageSource, explained, resolveImage } from './resolve-image.js';
 
 export interface ImageProgress extends PullProgress {
@@ -40,6 +41,7 @@ export interface ImageProgress extends PullProgress {
 
 export interface ContainerImagesOptions {
   readonly images: ImageProvisioner;
+  readonly roots?: ImageRoots;
   readonly engineImages: Pick<DockerEngineImages, 'declarationsOf' | 'findCached' | 'provide' | 'resolveDigest'>;
   /** The enabled containerizers. A launch that needs another one fails before pulling. */
   readonly containerizers: readonly string[];
@@ -61,6 +63,7 @@ interface Measured extends Pick<ImageProgress, 'name' | 'owners'> {
 
 export class ContainerImages {
   readonly #images: ImageProvisioner;
+  readonly #roots: ImageRoots | undefined;
   readonly #engineImages: ContainerImagesOptions['engineImages'];
   readonly #containerizers: readonly string[];
   readonly #logger: Logger;
@@ -73,9 +76,10 @@ export class ContainerImages {
   #leftOver = 0;
   readonly #timer: NodeJS.Timeout;
 
-  constructor({ containerizers, engineImages, images, logger, watchIntervalMs }: ContainerImagesOptions) {
+  constructor({ containerizers, engineImages, images, logger, roots, watchIntervalMs }: ContainerImagesOptions) {
     this.#containerizers = containerizers;
     this.#images = images;
+    this.#roots = roots;
     this.#engineImages = engineImages;
     this.#logger = logger;
     this.#timer = setInterval(() => this.freeDiskSpace(), clampTimerDelay(watchIntervalMs));
@@ -89,6 +93,7 @@ export class ContainerImages {
     const running = [...containerStates]
       .filter(([, { state }]) => state === 'running')
       .map(([containerId]) => containerId);
+    await this.#roots?.load();
     await this.#images.recover(new Set(running)).catch((error: unknown) => {
       this.#logger.error({ reason: getErrorMessage(error) }, 'failed to recover the image store');
     });
@@ -149,6 +154,7 @@ export class ContainerImages {
     };
     const root = await provide(imageOfContainer(container), false);
     for (const { image } of container?.volumes ?? []) await provide(image, true);
+    this.recordUse(containerId);
     return root;
   }
 
@@ -187,7 +193,8 @@ export class ContainerImages {
       );
       return {};
     };
-    return resolveImage(pull === true ? { lookUp: pullAhead } : source, lookup, timeout_ms);
+    if (pull === true) return resolveImage({ lookUp: pullAhead }, lookup, timeout_ms);
+    return resolveImage(request.skips_cache ? { lookUp: source.lookUp.bind(source) } : source, lookup, timeout_ms);
   }
 
   list(): Promise<readonly StoredImage[]> {
@@ -226,6 +233,11 @@ export class ContainerImages {
     return this.#progress.get(containerId);
   }
 
+  /** Records that an app will need the container's image again. By default, records all containers. */
+  recordUse(containerId?: string): void {
+    void this.#roots?.record(containerId);
+  }
+
   /** Releases the images of a container that exited or failed to launch. */
   release(containerId: string): void {
     this.#images.release(containerId).catch((error: unknown) => {
@@ -239,6 +251,7 @@ export class ContainerImages {
 
   /** Removes unused images if disk space is low. */
   freeDiskSpace(): void {
+    this.#roots?.expire();
     this.#images.freeDiskSpace().catch((error: unknown) => {
       this.#logger.warn({ reason: getErrorMessage(error) }, 'failed to garbage-collect unused images');
     });

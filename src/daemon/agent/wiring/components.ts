@@ -135,7 +135,7 @@ export class AgentComponents {
       addresses: this.masters.followersFirst(this.core?.view.masterInfo),
       trust: this.masterTrust,
     });
-    this.images = createAgentImages(config, logger, findMasters, overrides.images);
+    this.images = createAgentImages(config, logger, findMasters, () => this.core?.view, overrides.images);
     this.networks = createAgentNetworks(config, logger);
     this.lifecycle.defer('images', () => this.images.close());
     this.sandboxes = new Sandboxes({

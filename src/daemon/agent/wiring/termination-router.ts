@@ -14,6 +14,7 @@ export class TerminationRouter {
 
   /** Handles a container exit. Resolves once it is durable. */
   onTerminated(termination: ContainerTermination): Promise<void> {
+    this.#agent.images.recordUse(termination.containerId);
     const processed = this.#routeTermination(termination);
     const release = () => this.#agent.images.release(termination.containerId);
     processed.then(release, release);
@@ -22,6 +23,8 @@ export class TerminationRouter {
 
   /** Publishes the exits that were reported during recovery. */
   flush(shell: AgentShell): void {
+    // An agent before 0.4.0 has not recorded the images of its tasks.
+    this.#agent.images.recordUse();
     for (const { handled, termination } of this.#pending.splice(0))
       this.#publishTermination(shell, termination).then(handled, () => undefined);
   }

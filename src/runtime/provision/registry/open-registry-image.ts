@@ -140,11 +140,15 @@ class RegistryImage implements ImageSource {
   }
 
   async #readManifest(registry: RegistryClient, version: string, limits: RequestLimits): Promise<Buffer> {
-    const accept = [...MANIFEST_MEDIA_TYPES, '*/*'].join(', ');
-    const found = await registry.read(`manifests/${version}`, accept, MAX_MANIFEST_BYTES, limits);
+    const found = await findManifest(registry, version, limits);
     if (found === undefined) throw await explainMissingImage(this.#options.reference, registry, limits);
     return found;
   }
+}
+
+function findManifest(registry: RegistryClient, version: string, limits: RequestLimits): Promise<Buffer | undefined> {
+  const accept = [...MANIFEST_MEDIA_TYPES, '*/*'].join(', ');
+  return registry.read(`manifests/${version}`, accept, MAX_MANIFEST_BYTES, limits);
 }
 
 async function fetchConfig(
@@ -173,6 +177,12 @@ async function explainMissingImage(
 ): Promise<ImageRefusal> {
   const { digest, tag = 'latest' } = reference;
   const missing = `not found (404) in ${registry.name}`;
+  const tagged = digest === undefined ? undefined : await findManifest(registry, tag, limits).catch(() => undefined);
+  if (tagged !== undefined && computeSha256Digest(tagged) !== digest)
+    return new ImageRefusal(
+      `${missing}: the pinned digest is gone, but the tag ${tag} exists`,
+      'deploy the tag with --pull to run its new image',
+    );
   const tags = await readTags(registry, limits);
   if (tags === undefined) return new ImageRefusal(missing, 'check the image name');
   const near = findSimilarTags(tag, tags);

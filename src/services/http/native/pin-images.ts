@@ -164,11 +164,24 @@ async function decide(
   const current = isResolved || isChecked ? await ask(name, isChecked ? OPTIONAL_TIMEOUT_MS : undefined) : undefined;
   let decision: Decision = { digest: pin };
   if (current !== undefined && isResolved) decision = decideByAnswer(current, workload, use, options);
-  else if (current?.outcome === 'FOUND' && current.digest !== undefined && current.digest !== pin)
+  else if (current?.outcome === 'FOUND' && current.digest !== undefined && current.digest !== pin) {
+    const pinned = { ...use, name: pinnedName(workload.pinned, name) };
+    const { outcome } = await lookUp(
+      request,
+      workload,
+      pinned,
+      { isProject: false, skipsCache: true },
+      OPTIONAL_TIMEOUT_MS,
+    );
+    const loss =
+      outcome === 'REFUSED'
+        ? ', and the registry no longer has the pinned digest, so tasks start only where it is cached'
+        : '';
     decision = {
       digest: pin,
-      warning: `the tag ${name} has moved to ${shortDigest(current.digest)}. Deploy with --pull to run that image`,
+      warning: `the tag ${name} has moved to ${shortDigest(current.digest)}${loss}. Deploy with --pull to run that image`,
     };
+  }
   if (decision.image !== undefined || decision.error !== undefined || !options.isProject || 'run' in workload.spec)
     return decision;
   return { ...decision, image: await ask(pinnedName(workload.pinned, name), OPTIONAL_TIMEOUT_MS) };
@@ -209,7 +222,7 @@ function lookUp(
   request: ApiRequest,
   workload: WorkloadToPin,
   use: ImageUse,
-  { isProject }: Pick<PinOptions, 'isProject'>,
+  { isProject, skipsCache }: Pick<PinOptions, 'isProject'> & { readonly skipsCache?: true },
   timeoutMs?: number,
 ): Promise<ResolvedImage> {
   const { permissions, services } = request;
@@ -218,7 +231,12 @@ function lookUp(
     signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
   };
   lookups.set(request, { answers, signal });
-  const call = { ...buildImageCall(runnableOf(workload), use), wants_ports: isProject, timeout_ms: timeoutMs };
+  const call = {
+    ...buildImageCall(runnableOf(workload), use),
+    wants_ports: isProject,
+    skips_cache: skipsCache,
+    timeout_ms: timeoutMs,
+  };
   const key = JSON.stringify(call);
   const answer =
     answers.get(key) ??

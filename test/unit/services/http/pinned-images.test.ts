@@ -42,6 +42,13 @@ async function start() {
 }
 
 describe('an app', () => {
+  it.each([found(A), DOWN, REFUSED])('warns of a lost digest only if the registry refuses it: %j', async (answer) => {
+    const { deploy, plan, resolve } = await start();
+    await deploy(WEB);
+    resolve.mockImplementation(async ({ skips_cache }) => (skips_cache ? answer : found(B)));
+    expect(JSON.stringify((await plan([WEB])).json).includes('no longer has')).toBe(answer === REFUSED);
+  });
+
   it('runs one digest although its tag moves, until it is pulled', async () => {
     const { act, ask, converge, deploy, launched, plan, resolve } = await start();
     await deploy(WEB);
