@@ -5,6 +5,8 @@ const REST_FACTOR = 9;
 
 export interface PollerOptions {
   readonly intervalMs: number;
+  /** The least pause after a poll, as a multiple of its duration. */
+  readonly restFactor?: number;
   /** Performs one poll. Must not reject. */
   poll(): Promise<void>;
   isNeeded(): boolean;
@@ -42,7 +44,7 @@ export class Poller {
     const startedMs = performance.now();
     await this.options.poll();
     this.#currentPoll = undefined;
-    const restMs = REST_FACTOR * (performance.now() - startedMs);
+    const restMs = (this.options.restFactor ?? REST_FACTOR) * (performance.now() - startedMs);
     if (!this.#isClosed && this.options.isNeeded()) this.#wait(Math.max(this.options.intervalMs, restMs));
   }
 }

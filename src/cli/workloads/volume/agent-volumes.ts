@@ -66,9 +66,10 @@ export class AgentVolumes {
   }
 
   /** Throws REFUSED if the agent's release has no volume routes. */
-  async list(): Promise<readonly AgentVolume[]> {
+  async list(signal?: AbortSignal): Promise<readonly AgentVolume[]> {
     try {
-      return (await this.#json<{ volumes: AgentVolume[] }>('the list of volumes', { path: '/volumes' })).volumes;
+      return (await this.#json<{ volumes: AgentVolume[] }>('the list of volumes', { path: '/volumes', signal }))
+        .volumes;
     } catch (error) {
       if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
       // The master issues no ticket for an unreachable agent.

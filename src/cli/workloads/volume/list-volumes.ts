@@ -1,6 +1,7 @@
 /** Implements `volume list` and `volume show`. */
 
 import { MesoError } from '../../../base/error.js';
+import { Semaphore } from '../../../base/system/semaphore.js';
 import { formatBytes, formatMegabytes, formatPercent, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { sharedVolumeIn } from '../../../services/records/reservations.js';
@@ -20,6 +21,10 @@ import { AgentVolumes } from './agent-volumes.js';
 import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
 import { chooseVolume } from './volume-reference.js';
 
+/** How long `volume list` waits for all agents together. The use of the remaining volumes is left out. */
+const USAGE_TIMEOUT_MS = 2_000;
+const CONCURRENT_AGENTS = 32;
+
 interface VolumeUsage extends Partial<AgentVolume> {
   readonly usedBytes?: number;
   /** Why the agent has not reported the usage. */
@@ -33,14 +38,17 @@ export function listVolumes(
   const spec = {
     columns: VOLUME_COLUMNS,
     nameOf: ({ reference }: VolumeRow) => reference,
-    recordOf: volumeToJson,
+    recordOf: (row: VolumeRow) => ({ ...volumeToJson(row), used_bytes: row.usedBytes ?? null }),
     empty: {
       text: `No ${flags.orphaned ? 'orphaned' : 'persistent'} volumes${app === undefined ? '' : ` match "${app}"`}.`,
       hint: 'An app gets a volume with: mesoctl app run NAME --image IMAGE -v data:/data',
     },
     explain: 'mesoctl volume show',
     // Scripts read BACKUP as the last column, so FRAMEWORK follows it only where it has a value or is requested.
-    optionalColumns: { framework: ({ framework }: VolumeRow) => framework !== undefined },
+    optionalColumns: {
+      framework: ({ framework }: VolumeRow) => framework !== undefined,
+      used: ({ usedBytes }: VolumeRow) => usedBytes !== undefined,
+    },
   };
   const print = createListPrinter(spec, flags);
   return withVolumeCatalog(flags, async (catalog) => {
@@ -49,8 +57,25 @@ export function listVolumes(
     const isOfProject = ({ appId }: VolumeRow) => appId?.startsWith(`/${app}/`);
     const all =
       app === undefined || found.length > 0 ? found : (await catalog.find(undefined, flags.agent)).filter(isOfProject);
-    return print(sortVolumes(all.filter(({ state }) => !flags.orphaned || state === 'orphaned')), catalog.cluster);
+    const rows = sortVolumes(all.filter(({ state }) => !flags.orphaned || state === 'orphaned'));
+    // For the same reason, a piped table has USED only on request.
+    const format = resolveOutputFormat(flags);
+    const showsUse =
+      format === 'table' ? catalog.cluster.console.isTerminal || flags.columns !== undefined : format !== 'name';
+    return print(showsUse ? await withUsedBytes(rows, catalog) : rows, catalog.cluster);
   });
+}
+
+async function withUsedBytes(rows: readonly VolumeRow[], catalog: VolumeCatalog): Promise<readonly VolumeRow[]> {
+  const [signal, permits] = [AbortSignal.timeout(USAGE_TIMEOUT_MS), new Semaphore(CONCURRENT_AGENTS)];
+  const used = new Map<string, number | undefined>();
+  const query = async (agentId: string) => {
+    const agent = await AgentVolumes.find(agentId, catalog);
+    for (const { id, role, used_bytes } of await agent.list(signal)) used.set(`${agentId} ${role} ${id}`, used_bytes);
+  };
+  const agentIds = new Set(rows.map(({ agentId }) => agentId));
+  await Promise.allSettled(Array.from(agentIds, (agentId) => permits.run(() => query(agentId), signal)));
+  return rows.map((row) => ({ ...row, usedBytes: used.get(`${row.agentId} ${row.role} ${row.id}`) }));
 }
 
 export function showVolume(reference: string, flags: VolumeFlags & Pick<ServicesListFlags, 'output'>): Promise<void> {

@@ -20,6 +20,8 @@ interface Directory {
   readonly owner: Omit<LimitReading_Consumer, 'used'>;
 }
 
+/** Keeps the walks over large volumes to 2% of the time. */
+const REST_FACTOR = 49;
 const MEASURE_TIMEOUT_MS = 600_000;
 /** The fraction of the disk by which the warning precedes the deletion of sandboxes and images. */
 const WARNING_MARGIN = 0.05;
@@ -38,7 +40,12 @@ export class DiskMonitor {
     private readonly view: Pick<AgentView, 'agentInfo' | 'frameworks' | 'total'>,
   ) {
     const poll = () => this.#measure();
-    this.#poller = new Poller({ intervalMs: config.diskWatchIntervalMs, isNeeded: () => true, poll });
+    this.#poller = new Poller({
+      intervalMs: config.diskWatchIntervalMs,
+      restFactor: REST_FACTOR,
+      isNeeded: () => true,
+      poll,
+    });
     this.#poller.begin();
   }
 
@@ -119,6 +126,5 @@ export class DiskMonitor {
 /** Shortens the persistence id of an app's volume, such as `shop_db#data#UUID`, to `shop/db:data`. */
 function shortVolumeName(id: string): string {
   const [, app, path] = /^([^#]+)#([^#]+)#[\da-f-]{36}$/.exec(id) ?? [];
-  if (app === undefined) return id;
-  return app.includes(':') ? app : `${app.replaceAll('_', '/')}:${path}`;
+  return app === undefined ? id : `${app.replaceAll('_', '/')}:${path}`;
 }

@@ -1,6 +1,6 @@
 /** Persistent volumes as table rows and JSON records (docs/schemas/volume-list.json). Pure. */
 
-import { formatAgeSince, formatMegabytes, workloadName } from '../../../base/text/format.js';
+import { formatAgeSince, formatBytes, formatMegabytes, workloadName } from '../../../base/text/format.js';
 import type { VolumeReport } from '../../../services/api/reports.js';
 import { sharedVolumeIn } from '../../../services/records/reservations.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -25,6 +25,8 @@ export interface VolumeRow extends Omit<VolumeReport, 'appId' | 'instanceId' | '
   readonly framework?: ReservationOwner | undefined;
   /** The mount by which a command selected this shared volume. Its app and path are shown as the volume's. */
   readonly mount?: NonNullable<VolumeReport['mounts']>[number] | undefined;
+  /** The agent's last measurement. */
+  readonly usedBytes?: number | undefined;
   /** The name by which commands accept this volume. */
   readonly reference: string;
   readonly severity: Severity;
@@ -44,6 +46,9 @@ export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
     backup?.lastAt ? formatAgeSince(backup.lastAt / 1000, now) : backup ? 'never' : '-',
   ),
   textColumn('framework', 2, ({ framework }) => (framework?.name || framework?.id) ?? '-'),
+  textColumn('used', 2, ({ usedBytes }) => (usedBytes === undefined ? '-' : formatBytes(usedBytes)), {
+    align: 'right',
+  }),
 ];
 
 export function formatReservationOwner({ id, name }: ReservationOwner): string {
