@@ -25,6 +25,7 @@ export function masterConfig(workDir: string): MasterConfig {
     raftPort: 0,
     raftReads: 'quorum',
     workDir,
+    diskWarning: 1,
     allocationIntervalMs: 50,
     offerConstraintsRe2MaxMem: 4096,
     offerConstraintsRe2MaxProgramSize: 100,

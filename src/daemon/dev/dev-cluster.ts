@@ -155,9 +155,9 @@ async function startParts(
   };
 }
 
-/** Ignores MESOS_* variables, so that a dev cluster behaves the same everywhere. */
+/** Ignores MESOS_* variables and the fill level of the disk, so that a dev cluster behaves the same everywhere. */
 function sourcesOf(flags: Readonly<Record<string, FlagInput | undefined>>) {
-  return { flags, env: {} };
+  return { flags: { 'disk-warning': '1', ...flags }, env: {} };
 }
 
 async function registered(agent: AgentHandle): Promise<void> {

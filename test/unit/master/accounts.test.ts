@@ -4,12 +4,15 @@ import { createHmac } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { accountToCaller } from '../../../src/daemon/master/accounts/account-records.js';
+import { isCallerStillValid } from '../../../src/daemon/master/accounts/caller-validity.js';
 import { MAX_TOKENS, MAX_USERS, MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import { deleteOutdatedTokens, startTokenCleanup } from '../../../src/daemon/master/accounts/token-cleanup.js';
 import { RecordCache } from '../../../src/daemon/master/registry/record-store.js';
+import type { Caller } from '../../../src/security/caller.js';
 import type { NodeRole } from '../../../src/security/identity.js';
 import { type CramResponse, createChallenge, parseCramResponse } from '../../../src/security/tokens/cram-md5.js';
 import type { CreatedToken, CreateToken, SetUser } from '../../../src/wire/gen/mesoctl-security.js';
+import { listLimitTitles } from '../../harness/limit-problems.js';
 import { MemoryRecordStore } from '../../harness/memory-record-store.js';
 import { until } from '../../harness/process.mjs';
 import { silentLogger } from '../http/fixture.js';
@@ -422,5 +425,65 @@ describe('reserved combinations', () => {
   test('treats a restricted admin from an earlier version as level operate', () => {
     const stored = { user: { name: 'old', level: 'ADMIN' as const, roles: ['a'] }, account: 'x' };
     expect(accountToCaller(new RecordCache(), stored, 'token')).toMatchObject({ level: 'operate', roles: ['a'] });
+  });
+});
+
+describe('a token in use', () => {
+  beforeEach(() => addUser('ingress'));
+  const save = () => accounts.uses.save(accounts.uses.listUnsaved(), nowMs / 1000);
+  const warnings = () => listLimitTitles(accounts.readLimits(), nowMs);
+  async function presentOn(day: number, { secret }: CreatedToken) {
+    nowMs = START + day * DAY;
+    const caller = accounts.checkToken(secret, nowMs);
+    await save();
+    return caller;
+  }
+
+  test('is a warning from 14 days before its expiry, until it is replaced', async () => {
+    const [old] = [await create({ user: 'ingress' }), await create({ user: 'ingress' })];
+    await presentOn(75, old);
+    expect(warnings()).toEqual([]);
+    nowMs += DAY;
+    expect(warnings()).toEqual([`WARNING token ${old.token.id}, which ingress uses, expires soon`]);
+    expect(await presentOn(90, old)).toMatchObject(rejected('unauthenticated', /expired/));
+    expect(warnings()).toEqual([`WARNING token ${old.token.id}, which ingress uses, has expired`]);
+    await presentOn(92, await create({ user: 'ingress', renewable: true }));
+    await accounts.deleteToken(old.token.id);
+    expect(warnings()).toEqual([]);
+  });
+
+  test.each([
+    [7, 6, 0],
+    [9, 6, 1],
+    [9, 5, 0],
+    [0, 6, 0],
+  ])('that lasts %i days causes on day %i %i warnings', async (days, day, count) => {
+    await presentOn(day, await create({ user: 'ingress', ttl_seconds: days * 86_400 }));
+    expect(warnings()).toHaveLength(count);
+  });
+
+  test.each([true, false])('outlasts its lifetime, also in a stream, only if renewable: %s', async (renewable) => {
+    const token = await create({ user: 'ingress', renewable });
+    const reader = (await presentOn(89, token)) as Caller;
+    expect(isRejection(await presentOn(178, token))).toBe(!renewable);
+    expect(isCallerStillValid(records, reader, nowMs)).toBe(renewable);
+  });
+
+  test('is not renewed by a wrong secret, or after its expiry', async () => {
+    const token = await create({ user: 'ingress', renewable: true });
+    const other = await create({ user: 'ingress' });
+    await presentOn(89, { ...token, secret: other.secret.replace(other.token.id, token.token.id) });
+    for (const day of [90, 92])
+      expect(await presentOn(day, token)).toMatchObject(rejected('unauthenticated', /expired/));
+  });
+
+  test('is written once a day, and stays deleted if its renewal comes second', async () => {
+    const created = await create({ user: 'ingress', renewable: true });
+    for (const day of [1, 1.9]) await presentOn(day, created);
+    expect(accounts.findToken(created.token.id)?.expires_at).toBe((START + 91 * DAY) / 1000);
+    nowMs += DAY;
+    accounts.checkToken(created.secret, nowMs);
+    await Promise.all([accounts.deleteToken(created.token.id), save()]);
+    expect([accounts.tokens(), accounts.uses.listUnsaved()]).toEqual([[], []]);
   });
 });

@@ -18,6 +18,7 @@ import type { PushImage } from '../../../src/wire/gen/mesoctl-images.js';
 import { Team } from '../../../src/wire/gen/mesoctl-teams.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { configOf, digestOf } from '../../contract/images/saved-image.js';
+import { listLimitProblems } from '../../harness/limit-problems.js';
 import { MemoryRecordStore } from '../../harness/memory-record-store.js';
 import { silentLogger } from '../http/fixture.js';
 import { taskInfo } from './support/fake-scheduler.js';
@@ -323,4 +324,21 @@ it('launches an image only in its roles, on upgraded agents and outside Docker E
   expect(launch('other', { type: 'MESOS', volumes: [{ image, container_path: 'v', mode: 'RO' }] })).toContain(
     'not found',
   );
+});
+
+it.each([
+  [ADMIN, 36_000, 'the image store is filling up'],
+  [SHOP, 4_100, 'team shop is near its share of the image store'],
+])('warns when the tags of $principal fill the store, until one is deleted and pruned', async (caller, size, title) => {
+  const { pass, push, store } = start();
+  await push(caller, 'small:1', A);
+  await push(caller, 'web:1', layerOf('1', size));
+  expect(listLimitProblems(store.readLimits())).toEqual([]);
+  await push(caller, 'web:2', layerOf('2', size));
+  const reason = expect.stringContaining('repository web uses the most');
+  expect(listLimitProblems(store.readLimits())).toMatchObject([{ title, reason }]);
+  await store.prune({ name: 'web:1' }, caller);
+  await pass(61);
+  await store.prune({ keep: [] }, caller);
+  expect(listLimitProblems(store.readLimits())).toEqual([]);
 });

@@ -19,6 +19,7 @@ import type { CertificateAuthority } from '../../../src/security/certificates/ce
 import { ALLOW_ALL_APPROVER } from '../../../src/security/rules/approver.js';
 import { validateSetSso } from '../../../src/wire/validation/sso-call.js';
 import { newAuthority } from '../../harness/identities.js';
+import { listLimitTitles } from '../../harness/limit-problems.js';
 import { MemoryRecordStore } from '../../harness/memory-record-store.js';
 import { silentLogger as logger } from '../http/fixture.js';
 
@@ -313,4 +314,24 @@ describe("a CI job's identity token", () => {
       nowMs += 2_500;
     }
   });
+});
+
+it('warns of failing refreshes long before people lose access, until the provider responds again', async () => {
+  await logIn();
+  let isDown = true;
+  const client = {
+    provider,
+    refresh: async () => ({}) as Grant,
+    identify: async () => ({ subject: 'ann', names: [], groups: ['dev'] }),
+  };
+  const refresher = new LoginRefresher(deps, async () => (isDown ? reject('unavailable', 'down') : client));
+  const listAfter = async (minutes: number) => {
+    nowMs += minutes * 60_000;
+    await refresher.run();
+    return listLimitTitles(refresher.readLimits(), nowMs);
+  };
+  expect(await listAfter(9)).toEqual([]);
+  expect(await listAfter(1)).toEqual(['WARNING access by single sign-on expires soon']);
+  isDown = false;
+  expect(await listAfter(1)).toEqual([]);
 });

@@ -27,7 +27,10 @@ export function readingIdOf({ item, kind, role, subject }: LimitReading): string
   return ['limit', kind, role, subject?.id, item].filter(Boolean).join('/');
 }
 
-export function findLimitProblem({ before, now }: Observation, reading: LimitReading): Problem | undefined {
+export function findLimitProblem(
+  { before, now }: Pick<Observation, 'before' | 'now'>,
+  reading: LimitReading,
+): Problem | undefined {
   const id = readingIdOf(reading);
   const [row, severity] = [findMonitoredLimit(reading), judgeReading(reading, now, before.has(id))];
   if (row === undefined || severity === undefined) return undefined;
