@@ -7,16 +7,21 @@
  */
 import { type Stats, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
+import { measureDirectory } from '../disk/disk-meter.js';
 import { readDiskSpace } from './disk-space.js';
 import { GcSchedule, type GcSettings, maxAllowedAgeMs, removalDelayMs } from './gc-schedule.js';
 import { mountPointsBelow } from './mount-points.js';
 import { removeTree } from './remove-tree.js';
 
 const MAX_SLEEP_MS = 60 * 60 * 1000;
+/** The sandboxes of failures that outlast a shortage of disk space. Deleting them would free almost nothing. */
+const KEPT_FAILURES = { count: 100, bytes: 1024 * 1024, ms: 86_400_000 };
+const MEASURE_TIMEOUT_MS = 5_000;
 
 export interface CollectorOptions extends GcSettings {
   readonly workDir: string;
@@ -39,6 +44,8 @@ export interface SandboxGcMetrics {
 
 export class SandboxCollector {
   readonly #schedule: GcSchedule;
+  /** The sandboxes of failed tasks, oldest first. */
+  readonly #failures = new Map<string, { readonly untilMs: number; bytes?: number }>();
   #queue: string[] = [];
   #removing: { readonly path: string; readonly done: Promise<void> } | undefined;
   #dueTimer: NodeJS.Timeout | undefined;
@@ -78,6 +85,13 @@ export class SandboxCollector {
     if (this.#armedForMs === undefined || now.monotonicMs + delayMs < this.#armedForMs) this.#arm();
   }
 
+  /** Exempts the sandbox of a failed task from early deletion, within `KEPT_FAILURES`. */
+  keepFailure(path: string): void {
+    this.#failures.set(path, { untilMs: this.options.clock.now().monotonicMs + KEPT_FAILURES.ms });
+    const [oldest = ''] = this.#failures.keys();
+    if (this.#failures.size > KEPT_FAILURES.count) this.#failures.delete(oldest);
+  }
+
   isScheduled(path: string): boolean {
     return this.#schedule.has(path);
   }
@@ -97,11 +111,25 @@ export class SandboxCollector {
   }
 
   /** Checks disk usage and deletes the paths that are too old for it. Called at every watch interval. */
-  async watchDisk(): Promise<void> {
+  async watchDisk({ keepsFailures = true } = {}): Promise<void> {
     const space = await readDiskSpace(this.options.workDir).catch(() => undefined);
     if (space === undefined || this.#closed) return;
     this.#usage = space.usedFraction;
-    this.#enqueue(this.#schedule.takeForUsage(space.usedFraction, this.options.clock.now().monotonicMs));
+    const isShort = maxAllowedAgeMs(this.options, this.#usage) < KEPT_FAILURES.ms;
+    const spared = keepsFailures && isShort ? await this.#listSpared() : undefined;
+    this.#enqueue(this.#schedule.takeForUsage(space.usedFraction, this.options.clock.now().monotonicMs, spared));
+  }
+
+  /** Returns the kept sandboxes and their ancestors, whose other contents are scheduled separately. */
+  async #listSpared(): Promise<ReadonlySet<string>> {
+    const spared = new Set<string>();
+    for (const [path, failure] of this.#failures) {
+      if (this.#closed || failure.untilMs <= this.options.clock.now().monotonicMs) continue;
+      failure.bytes ??= await measureDirectory(path, MEASURE_TIMEOUT_MS).catch(() => Number.POSITIVE_INFINITY);
+      if (failure.bytes <= KEPT_FAILURES.bytes)
+        for (let one = path; !spared.has(one); one = dirname(one)) spared.add(one);
+    }
+    return spared;
   }
 
   /** Deletes all scheduled paths regardless of age, when a full disk blocks launches. */

@@ -58,13 +58,15 @@ export class GcSchedule {
     return this.#take(nowMs);
   }
 
-  /** Removes and returns the paths that exceed the maximum age at this disk usage, oldest first. */
-  takeForUsage(usage: number, nowMs: number): readonly string[] {
-    return this.#take(nowMs + this.rules.gcDelayMs - maxAllowedAgeMs(this.rules, usage));
+  /** Removes and returns the paths that exceed the maximum age at this disk usage, oldest first, except `spared` ones. */
+  takeForUsage(usage: number, nowMs: number, spared?: ReadonlySet<string>): readonly string[] {
+    return this.#take(nowMs + this.rules.gcDelayMs - maxAllowedAgeMs(this.rules, usage), spared);
   }
 
-  #take(upToMs: number): readonly string[] {
-    const taken = [...this.#dueMs].filter(([, dueMs]) => dueMs <= upToMs).sort(([, a], [, b]) => a - b);
+  #take(upToMs: number, spared?: ReadonlySet<string>): readonly string[] {
+    const taken = [...this.#dueMs]
+      .filter(([path, dueMs]) => dueMs <= upToMs && !spared?.has(path))
+      .sort(([, a], [, b]) => a - b);
     for (const [path] of taken) this.#dueMs.delete(path);
     return taken.map(([path]) => path);
   }

@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import {
   chmodSync,
   existsSync,
@@ -167,7 +168,11 @@ describe('mountPointsBelow', () => {
 describe('SandboxCollector', () => {
   const scratch = scratchDirs();
 
-  function collector(workDir: string, gcDelayMs: number): { collector: SandboxCollector; removed: string[] } {
+  function collector(
+    workDir: string,
+    gcDelayMs: number,
+    more = {},
+  ): { collector: SandboxCollector; removed: string[] } {
     const removed: string[] = [];
     const made = new SandboxCollector({
       workDir,
@@ -177,6 +182,7 @@ describe('SandboxCollector', () => {
       clock: systemClock,
       log: createLogger({ name: 'test', level: 'silent' }),
       onRemoved: (path) => removed.push(path),
+      ...more,
     });
     return { collector: made, removed };
   }
@@ -229,6 +235,33 @@ describe('SandboxCollector', () => {
     await gc.freeDiskSpace();
     expect(removed).toEqual([`${workDir}/finished`]);
     await gc.close();
+  });
+
+  it.each([
+    ['a small failure', {}, true],
+    ['a success', { hasFailed: false }, false],
+    ['a large failure', { bytes: 2 << 20 }, false],
+    ['an old failure', { hours: 24 }, false],
+    ['a failure before 100 others', { later: 100 }, false],
+    ['a failure on a full agent', { keepsFailures: false }, false],
+  ])('within the headroom, keeps the sandbox of %s (%j): %s', async (_, change, isKept) => {
+    const given = { bytes: 10, hasFailed: true, hours: 0, keepsFailures: true, later: 0, ...change };
+    const workDir = scratch();
+    for (const name of ['task/run', 'other']) mkdirSync(`${workDir}/framework/${name}`, { recursive: true });
+    writeFileSync(`${workDir}/framework/task/run/stderr`, randomBytes(given.bytes));
+    const now = { monotonicMs: 0, unixMs: 0 };
+    const { collector: gc } = collector(workDir, WEEK_MS, { gcDiskHeadroom: 1, clock: { now: () => now } });
+    if (given.hasFailed) gc.keepFailure(`${workDir}/framework/task/run`);
+    for (let i = 0; i < given.later; i++) gc.keepFailure(`${workDir}/${i}`);
+    for (const name of ['framework/other', 'framework/task', 'framework']) gc.schedule(`${workDir}/${name}`);
+    now.monotonicMs += given.hours * 3_600_000;
+    await gc.watchDisk(given);
+    await gc.settled();
+    await gc.close();
+    expect(['task/run/stderr', 'other'].map((name) => existsSync(`${workDir}/framework/${name}`))).toEqual([
+      isKept,
+      false,
+    ]);
   });
 
   it('keeps a path that was unscheduled', async () => {

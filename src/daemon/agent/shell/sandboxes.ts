@@ -24,7 +24,7 @@ import {
 } from '../../../runtime/sandbox/paths.js';
 import type { ActionObject } from '../../../security/rules/approver.js';
 import { recordSandboxOwner } from '../auth/sandbox-owner.js';
-import type { AgentView } from '../core/model/view.js';
+import type { AgentView, TaskView } from '../core/model/view.js';
 
 /** Minimum free inodes, enough for about twenty concurrent launches. */
 const MIN_FREE_INODES = 128;
@@ -82,7 +82,7 @@ export class Sandboxes {
   async freeDiskSpace(): Promise<void> {
     const { collector, workDir } = this.#options;
     if (lacksInodes(workDir)) return collector.freeDiskSpace();
-    await collector.watchDisk();
+    await collector.watchDisk({ keepsFailures: false });
     await collector.settled();
   }
 
@@ -125,6 +125,13 @@ export class Sandboxes {
         : createTaskSandbox({ workDir, ids: { ...ids, parentId }, taskId, owner });
     if (access !== undefined) recordSandboxOwner(executorDir(workDir, ids), access);
     return sandbox;
+  }
+
+  /** Keeps the output of a task that has failed, or was killed as unhealthy, while the disk is nearly full. */
+  keepIfFailed(agentId: string, { container, executorId, frameworkId, state, statuses }: TaskView): void {
+    if (state !== 'TASK_FAILED' && statuses.at(-1)?.healthy !== false) return;
+    const containerId = container.parentId ?? container.id;
+    this.#options.collector.keepFailure(this.path({ agentId, frameworkId, executorId, containerId }));
   }
 
   /** Schedules the run's directories for garbage collection, with the delay starting now. */
