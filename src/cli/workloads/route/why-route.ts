@@ -1,6 +1,6 @@
 /** Implements `why route`. */
 
-import { explainApp } from '../../../views/explain/explain-app.js';
+import { explainApp, explainAppState } from '../../../views/explain/explain-app.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
 import { formatWhyExplanation, whyExplanationToJson } from '../../shared/output/why-output.js';
 import { withServicesSession } from '../../shared/sessions/services-session.js';
@@ -17,6 +17,8 @@ export function runWhyRoute(target: string | undefined, flags: WhyAppFlags & Tas
     const { explanation, subject } = await withinTimeout(cluster.timeoutMs, 'the response', async (signal) =>
       explainRoute((await services.routes(signal)).routes, request, async (id) => {
         const report = await services.app(id, signal);
+        // The agents are queried only to explain missing instances.
+        if (report !== undefined && report.ready > 0) return { report, explanation: explainAppState(report) };
         return report && { report, explanation: await explainApp(report, cluster.client, signal) };
       }),
     );

@@ -1,8 +1,10 @@
 /** Ends a failed release, and rolls the project back to its state before that release. */
 
+import type { ChangeFailure } from '../../records/apps.js';
 import type { Release, ReleaseFailure, ReleaseStep } from '../../records/projects.js';
 import type { ReleaseSettings } from '../../spec/project-spec.js';
 import { isDeployedAs, needsOf } from '../model/releases.js';
+import { requestFailureOf } from '../rollouts/check-requests.js';
 import { hasRolloutEnded, setRollout } from '../rollouts/rollouts.js';
 import { deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
@@ -68,7 +70,11 @@ export function endRelease(context: ServicesContext, release: Release, state: Re
     )
       continue;
     const reason = `release ${release.number} failed`;
-    const { code = 'deadline-exceeded', message, taskId } = appEntry.currentStreak ?? {};
+    const ofRequests: Partial<ChangeFailure> = {
+      ...requestFailureOf(context.state, appEntry.app),
+      message: appEntry.requestFailure,
+    };
+    const { code = 'deadline-exceeded', message, taskId } = appEntry.currentStreak ?? ofRequests;
     setRollout(context, appEntry, { ...rollout, state: 'failed', reason, failure: { code, message, reason, taskId } });
   }
   // From now on, each app's own rollout logic decides whether it has failed.

@@ -44,6 +44,8 @@ export interface AppStatus {
   readonly outdated: number;
   /** The most urgent problem. Undefined if the app needs no attention. */
   readonly problem: ServiceProblem | undefined;
+  /** The most urgent problem other than failing requests. */
+  readonly ownProblem: ServiceProblem | undefined;
 }
 
 const MAX_CAUSE_LENGTH = 300;
@@ -56,10 +58,17 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
   const assessed = assessmentOf(view, app, now);
   const { instances, isDeleting, outdated = 0, ready, verdict } = assessed;
   const readySample = instances.filter(isReadyInstance);
-  const [problem] = [findAppProblem(view, app, now, assessed) ?? [], findRequestProblem(view, app, now) ?? []]
-    .flat()
-    .sort(compareProblems);
-  return { verdict, state: stateOf(assessed), ready, readySample, outdated: isDeleting ? 0 : outdated, problem };
+  const ownProblem = findAppProblem(view, app, now, assessed);
+  const [problem] = [ownProblem ?? [], findRequestProblem(view, app, now) ?? []].flat().sort(compareProblems);
+  return {
+    verdict,
+    state: stateOf(assessed),
+    ready,
+    readySample,
+    outdated: isDeleting ? 0 : outdated,
+    problem,
+    ownProblem,
+  };
 }
 
 /** Returns the app's first problem. Without `assessed`, it applies only the rules that can match a steady app. */

@@ -56,17 +56,23 @@ export function isInDoubt({ now }: ServicesContext, check: RequestCheck | undefi
   return check?.comparison.isInDoubt(now.monotonicMs) === true;
 }
 
+/** Whether the app has enough traffic that it is worth waiting for the check's opinion. */
+export function expectsRequests({ now, state }: ServicesContext, check: RequestCheck | undefined): boolean {
+  if (check === undefined) return false;
+  const filter = { app: check.change.app, judgesReleases: true } as const;
+  return state.traffic.total(filter, now.unixMs - CANARY_TRIAL.ms, now.unixMs).requests >= MIN_REQUESTS;
+}
+
 /** Returns true while ready canaries need more requests before they are promoted. An idle app does not wait. */
 export function awaitCanaryRequests(context: ServicesContext, appEntry: AppEntry): boolean {
-  const { monotonicMs, unixMs } = context.now;
+  const { monotonicMs } = context.now;
   const check = appEntry.requestCheck;
   if (check === undefined) return false;
   check.canariesReadyAtMs ??= monotonicMs;
-  const filter = { app: check.change.app, judgesReleases: true } as const;
   const needsRequests =
     check.comparison.requests < CANARY_TRIAL.requests &&
     monotonicMs - check.canariesReadyAtMs < CANARY_TRIAL.ms &&
-    context.state.traffic.total(filter, unixMs - CANARY_TRIAL.ms, unixMs).requests >= MIN_REQUESTS;
+    expectsRequests(context, check);
   if (needsRequests) context.reconcileLater(appEntry, REVIEW_INTERVAL_MS);
   return needsRequests || isInDoubt(context, check);
 }

@@ -10,7 +10,7 @@ import { markConfigurationHealthy } from '../apps/history.js';
 import { isBeingReleased } from '../model/releases.js';
 import type { AppEntry, StabilityPeriod } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
-import { isInDoubt } from './check-requests.js';
+import { expectsRequests, isInDoubt } from './check-requests.js';
 
 /**
  * One in this many instances may fail once without restarting the stability period, because a large app always has some
@@ -56,11 +56,13 @@ function hasCompleted({ instanceIndex }: AppEntry, { configId, instances }: Stab
   return ready.size >= instances;
 }
 
-function beginPeriod(context: ServicesContext, { app, instanceIndex }: AppEntry): StabilityPeriod {
+function beginPeriod(context: ServicesContext, { app, instanceIndex, requestCheck }: AppEntry): StabilityPeriod {
   const configId = app.lastConfigChangeAt;
   // Subtract `minHealthySeconds`, which each instance has already passed. An app with routes still waits for the
-  // ingresses to load its backends, because instances get no traffic during `minHealthySeconds`.
-  const minMs = app.spec.routes === undefined ? 0 : Math.min(ROUTE_PROPAGATION_MS, context.stabilityPeriodMs);
+  // ingresses to load its backends, because instances get no traffic during `minHealthySeconds`. For the same reason,
+  // a version whose requests are checked needs the whole period.
+  const routedMs = expectsRequests(context, requestCheck) ? context.stabilityPeriodMs : ROUTE_PROPAGATION_MS;
+  const minMs = app.spec.routes === undefined ? 0 : Math.min(routedMs, context.stabilityPeriodMs);
   const leftMs = Math.max(minMs, context.stabilityPeriodMs - effectiveRolloutPolicy(app.spec).minHealthySeconds * 1000);
   if (leftMs > 0) context.after(leftMs, () => context.changed.add(app.spec.id));
   const instances = instanceIndex.of(configId).ready.size;

@@ -1,12 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
+import { explainRoute, parseRequest } from '../../../../src/cli/workloads/route/explain-route.js';
 import { backendEndpointOf, backendsOf } from '../../../../src/services/core/decisions/backends.js';
 import { appStatusOf } from '../../../../src/services/core/read/problems.js';
 import { generateSymptoms } from '../../../../src/services/core/read/symptoms.js';
+import { buildAppReport } from '../../../../src/services/http/extension/apps.js';
 import { taskIdOf } from '../../../../src/services/records/instances.js';
 import type { AppSpec, RolloutSpec } from '../../../../src/services/spec/app-spec.js';
 import { routesOf } from '../../../../src/services/spec/network/routes.js';
 import type { ServiceSpec } from '../../../../src/services/spec/project-spec.js';
+import { explainAppState } from '../../../../src/views/explain/explain-app.js';
 import { app, ProjectSimulation, shop } from './project-simulation.js';
 
 const WEB = '/shop/web';
@@ -224,6 +227,17 @@ describe('a good release', () => {
 });
 
 describe('an app whose update fails requests', () => {
+  test('is rolled back although min_healthy exceeds the stability period and the ingress is late', () => {
+    const site = serving();
+    site.change(web('bad', rollout({ minHealthySeconds: 12 })));
+    site.run(11);
+    site.perSecond = 0;
+    site.run(6);
+    site.perSecond = 10;
+    site.run(30);
+    expect(site.commands).toEqual(V1);
+  });
+
   test.for([
     ['rollback', 0, 'returned', 'ready'],
     ['rollback', 1, 'returned', 'ready'],
@@ -258,6 +272,20 @@ describe('the problem of failing requests', () => {
     site.brokenInstance = undefined;
     site.run(70);
     expect(site.severities).toEqual([undefined, 'CRITICAL', undefined]);
+  });
+
+  test('appears in why app and why route', async () => {
+    const site = serving({}, { sharedRate: 1 });
+    const report = buildAppReport(site.core.view, assertPresent(site.core.view.apps.get(WEB), WEB));
+    const explanation = explainAppState(report);
+    const request = parseRequest('shop.test');
+    const route = { ...request, key: 'http://shop.test', app: WEB, role: 'shop', stripPath: false, middlewares: [] };
+    const served = { ...route, backends: [{ host: 'a1', port: 1 }], servedBy: ['edge'], urls: [], problems: [] };
+    const ofRoute = await explainRoute([served], request, async () => ({ report, explanation }));
+    for (const { first_step, summary } of [explanation, ofRoute.explanation]) {
+      expect(summary).toMatch(/fails requests to http:..shop.test: \d+ of the last \d+ requests failed/);
+      expect(first_step).toBe('Check its logs, and the services that it uses.');
+    }
   });
 
   test('ignores a burst, and stays one warning while a minority fails on and off', () => {
