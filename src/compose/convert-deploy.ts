@@ -10,6 +10,8 @@ import type { Service, ServiceContext } from './project.js';
 
 const DEFAULT_CPUS = 0.1;
 const DEFAULT_MEM_MB = 128;
+/** A higher memory limit without a reservation gets a warning. */
+const MAX_UNRESERVED_LIMIT_MB = 2 * DEFAULT_MEM_MB;
 
 /** Maps the values of Compose's `restart` and `restart_policy.condition` to native restart policies. */
 const RESTART_POLICIES: Readonly<Record<string, string>> = {
@@ -30,9 +32,16 @@ export function convertResources({ report, service: { keys } }: ServiceContext):
   // As in Docker, 0 means that a value is not set.
   const cpus = limits?.cpus || keys.cpus || undefined;
   const mem = limits?.memory || keys.mem_limit || undefined;
+  const reserved = reservations?.memory || keys.mem_reservation;
+  if (!reserved && mem !== undefined && mem > MAX_UNRESERVED_LIMIT_MB)
+    report
+      .at(...(limits?.memory ? ['deploy', 'resources', 'limits', 'memory'] : ['mem_limit']))
+      .warn(
+        `only ${SIZE.format(DEFAULT_MEM_MB)} of its memory limit of ${SIZE.format(mem)} is reserved, so its agent may lack the rest. Set mem_reservation to what it uses`,
+      );
   return {
     cpus: reservations?.cpus || Math.min(DEFAULT_CPUS, cpus ?? DEFAULT_CPUS),
-    mem: SIZE.format(reservations?.memory || keys.mem_reservation || Math.min(DEFAULT_MEM_MB, mem ?? DEFAULT_MEM_MB)),
+    mem: SIZE.format(reserved || Math.min(DEFAULT_MEM_MB, mem ?? DEFAULT_MEM_MB)),
     limits: { cpus: cpus ?? 'unlimited', mem: mem === undefined ? 'unlimited' : SIZE.format(mem) },
   };
 }

@@ -171,6 +171,7 @@ test.each<[string, object]>([
 test.each([
   ['x-mesoctl: {maintainer: ann}', 'unknown and is ignored'],
   ['command: a\u00A0b', 'non-breaking space'],
+  ['mem_limit: 4g', 'only 128M of its memory limit of 4G is reserved'],
   ['command: a && b', 'no shell runs'],
   ['user: $NOBODY', 'NOBODY is not set'],
   ['volumes: ["/srv:/a"]', 'whichever agent'],
