@@ -15,6 +15,7 @@ const PLACES = {
   'systemd/mesoctl-agent-shutdown.service': 'lib/systemd/system/mesoctl-agent-shutdown.service',
   'systemd/mesoctl-ingress.service': 'lib/systemd/system/mesoctl-ingress.service',
   'systemd/mesoctl-master.service': 'lib/systemd/system/mesoctl-master.service',
+  'systemd/system-slice.conf': 'lib/systemd/system/system.slice.d/10-mesoctl.conf',
   'systemd/sysusers.conf': 'usr/lib/sysusers.d/mesoctl.conf',
   default: 'etc/default',
   'debian/copyright': `${DOC}/copyright`,
