@@ -206,6 +206,7 @@ export interface ContainerTermination {
   readonly startedAtMs?: number | undefined;
   readonly finishedAtMs?: number | undefined;
   readonly maxRssKb?: number | undefined;
+  readonly peakWorkingSetMb?: number | undefined;
   readonly cpuTimeMs?: number | undefined;
   /** The cores in use just before a kill began. The agent adds this from its samples. */
   readonly cpusBeforeKill?: number | undefined;

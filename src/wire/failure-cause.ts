@@ -2,7 +2,7 @@
 import type * as mesos from './gen/mesos.js';
 
 /** Failure causes that agents report in a status label, because Mesos has no status reason for them. */
-const LABELLED_CAUSES = ['pids-limit', 'docker-engine'] as const;
+const LABELLED_CAUSES = ['pids-limit', 'docker-engine', 'host-memory'] as const;
 /** The inputs that a launch can fail to download. The `FailureCause` of either failure is `launch`. */
 const LAUNCH_INPUTS = ['image', 'files'] as const;
 const CAUSE_LABEL = 'mesoctl.failure-cause';

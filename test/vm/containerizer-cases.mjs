@@ -111,6 +111,7 @@ export function addContainerizerCases(runner) {
     const bystander = await launch('exec sleep 10000', { mem: 64 });
     const parent = dirname(bystander.cgroup);
     await destroy(bystander);
+    const limit = checks.read(parent, 'memory.max');
     writeFileSync(`${parent}/memory.max`, String(96 * checks.MIB));
     try {
       const { waitStatus, limitation, cause } = await endOf(await launch(checks.HOGS.memory, { mem: 512 }));
@@ -119,7 +120,7 @@ export function addContainerizerCases(runner) {
       check(/ran out of memory/.test(cause), `cause: ${cause}`);
       return cause;
     } finally {
-      writeFileSync(`${parent}/memory.max`, 'max');
+      writeFileSync(`${parent}/memory.max`, limit);
     }
   });
 
@@ -255,8 +256,6 @@ export function addContainerizerCases(runner) {
   add('a fork bomb stops at pids.max and its exit status is recorded', async () => {
     const stop = join(tmpdir(), `stop-${randomUUID()}`);
     const bomb = await launch(checks.HOGS.forks(stop), { mem: 256 });
-    const isDiagnosed = async () => (await containers.containerizer.diagnose(bomb.containerId)) === 'pids-limit';
-    await until('the limit is diagnosed', isDiagnosed, { deadlineMs: checks.SLOW_MS });
     const most = await checks.watchBomb(bomb.cgroup, stop);
     checkEqual((await endOf(bomb)).waitStatus, 42 << 8, 'wait status');
     checkEqual((await endOf(bomb)).failureCause, 'pids-limit', 'failure cause');

@@ -181,6 +181,7 @@ class RunningAgent implements AgentHandle {
     );
     const containerizer = await openContainerComponents(agent, {
       hasRunBefore,
+      offeredMemMb: Resources.of(agentInfo.resources ?? []).scalar('mem'),
       offeredPorts: Resources.of(agentInfo.resources ?? []).ranges('ports'),
       recoveredRoles: readContainerRoles(state),
       events: { onTerminated: (termination) => this.#terminations.onTerminated(termination) },

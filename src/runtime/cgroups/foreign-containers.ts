@@ -12,12 +12,10 @@ const TITLE = /^mesoctl-supervisor ([0-9a-f-]{36})\0/i;
 
 /** Returns the ids of containers with a supervisor in `root`, excluding this agent's `known` containers. */
 export async function findForeignContainers(
-  root: Pick<CgroupRoot, 'supervisors'>,
+  root: Pick<CgroupRoot, 'supervisorPids'>,
   known: ReadonlySet<string>,
 ): Promise<ReadonlySet<string>> {
-  const supervised = await Promise.all(
-    (await root.supervisors.pids()).map((pid) => findSupervisedContainer(pid, known)),
-  );
+  const supervised = await Promise.all((await root.supervisorPids()).map((pid) => findSupervisedContainer(pid, known)));
   return new Set(supervised.filter((containerId) => containerId !== undefined));
 }
 

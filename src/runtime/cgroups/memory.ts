@@ -10,7 +10,6 @@ import type { CgroupWrite } from './cgroup.js';
 import { parseFlatKeyed } from './flat-keyed.js';
 
 const MIN_MEM_BYTES = 32 * BYTES_PER_MB;
-const OOM_GROUP: CgroupWrite = { file: 'memory.oom.group', value: '1' };
 
 export interface MemoryAllocation {
   readonly requestMb: number;
@@ -18,6 +17,8 @@ export interface MemoryAllocation {
   readonly limitMb?: number | undefined;
   /** Whether the memory is revocable, so the kernel may reclaim it first. */
   readonly isRevocable?: boolean | undefined;
+  /** Whether an OOM kills only the process that the kernel picks, as under Docker, and not the whole container. */
+  readonly killsOneProcess?: boolean | undefined;
 }
 
 /** Returns memory.low in bytes. Revocable memory is not protected. */
@@ -42,9 +43,9 @@ export function parseMemoryBytes(text: string): number {
   return text.trim() === 'max' ? Number.POSITIVE_INFINITY : Number(text);
 }
 
-/** Settings for a new container. With memory.oom.group, an OOM kills all its processes. */
+/** Settings for a new container. */
 export function memoryWrites(allocation: MemoryAllocation): readonly CgroupWrite[] {
-  return [...taskGroupMemoryWrites(allocation), OOM_GROUP];
+  return [...taskGroupMemoryWrites(allocation), oomGroupWrite(allocation)];
 }
 
 /** Settings for a task group's cgroup, where an OOM kills one container and not all. */
@@ -54,7 +55,11 @@ export function taskGroupMemoryWrites(allocation: MemoryAllocation): readonly Cg
 
 /** Settings for a new container that shares its task group's limit. */
 export function sharedLimitMemoryWrites(allocation: MemoryAllocation): readonly CgroupWrite[] {
-  return [memoryLowWrite(allocation), OOM_GROUP];
+  return [memoryLowWrite(allocation), oomGroupWrite(allocation)];
+}
+
+function oomGroupWrite({ killsOneProcess }: MemoryAllocation): CgroupWrite {
+  return { file: 'memory.oom.group', value: killsOneProcess ? '0' : '1' };
 }
 
 function memoryLowWrite({ isRevocable, requestMb }: MemoryAllocation): CgroupWrite {
@@ -97,6 +102,11 @@ export function parseMemoryStatistics(files: MemoryFileContents): Partial<mesos.
     mem_kmem_usage_bytes: stat.get('kernel'),
     mem_kmem_tcp_usage_bytes: stat.get('sock'),
   };
+}
+
+/** Returns the usage without the inactive page cache, as `docker stats` and `kubectl top` show it. */
+export function workingSetBytes(currentBytes: number, stat: string): number {
+  return Math.max(0, currentBytes - (parseFlatKeyed(stat).get('inactive_file') ?? 0));
 }
 
 /** Returns the usage without the page cache and slab that the kernel can reclaim. */

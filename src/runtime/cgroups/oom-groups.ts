@@ -15,7 +15,9 @@ import { parseMemoryEvents } from './memory.js';
 const OOM_GROUP = 'memory.oom.group';
 const RECORD_FILE = 'oom-group';
 /** Wait statuses that indicate SIGKILL, either of the process itself or of a shell's command. */
-const KILLED_STATUSES = [9, 137 << 8];
+export const KILLED_STATUSES = [9, 137 << 8];
+/** Wait statuses of a success or of a stop with SIGTERM, which no OOM kill explains. */
+const ORDERLY_STATUSES = [0, 15, 143 << 8];
 
 interface OomGroupRecord {
   readonly isSuspended: boolean;
@@ -70,6 +72,8 @@ export class OomGroupKillSuspender {
     const isSuspended = [...this.#owners.values()].includes(owner);
     if (cgroup === undefined || isSuspended === record.isSuspended) return;
     if (isSuspended) {
+      // A container with Docker semantics has no group kill, and must not get one after the session.
+      if (Number(await cgroup.find(OOM_GROUP)) === 0) return;
       await writeRecord(recordDir, { ...record, isSuspended });
       return cgroup.write({ file: OOM_GROUP, value: '0' });
     }
@@ -92,7 +96,7 @@ export function withoutNonFatalOomKills(status: ContainerStatusRecord, recordDir
   const { memory, waitStatus } = status;
   if (memory === undefined || memory.oomKill === 0) return status;
   const { isSuspended, survivedKills } = readRecord(recordDir);
-  const hasSurvivedAll = isSuspended && !KILLED_STATUSES.includes(waitStatus);
+  const hasSurvivedAll = isSuspended ? !KILLED_STATUSES.includes(waitStatus) : ORDERLY_STATUSES.includes(waitStatus);
   return {
     ...status,
     memory: { ...memory, oomKill: hasSurvivedAll ? 0 : Math.max(0, memory.oomKill - survivedKills) },

@@ -1,10 +1,11 @@
 /**
  * The directory below which one agent keeps its cgroups:
- *   <mount>/<cgroups root>/supervisors     the launcher and the supervisors
+ *   <mount>/<cgroups root>-supervisors     the launcher and the supervisors, outside the memory limit of all tasks
+ *   <mount>/<cgroups root>/supervisors     the same, without the memory controller and for earlier releases
  *   <mount>/<cgroups root>/<container id>  one per container, processes and limits
- * Opening it enables the needed controllers in every ancestor; it never touches a cgroup outside that chain.
+ * Opening it enables the needed controllers in every ancestor.
  */
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
@@ -36,28 +37,46 @@ export function requireValidCgroupsRootFlag(name: string): void {
   );
 }
 
+/** Returns the path of the empty cgroup which records that an agent, and not the operator, set this memory.max. */
+export function agentLimitMarkerPath(rootPath: string, bytes: number): string {
+  return `${rootPath}-${SUPERVISORS}/limit-${bytes}`;
+}
+
 export class CgroupRoot {
   private constructor(
     readonly cgroup: Cgroup,
     readonly mount: string,
+    readonly supervisors: Cgroup,
+    /** The cgroup of --cgroups-root. It is the parent of `cgroup` if another agent has locked it. */
+    readonly shared: Cgroup,
   ) {}
 
   /**
    * Creates the root cgroup and enables `controllers` along its path. `name` must already be validated. Throws
    * ISOLATION_MISSING if a controller cannot be enabled.
    */
-  static async open(hierarchy: CgroupHierarchy, name: string, controllers: readonly Controller[]): Promise<CgroupRoot> {
+  static async open(
+    hierarchy: CgroupHierarchy,
+    name: string,
+    controllers: readonly Controller[],
+    sharedName = name,
+  ): Promise<CgroupRoot> {
     const root = new Cgroup(join(hierarchy.mount, name));
     await root.make();
     for (const ancestor of listCgroupPathsFromMount(hierarchy.mount, root.path))
       await enable(new Cgroup(ancestor), controllers);
-    const opened = new CgroupRoot(root, hierarchy.mount);
-    await opened.supervisors.make();
-    return opened;
+    const shared = new Cgroup(join(hierarchy.mount, sharedName));
+    const outside = new Cgroup(`${shared.path}-${SUPERVISORS}`).child(relative(sharedName, name));
+    // A rootless agent cannot create a sibling of the cgroup that was delegated to it.
+    if (controllers.includes('memory')) await outside.make().catch(() => undefined);
+    const supervisors = outside.exists() ? outside : root.child(SUPERVISORS);
+    await supervisors.make();
+    return new CgroupRoot(root, hierarchy.mount, supervisors, shared);
   }
 
-  get supervisors(): Cgroup {
-    return this.cgroup.child(SUPERVISORS);
+  /** Lists the supervisors in both of their possible cgroups. A pid may be listed twice. */
+  async supervisorPids(): Promise<readonly number[]> {
+    return [...(await this.supervisors.pids()), ...(await this.cgroup.child(SUPERVISORS).pids())];
   }
 
   container(containerId: string): Cgroup {
@@ -75,11 +94,12 @@ export class CgroupRoot {
    */
   async removeWhenEmpty(clock: Clock, timeoutMs: number): Promise<void> {
     const deadlineMs = clock.now().monotonicMs + timeoutMs;
-    while (!(await this.supervisors.removeIfEmpty())) {
+    while ((await this.supervisors.isPopulated()) || !(await this.cgroup.child(SUPERVISORS).removeIfEmpty())) {
       if (clock.now().monotonicMs >= deadlineMs) return;
       await delay(REMOVE_POLL_MS);
     }
-    await this.cgroup.removeIfEmpty();
+    // The marker of the memory limit must last as long as the root. Another agent may have started meanwhile.
+    if (await this.cgroup.removeIfEmpty()) await this.supervisors.remove().catch(() => undefined);
   }
 }
 

@@ -2,9 +2,11 @@
  * Translates a container spec into the body of Docker's /containers/create. `docker.parameters` are applied last, as on
  * the `docker run` command line of Mesos. Pure. See DESIGN.md.
  */
+
 import { MesoError } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { initialOomScore } from '../cgroups/oom-score.js';
 import type { ContainerSpec } from '../containerizer.js';
 import { filterValidHostNames } from '../network/host-names.js';
 import { buildInitialResources } from './container-resources.js';
@@ -20,8 +22,6 @@ import { dockerPortFields } from './published-ports.js';
 export const AGENT_LABEL = 'mesoctl.agent';
 const TASK_LABEL = 'mesoctl.task';
 const NAME_PREFIX = 'mesos-';
-/** The OOM score adjustment that makes the kernel kill a container first. */
-const MAX_OOM_SCORE_ADJ = 1000;
 
 /**
  * Log rotation for Docker's json-file driver, whose log otherwise grows until the disk is full. The Docker daemon's
@@ -90,7 +90,7 @@ export function buildContainerConfig(spec: ContainerSpec, options: ContainerConf
         ...dockerVolumeFields(spec, options.secretFiles),
         ...buildInitialResources(spec, options.enableCfs),
         PidsLimit: options.pidsLimit,
-        OomScoreAdj: spec.requests.revocable?.includes('mem') === true ? MAX_OOM_SCORE_ADJ : undefined,
+        OomScoreAdj: initialOomScore(spec) || undefined,
         Ulimits: rlimitsToDockerUlimits(containerInfo.rlimit_info),
         LogConfig: options.logDriver === LOG_CONFIG.Type && !parameters.some(isLogParameter) ? LOG_CONFIG : undefined,
       },

@@ -11,7 +11,7 @@ const SHARES_PER_REVOCABLE_CPU = 10;
 const MIN_SHARES = 2;
 const MAX_SHARES = 262_144;
 /** Docker's update call cannot remove a memory limit, so this value exceeds the memory of any host. */
-const NO_MEMORY_LIMIT = 2 ** 60;
+export const NO_MEMORY_LIMIT = 2 ** 60;
 const NO_CPU_LIMIT = -1;
 
 type Size = Pick<ContainerSpec, 'limits' | 'requests'>;

@@ -3,6 +3,7 @@
 import { BYTES_PER_MB } from '../../base/byte-units.js';
 import { SIGKILL } from '../../base/signals.js';
 import type { ContainerTermination } from '../containerizer.js';
+import { NO_MEMORY_LIMIT } from './container-resources.js';
 import type { EngineContainer } from './engine/engine.js';
 import { exitCodeToWaitStatus } from './exit-status.js';
 
@@ -28,8 +29,11 @@ export function buildDockerTermination(
   const ended = { containerId, waitStatus: isKilled ? SIGKILL : (ExitCode & 0xff) << 8, startedAtMs, finishedAtMs };
   // OOMKilled covers any process of the container at any time, so it explains the exit only after a SIGKILL.
   if (!OOMKilled || ExitCode === 0) return ended;
-  if (ended.waitStatus === SIGKILL && !wasKilled) return { ...ended, limitation: limitationOf(inspected) };
-  return { ...ended, cause: 'a process in the container was killed by the OOM killer' };
+  if (ended.waitStatus !== SIGKILL || wasKilled)
+    return { ...ended, cause: 'a process in the container was killed by the OOM killer' };
+  return [0, NO_MEMORY_LIMIT].includes(inspected.HostConfig.Memory)
+    ? { ...ended, cause: 'the host ran out of memory', failureCause: 'host-memory' }
+    : { ...ended, limitation: limitationOf(inspected) };
 }
 
 /** Converts a Docker timestamp to Unix ms, or to undefined if it is unset. */

@@ -10,6 +10,7 @@ import {
   ownCgroupDir,
   parseCgroupMountinfo,
 } from '../cgroups/hierarchy.js';
+import { agentLimitMarkerPath } from '../cgroups/root.js';
 import { type CpuRange, countCpus, formatCpuList, intersectCpuLists, parseCpuList } from './cpu-list.js';
 
 export interface LimitWithSource {
@@ -90,7 +91,9 @@ class LimitReader {
     const file = version === 2 ? 'memory.max' : 'memory.limit_in_bytes';
     return dirs.flatMap((dir) => {
       const value = parseCount(this.#find(dir, file));
-      return value === undefined ? [] : [{ value, source: join(dir, file) }];
+      // The limit that an agent sets follows from the capacity, and so must not reduce it.
+      if (value === undefined || this.#find(agentLimitMarkerPath(dir, value), 'cgroup.procs') !== undefined) return [];
+      return [{ value, source: join(dir, file) }];
     });
   }
 

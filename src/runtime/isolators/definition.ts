@@ -25,6 +25,7 @@ export interface IsolatorContext {
 export interface IsolatorHostDeps {
   /** Undefined if containers have no cgroup. */
   readonly cgroupRoot?: CgroupRoot | undefined;
+  readonly offeredMemMb?: number | undefined;
   /** Cgroup v1 mounts to hide on a hybrid host. See `cgroups/hierarchy.ts`. */
   readonly v1MountsAboveOwn: readonly string[];
   readonly stateStore: ContainerStateStore;

@@ -175,8 +175,8 @@ export interface LaunchPlan {
   readonly maxLogSizeBytes: number;
   readonly maxLogFiles: number;
   readonly streams?: StreamsSpec | undefined;
-  /** Makes the container the OOM killer's first choice. */
-  readonly isRevocable?: boolean | undefined;
+  /** The oom_score_adj of its processes. Defaults to 0. */
+  readonly oomScore?: number | undefined;
   /** Process settings for Docker semantics. Undefined with Mesos semantics. */
   readonly process?: DockerProcessSettings | undefined;
   /** The uid and gid maps. Only used with CLONE_NEWUSER. */
@@ -222,7 +222,7 @@ const FIELD = {
   unmount: 36,
   rootMountPoint: 37,
   privileges: 38,
-  revocable: 39,
+  oomScore: 45,
   devices: 40,
   owner: 41,
   rootDirectory: 42,
@@ -429,7 +429,7 @@ export function encodeLaunchPlan(plan: LaunchPlan): Buffer {
   writeIsolation(out, plan);
   if (plan.process !== undefined)
     out.bytes(FIELD.process, Buffer.of(PROCESS_MODES[plan.process.mode], plan.process.stopSignal));
-  if (plan.isRevocable === true) out.bytes(FIELD.revocable, Buffer.alloc(0));
+  if (plan.oomScore) out.strings(FIELD.oomScore, `${plan.oomScore}\n`);
   if (plan.privileges !== undefined) out.bytes(FIELD.privileges, encodePrivileges(plan.privileges));
   if (plan.streams !== undefined) writeStreams(out, plan.streams);
   const bytes = out.finish();

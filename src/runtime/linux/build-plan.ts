@@ -11,6 +11,7 @@ import {
 } from '../../wire/capability-sets.js';
 import { namespaceOfSysctl } from '../../wire/container-settings.js';
 import type { Controller } from '../cgroups/hierarchy.js';
+import { initialOomScore } from '../cgroups/oom-score.js';
 import { type ContainerSpec, SANDBOX_PATH_IN_CONTAINER } from '../containerizer.js';
 import { compileDeviceRules } from '../devices/device-program.js';
 import type { ImageUserAndHostname } from '../docker-semantics/docker-launches.js';
@@ -49,7 +50,7 @@ export interface PlanSettings {
   /** The cgroup controllers that the isolators use. */
   readonly controllers?: readonly Controller[] | undefined;
   /** Settings inherited from the container that this one joins. */
-  readonly joined?: Pick<LaunchPlan, 'join' | 'workingDir' | 'privileges' | 'isRevocable'> | undefined;
+  readonly joined?: Pick<LaunchPlan, 'join' | 'workingDir' | 'privileges' | 'oomScore'> | undefined;
   readonly maxLogSizeBytes: number;
   readonly maxLogFiles: number;
   /** The agent's uid and gid. */
@@ -243,17 +244,9 @@ export function buildLaunchPlan(
     owner: settings.userMap && toHostIds(image?.user ?? user ?? { ...agent, groups: [] }, settings.userMap),
     userMap: (cloneFlags & CLONE_NEWUSER) === 0 ? undefined : settings.userMap,
     streams: spec.streams,
-    isRevocable: mayUseUnreservedMemory(spec) || undefined,
+    oomScore: initialOomScore(spec) || undefined,
     ...settings.joined,
   };
-}
-
-/**
- * Whether the container has revocable memory, or is a team's container with a memory limit above its request. No quota
- * covers that excess, so it is treated as revocable too.
- */
-function mayUseUnreservedMemory({ limits, requests, team }: ContainerSpec): boolean {
-  return requests.revocable?.includes('mem') === true || (team !== undefined && (limits.memMb ?? 0) > requests.memMb);
 }
 
 /**

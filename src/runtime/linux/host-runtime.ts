@@ -5,10 +5,13 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, realpath, stat } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { ALL_CAPABILITIES } from '../../wire/capability-sets.js';
+import type { Cgroup } from '../cgroups/cgroup.js';
+import { cpuWeightWrite } from '../cgroups/cpu.js';
 import {
   type CgroupHierarchy,
   type Controller,
@@ -37,6 +40,7 @@ import type { LinuxContainerizerOptions } from './linux-containerizer-options.js
 import { taskOpenFilesRlimit } from './open-files.js';
 import { TeamConfinement } from './team-confinement.js';
 
+const DEFAULT_CPU_WEIGHT = 100;
 const PRIVATE_MODE = 0o700;
 const OTHERS_MAY_WRITE = 0o022;
 
@@ -93,10 +97,11 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
     });
   const controllers = requiredCgroupControllers(isolation);
   const openRoot = async (name: string) => {
-    const cgroupRoot = hierarchy && (await CgroupRoot.open(hierarchy, name, controllers));
+    const cgroupRoot = hierarchy && (await CgroupRoot.open(hierarchy, name, controllers, cgroupsRoot));
     return { cgroupRoot, launcher: await openLauncher(cgroupRoot) };
   };
   const { cgroupRoot, launcher } = await takeCgroupsRoot(cgroupsRoot, { runtimeDir, hierarchy, openRoot });
+  if (cgroupRoot !== undefined && controllers.includes('cpu')) await raiseCpuWeight(cgroupRoot.shared);
   const agent = { uid: process.geteuid?.() ?? 0, gid: process.getegid?.() ?? 0 };
   const stateStore = new ContainerStateStore(options.containerStateDir ?? join(runtimeDir, 'memory'));
   if (options.networks?.privatePorts) options.networks.privatePorts.taskCgroup = cgroupRoot?.cgroup.path;
@@ -113,6 +118,7 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
     isolation,
     isolators: createIsolators({
       cgroupRoot,
+      offeredMemMb: options.offeredMemMb,
       v1MountsAboveOwn: await findV1MountsAboveOwnCgroup(),
       stateStore,
       maskedDirs,
@@ -135,6 +141,12 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
     agent,
     rlimits: openFiles === undefined ? [] : [openFiles],
   };
+}
+
+/** Weighs all tasks by the host's CPUs, unless the operator has set a weight or the cgroup is only delegated. */
+async function raiseCpuWeight(root: Cgroup): Promise<void> {
+  if (Number(await root.find('cpu.weight')) === DEFAULT_CPU_WEIGHT)
+    await root.write(cpuWeightWrite(availableParallelism())).catch(() => undefined);
 }
 
 /** Returns the agent's permitted capabilities, which limit what it can grant. */

@@ -103,7 +103,7 @@ export class LaunchPreparation {
         privileges: readEncodedPrivileges(this.#runtime.records.path(spec.joins)),
         // Give the command the same OOM score as the task. Otherwise, if the command exhausted the memory, the kernel
         // would kill the task instead.
-        isRevocable: hasHighestOomScore(parentInfo.init.pid),
+        oomScore: Number(readOrEmptySync(`/proc/${parentInfo.init.pid}/oom_score_adj`)),
       };
       const environment = this.#environments.find(spec.joins);
       const userMap = this.#runtime.agent.uid === 0 ? readUserMap(parentInfo.init.pid) : undefined;
@@ -312,10 +312,6 @@ function parseVariables(stored: unknown): Readonly<Record<string, string>> | und
   const isText =
     typeof stored === 'object' && stored !== null && Object.values(stored).every((it) => typeof it === 'string');
   return isText ? (stored as Readonly<Record<string, string>>) : undefined;
-}
-
-function hasHighestOomScore(pid: number): boolean {
-  return readOrEmptySync(`/proc/${pid}/oom_score_adj`).trim() === '1000';
 }
 
 /** Reads a process's id maps. Returns undefined if it has exited, so the join will fail anyway. */

@@ -27,6 +27,8 @@ export interface LinuxContainerizerOptions
   readonly isolation?: readonly string[] | undefined;
   /** Directory of this agent's cgroups, below the cgroup v2 mount ("mesos"); each agent needs its own. */
   readonly cgroupsRoot: string;
+  /** The memory that the agent offers, for which the limit of all tasks leaves room. */
+  readonly offeredMemMb?: number | undefined;
   /** The cgroup v2 mount point. Undefined detects it from /proc/self/mountinfo; null disables cgroups. */
   readonly cgroupMount?: string | null | undefined;
   /** Whether tasks run as `ContainerSpec.user` instead of the agent's user. */

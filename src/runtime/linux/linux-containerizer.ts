@@ -15,7 +15,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { isSystemContainer } from '../../wire/system-container.js';
 import { Cgroup } from '../cgroups/cgroup.js';
 import { OomGroupKillSuspender } from '../cgroups/oom-groups.js';
-import { hasHitPidsLimit } from '../cgroups/pids.js';
+import { isShortOfPids } from '../cgroups/pids.js';
 import { findMemoryRecord } from '../cgroups/read-memory.js';
 import { isContainerId } from '../cgroups/root.js';
 import type {
@@ -302,7 +302,7 @@ class RunningContainerizer implements LinuxContainerizer {
   }
 
   async diagnose(containerId: string): Promise<LabelledCause | undefined> {
-    return hasHitPidsLimit(await this.#find(containerId)?.cgroup?.find('pids.events')) ? 'pids-limit' : undefined;
+    return (await isShortOfPids(this.#find(containerId)?.cgroup)) ? 'pids-limit' : undefined;
   }
 
   async status(containerId: string): Promise<mesos.ContainerStatus | undefined> {

@@ -1,15 +1,30 @@
 /** Converts a supervisor's status record to a `ContainerTermination`. Pure. */
 
 import { SIGKILL } from '../../base/signals.js';
+import { KILLED_STATUSES } from '../cgroups/oom-groups.js';
 import type { ContainerTermination } from '../containerizer.js';
 import { describeExternalOomKill, memoryLimitation } from '../isolators/cgroups/cgroups-mem.js';
 import type { ContainerLimitation } from '../isolators/isolator.js';
 import type { ContainerStatusRecord, FinalMemoryCounters } from '../state/records.js';
 
-const PIDS_LIMIT = {
-  cause: "the container reached its limit of processes and threads (the agent's --pids-limit)",
-  failureCause: 'pids-limit',
-} as const;
+type Cause = Pick<ContainerTermination, 'cause' | 'failureCause'>;
+
+const PIDS_LIMIT = "the container reached its limit of processes and threads (the agent's --pids-limit)";
+/** How long a refused process or thread explains an exit. */
+const PIDS_WINDOW_SECS = 15;
+
+function findPidsCause({ finishedAtMs, hasHitPidsLimit, hitPidsLimitAtMs }: ContainerStatusRecord): Cause {
+  if (hasHitPidsLimit !== true) return { cause: undefined };
+  if (hitPidsLimitAtMs === undefined) return { cause: `at some time, ${PIDS_LIMIT}, which may be unrelated` };
+  const seconds = Math.round((finishedAtMs - hitPidsLimitAtMs) / 1000);
+  if (seconds <= PIDS_WINDOW_SECS) return { cause: PIDS_LIMIT, failureCause: 'pids-limit' };
+  return { cause: `${seconds}s earlier, ${PIDS_LIMIT}, which may be unrelated` };
+}
+
+function findHostMemoryCause(memory: FinalMemoryCounters | undefined): Cause {
+  const cause = describeExternalOomKill(memory);
+  return { cause, failureCause: cause === undefined ? undefined : 'host-memory' };
+}
 
 /** Converts a complete status record, which may show that the program never started. */
 export function statusRecordToTermination(
@@ -18,13 +33,13 @@ export function statusRecordToTermination(
   limitation: ContainerLimitation | undefined = memoryLimitation(record.memory),
 ): ContainerTermination {
   if (!record.launched) return { containerId, finishedAtMs: record.finishedAtMs };
-  const cause = record.waitStatus === SIGKILL ? describeExternalOomKill(record.memory) : undefined;
-  const isUnexplained = record.waitStatus !== 0 && limitation === undefined && cause === undefined;
+  const ofHost = findHostMemoryCause(KILLED_STATUSES.includes(record.waitStatus) ? record.memory : undefined);
+  const isUnexplained = record.waitStatus !== 0 && limitation === undefined && ofHost.cause === undefined;
   return {
     containerId,
     waitStatus: record.waitStatus,
     limitation,
-    ...(isUnexplained && record.hasHitPidsLimit === true ? PIDS_LIMIT : { cause }),
+    ...(isUnexplained ? findPidsCause(record) : ofHost),
     startedAtMs: record.startedAtMs,
     finishedAtMs: record.finishedAtMs,
     maxRssKb: record.maxRssKb,
@@ -40,7 +55,7 @@ export function killedTermination(
   memory: FinalMemoryCounters | undefined,
   limitation: ContainerLimitation | undefined = memoryLimitation(memory),
 ): ContainerTermination {
-  return { containerId, waitStatus: SIGKILL, limitation, cause: describeExternalOomKill(memory) };
+  return { containerId, waitStatus: SIGKILL, limitation, ...findHostMemoryCause(memory) };
 }
 
 /** Reports a termination with an unknown exit status, as after a reboot. */

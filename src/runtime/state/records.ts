@@ -51,6 +51,8 @@ export interface ContainerStatusRecord {
   readonly memory?: FinalMemoryCounters | undefined;
   /** True if a fork or a new thread failed because of pids.max. */
   readonly hasHitPidsLimit?: true | undefined;
+  /** When that last happened. The supervisors of earlier releases do not record it. */
+  readonly hitPidsLimitAtMs?: number | undefined;
 }
 
 function parsePairs(text: string): ReadonlyMap<string, string> | undefined {
@@ -132,6 +134,7 @@ export function parseStatusRecord(text: string): ContainerStatusRecord | undefin
     maxRssKb: numbers.max_rss_kb === 0 ? undefined : numbers.max_rss_kb,
     memory: parseMemory(pairs),
     hasHitPidsLimit: pairs.has('refused_fork') || undefined,
+    hitPidsLimitAtMs: Number(pairs.get('refused_fork_ms')) || undefined,
   };
 }
 

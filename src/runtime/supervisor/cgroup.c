@@ -17,6 +17,9 @@
 /* Maximum depth for removing cgroups that a root task has nested. The agent removes deeper ones. */
 #define MAX_DEPTH 32
 #define MEMORY_SAMPLE_INTERVAL_MS 1000
+/* How long an OOM kill explains an exit, and a death by SIGKILL, which waits for the memory to be freed. */
+#define OOM_EXIT_WINDOW_MS 15000
+#define OOM_KILL_WINDOW_MS 60000
 
 int cgroup_create(const char *path) {
   if (mkdir(path, 0755) < 0) return -1;
@@ -86,10 +89,26 @@ int cgroup_remove(const char *path, bool with_containers) {
   return remove_below(AT_FDCWD, path, MAX_DEPTH, with_containers);
 }
 
-bool cgroup_refused_fork(int dir) {
+/* Reads an events file, which also acknowledges its POLLPRI. Closes it on failure, so that it is no longer polled. */
+static bool read_events(int *events, char *text, size_t size) {
+  ssize_t got = pread(*events, text, size - 1, 0);
+  if (got < 0) {
+    close(*events);
+    *events = -1;
+    return false;
+  }
+  text[got] = '\0';
+  return true;
+}
+
+static void count_events(struct event_counter *counter, const char *text, const char *key) {
+  uint64_t count;
+  if (find_number(text, key, &count) && count > counter->count) *counter = (struct event_counter){count, wall_clock_ms()};
+}
+
+void cgroup_count_refused_forks(int *events, struct event_counter *refused) {
   char text[256];
-  uint64_t refused;
-  return read_file_at(dir, "pids.events", text, sizeof text) >= 0 && find_number(text, "max", &refused) && refused > 0;
+  if (read_events(events, text, sizeof text)) count_events(refused, text, "max");
 }
 
 int64_t cgroup_cpu_us(int dir) {
@@ -158,12 +177,10 @@ void cgroup_watch_memory(struct memory_watch *watch, int dir, const char *events
  * a container may stay at its limit for a long time.
  */
 void cgroup_sample_memory(struct memory_watch *watch) {
-  char acknowledged[512];
-  if (pread(watch->events, acknowledged, sizeof acknowledged, 0) < 0) {
-    close(watch->events);
-    watch->events = -1;
-    return;
-  }
+  char text[512];
+  if (!read_events(&watch->events, text, sizeof text)) return;
+  count_events(&watch->ooms, text, "oom");
+  count_events(&watch->kills, text, "oom_kill");
   /* The first event only means that the file had not been read yet. */
   if (!watch->is_polled) {
     watch->is_polled = true;
@@ -173,4 +190,13 @@ void cgroup_sample_memory(struct memory_watch *watch) {
   if (llabs(now_ms - watch->sampled_ms) < MEMORY_SAMPLE_INTERVAL_MS) return;
   watch->sampled_ms = now_ms;
   cgroup_read_memory(watch->dir, &watch->stats);
+}
+
+void cgroup_finish_memory(struct memory_watch *watch, int64_t finished_ms, bool killed) {
+  struct memory_stats *stats = &watch->stats;
+  cgroup_read_memory(watch->dir, stats);
+  if (stats->oom_kill == 0 || read_number(watch->dir, "memory.oom.group") == 1) return;
+  int64_t since_ms = finished_ms - (killed ? OOM_KILL_WINDOW_MS : OOM_EXIT_WINDOW_MS);
+  if (stats->oom <= watch->ooms.count && watch->ooms.rose_ms < since_ms) stats->oom = 0;
+  if (stats->oom_kill <= watch->kills.count && watch->kills.rose_ms < since_ms) stats->oom_kill = 0;
 }

@@ -68,6 +68,8 @@ struct container {
   struct report report;
   struct status_record status;
   struct memory_watch memory;
+  int pids_events;
+  struct event_counter refused_forks;
   struct outer outer;
 };
 
@@ -258,6 +260,7 @@ static void make_cgroup(struct container *c) {
   if (plan->devices != NULL && devices_limit(c->cgroup, plan->devices, plan->devices_size) < 0)
     fail(c, STAGE_DEVICES, (uint32_t)errno, "");
   cgroup_watch_memory(&c->memory, c->cgroup, "memory.events");
+  c->pids_events = openat(c->cgroup, "pids.events", O_RDONLY | O_CLOEXEC);
 }
 
 static void make_pipe(struct container *c, int *ours, int *theirs, bool we_read) {
@@ -268,9 +271,8 @@ static void make_pipe(struct container *c, int *ours, int *theirs, bool we_read)
 }
 
 /*
- * Clones with the given oom_score_adj, so that tasks do not inherit the agent's: 1000 for revocable memory, otherwise
- * 0. It is set around the clone because a process in a user namespace cannot lower it. Restoring the supervisor's score
- * needs no privilege.
+ * Clones with the given oom_score_adj, so that tasks do not inherit the agent's. It is set around the clone because a
+ * process in a user namespace cannot lower it. Restoring the supervisor's score needs no privilege.
  */
 static long clone_with_oom_score(struct clone_args *args, const char *score) {
   static const char *const path = "/proc/self/oom_score_adj";
@@ -328,7 +330,7 @@ static void create_init(struct container *c) {
     args.flags |= CLONE_INTO_CGROUP;
     args.cgroup = (uint64_t)c->cgroup;
   }
-  long pid = clone_with_oom_score(&args, plan->revocable ? "1000\n" : "0\n");
+  long pid = clone_with_oom_score(&args, plan->oom_score != NULL ? plan->oom_score : "0\n");
   if (pid < 0) fail(c, STAGE_NAMESPACES, (uint32_t)errno, "");
   if (pid == 0 && plan->join != 0) init_join(plan, &inside, pid_pipe_end);
   if (pid == 0) init_run(plan, &inside);
@@ -431,7 +433,8 @@ static void read_report(struct container *c) {
 }
 
 enum source {
-  CONTROL, SETUP, SIGNALS, STDOUT, STDERR, MEMORY, OUTER_MEMORY, STREAMS, PORTS = STREAMS + STREAM_SOURCES, SOURCES = PORTS + PORT_SOURCES
+  CONTROL, SETUP, SIGNALS, STDOUT, STDERR, MEMORY, OUTER_MEMORY, PIDS, STREAMS,
+  PORTS = STREAMS + STREAM_SOURCES, SOURCES = PORTS + PORT_SOURCES
 };
 
 /* Whether an exec session has lost its client or the agent. */
@@ -459,6 +462,7 @@ static void run(struct container *c) {
         [SIGNALS] = {.fd = c->signals, .events = POLLIN},
         [STDOUT] = {.fd = c->logs[0].pipe, .events = POLLIN}, [STDERR] = {.fd = c->logs[1].pipe, .events = POLLIN},
         [MEMORY] = {.fd = c->memory.events, .events = POLLPRI},
+        [PIDS] = {.fd = c->pids_events, .events = POLLPRI},
         [OUTER_MEMORY] = {.fd = c->outer.memory.events, .events = POLLPRI},
     };
     streams_prepare_poll(&c->streams, polls + STREAMS);
@@ -469,6 +473,7 @@ static void run(struct container *c) {
     if (polls[CONTROL].revents) on_control(c);
     if (polls[MEMORY].revents) cgroup_sample_memory(&c->memory);
     if (polls[OUTER_MEMORY].revents) cgroup_sample_memory(&c->outer.memory);
+    if (polls[PIDS].revents) cgroup_count_refused_forks(&c->pids_events, &c->refused_forks);
     if (polls[STDOUT].revents) log_pump(&c->logs[0]);
     if (polls[STDERR].revents) log_pump(&c->logs[1]);
     streams_serve(&c->streams, polls + STREAMS);
@@ -511,8 +516,9 @@ static void finish(struct container *c) {
   if (status->cpu_us < 0)
     status->cpu_us = (usage->ru_utime.tv_sec + usage->ru_stime.tv_sec) * 1000000 + usage->ru_utime.tv_usec +
                      usage->ru_stime.tv_usec;
-  if (c->cgroup >= 0) cgroup_read_memory(c->cgroup, &c->memory.stats);
-  status->refused_fork = c->cgroup >= 0 && cgroup_refused_fork(c->cgroup);
+  if (c->cgroup >= 0) cgroup_finish_memory(&c->memory, status->finished_ms, status->wait_status == SIGKILL);
+  cgroup_count_refused_forks(&c->pids_events, &c->refused_forks);
+  status->refused_fork_ms = c->refused_forks.rose_ms;
   status->memory = c->memory.stats;
   outer_attribute_oom(&c->outer, &status->memory, status->wait_status == SIGKILL);
   /* Retry in case disk space is freed, because the exit status would otherwise be lost. */
@@ -525,7 +531,7 @@ _Noreturn void container_supervise(const struct plan *plan, int control) {
   static struct container container;
   struct container *c = &container;
   *c = (struct container){.plan = plan, .control = control, .sandbox = -1, .record = -1, .cgroup = -1,
-                          .memory = {.events = -1}, .signals = -1, .setup = -1, .reports = -1, .go = -1};
+                          .memory = {.events = -1}, .pids_events = -1, .signals = -1, .setup = -1, .reports = -1, .go = -1};
   outer_clear(&c->outer);
   setsid();
   title_set("mesoctl-supervisor", plan->id);

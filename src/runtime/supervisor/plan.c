@@ -166,7 +166,7 @@ static const char *read_numbers(struct plan *plan, uint8_t field, const uint8_t 
       plan->deny_setgroups = true;
       return NULL;
     case FIELD_REVOCABLE:
-      plan->revocable = true;
+      plan->oom_score = "1000\n";
       return NULL;
     case FIELD_MAKE_OUTER:
       plan->make_outer = true;
@@ -181,6 +181,7 @@ static const char **string_slot(struct plan *plan, uint8_t field) {
     case FIELD_ID: return &plan->id;
     case FIELD_RECORD_DIR: return &plan->record_dir;
     case FIELD_SANDBOX: return &plan->sandbox;
+    case FIELD_OOM_SCORE: return &plan->oom_score;
     case FIELD_CWD: return &plan->cwd;
     case FIELD_CGROUP: return &plan->cgroup;
     case FIELD_HOSTNAME: return &plan->hostname;

@@ -82,7 +82,8 @@ struct plan {
   struct privileges privileges;
   const uint8_t *devices; /* unaligned struct bpf_insn; NULL allows all devices */
   size_t devices_size;
-  bool switch_user, has_owner, deny_setgroups, make_outer, revocable;
+  bool switch_user, has_owner, deny_setgroups, make_outer;
+  const char *oom_score;
   bool streams, terminal, detachable; /* enum stream_flag; `detachable` also without streams */
   uint16_t rows, columns;
   uint8_t process_mode, stop_signal; /* FIELD_PROCESS */

@@ -140,12 +140,13 @@ enum plan_field {
    * bounding set (overrides FIELD_ROOT_CAPABILITIES), u64 effective set, and an optional array of struct sock_filter.
    */
   FIELD_PRIVILEGES = 38,
-  FIELD_REVOCABLE = 39, /* make the container the OOM killer's first choice */
+  FIELD_REVOCABLE = 39, /* a FIELD_OOM_SCORE of 1000, from an earlier agent whose launcher restarts during an upgrade */
   FIELD_DEVICES = 40, /* array of struct bpf_insn: the device filter (devices.h); default: allow all */
   FIELD_OWNER = 41,   /* u32 uid, u32 gid that own its files on the host; default: FIELD_USER, if switched to */
   FIELD_ROOT_DIRECTORY = 42, /* repeated: a directory in the root that is created if it is missing */
   FIELD_PROCESS = 43, /* u8 enum process_mode, u8 the signal that asks the container to stop; default: PROCESS_DEFAULT, SIGTERM */
   FIELD_SYSCTL = 44,  /* repeated: path NUL value NUL, written in the container's namespaces */
+  FIELD_OOM_SCORE = 45, /* the line for oom_score_adj; default: 0 */
 };
 
 #endif

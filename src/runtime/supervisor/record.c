@@ -93,7 +93,9 @@ int record_write_status(int dir, const struct status_record *record) {
                        (unsigned long long)memory->limit, (unsigned long long)memory->peak,
                        (unsigned long long)memory->anon, (unsigned long long)memory->file,
                        (unsigned long long)memory->kernel);
-  if (record->refused_fork) length += snprintf(text + length, sizeof text - (size_t)length, "refused_fork 1\n");
+  if (record->refused_fork_ms != 0)
+    length += snprintf(text + length, sizeof text - (size_t)length, "refused_fork 1\nrefused_fork_ms %lld\n",
+                       (long long)record->refused_fork_ms);
   if (memory->shared) length += snprintf(text + length, sizeof text - (size_t)length, "memory_shared 1\n");
   snprintf(text + length, sizeof text - (size_t)length, "end\n");
   return replace_file(dir, "status.tmp", "status", text, true);

@@ -23,7 +23,7 @@ struct status_record {
   int64_t started_ms, finished_ms, cpu_us;
   long max_rss_kb;
   struct memory_stats memory;
-  bool refused_fork;
+  int64_t refused_fork_ms; /* when pids.max last refused a fork or a thread; 0 if it never did */
 };
 
 /* Creates the record directory with mode 0700 and opens it. Returns -1 with errno on failure. */

@@ -103,8 +103,7 @@ export function adviseOnFailure(app: FailedApp): Advice {
   if (cause !== 'memory-limit' && cause !== 'disk-limit') return { text, commands: [sh`mesoctl agent show ${host}`] };
   const key = cause === 'memory-limit' ? 'mem' : 'disk';
   if (spec.pod !== undefined) return { text: `Raise "${key}" of that container in the pod's file.` };
-  if (key === 'mem' && spec.resourceLimits?.mem !== undefined)
-    return { text: 'It ran out of memory: raise "limits.mem".' };
+  if (key === 'mem' && spec.resourceLimits?.mem !== undefined) return { text };
   const force = deployments.length > 0 ? ' --force' : '';
   return { text, commands: [`${sh`mesoctl app set ${name}`} --${key} ${2 * spec[key]}${force}`] };
 }

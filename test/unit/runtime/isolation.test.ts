@@ -444,12 +444,13 @@ describe('a launch plan', () => {
     expect([plan.mounts.length, plan.cgroupWrites.length]).toEqual([1, 1]);
   });
 
-  it("makes only a team's container with a limit above its request the OOM killer's first choice", () => {
+  it("ranks containers that may exceed their request before others for the OOM killer, and a team's first", () => {
     const team = { name: 'shop', policy: {} };
     const [at, above] = [{ memMb: SPEC.requests.memMb }, { memMb: SPEC.requests.memMb + 1 }];
     const specs = [{ team, limits: above }, { team, limits: at }, { team, limits: {} }, { limits: above }];
     const plans = specs.map((spec) => buildLaunchPlan({ ...SPEC, ...spec }, [], settings));
-    expect(plans.map(({ isRevocable }) => isRevocable === true)).toEqual([true, false, false, false]);
+    const [ofTeam = 0, ...others] = plans.map(({ oomScore }) => oomScore);
+    expect(others).toEqual([undefined, undefined, ofTeam - 250]);
   });
 
   it('merges variables, devices, files and the root, with protective mounts last', () => {

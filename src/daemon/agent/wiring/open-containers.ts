@@ -25,7 +25,8 @@ import type { AgentComponents } from './components.js';
 /** Deadline for closing the containerizer, which waits for launches and terminations in progress. */
 const CONTAINERIZER_DEADLINE_MS = 15_000;
 
-interface ContainerizerDeps extends Pick<LinuxContainerizerOptions, 'events' | 'offeredPorts' | 'recoveredRoles'> {
+interface ContainerizerDeps
+  extends Pick<LinuxContainerizerOptions, 'events' | 'offeredMemMb' | 'offeredPorts' | 'recoveredRoles'> {
   /** Whether an earlier agent process used the work directory. */
   readonly hasRunBefore: boolean;
 }
@@ -76,7 +77,7 @@ export async function openContainerComponents(agent: AgentComponents, deps: Cont
 
 function containerizerOptions(
   { config, logger, networks }: AgentComponents,
-  { events, offeredPorts, recoveredRoles }: ContainerizerDeps,
+  { events, offeredMemMb, offeredPorts, recoveredRoles }: ContainerizerDeps,
   runtimeDir: string,
   { sharedParent }: SecretDirectory,
 ): LinuxContainerizerOptions {
@@ -105,6 +106,7 @@ function containerizerOptions(
     events,
     logger,
     networks,
+    offeredMemMb,
     offeredPorts,
     recoveredRoles,
   };

@@ -1,10 +1,13 @@
 /**
- * cgroups/mem: applies memory requests and limits and reports OOM kills. memory.oom.group makes the kernel kill the
- * whole container. The supervisor stores the counters with the exit status, so they survive an agent restart. See
- * src/wire/proto/DESIGN.md#cgroup-limits.
+ * cgroups/mem: applies memory requests and limits and reports OOM kills. The supervisor stores the counters with the
+ * exit status, so they survive an agent restart. See src/wire/proto/DESIGN.md#cgroup-limits.
  */
 
+import { existsSync } from 'node:fs';
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
+import { getErrorMessage } from '../../../base/error.js';
+import type { Logger } from '../../../base/system/logger.js';
+import type { CgroupWrite } from '../../cgroups/cgroup.js';
 import { lowerMemoryLimit } from '../../cgroups/lower-memory.js';
 import {
   memoryLowBytes,
@@ -17,17 +20,50 @@ import {
   taskGroupMemoryWrites,
 } from '../../cgroups/memory.js';
 import { ProtectedMemory } from '../../cgroups/protected-memory.js';
+import type { CgroupRoot } from '../../cgroups/root.js';
+import { applyTotalMemoryLimit, totalMemoryLimitMb } from '../../cgroups/total-memory-limit.js';
 import type { ContainerSpec } from '../../containerizer.js';
+import { Poller } from '../../monitoring/poller.js';
 import type { FinalMemoryCounters } from '../../state/records.js';
 import { hasOwnLimits } from '../../validation/support.js';
 import type { HostIsolatorFactory, IsolatorHostDeps } from '../definition.js';
 import { type ContainerLimitation, type ContainerResources, createIsolator, type Isolator } from '../isolator.js';
 
-export function cgroupsMemIsolator(): HostIsolatorFactory {
-  return createOnHost;
+const LIMIT_RETRY_MS = 10_000;
+const SUPERVISORS_PROTECTION: CgroupWrite = { file: 'memory.low', value: String(64 * BYTES_PER_MB) };
+
+export function cgroupsMemIsolator({ logger }: { readonly logger: Logger }): HostIsolatorFactory {
+  return (host) => createOnHost(host, logger);
 }
 
-function createOnHost({ cgroupRoot }: IsolatorHostDeps): Isolator {
+/** Protects the supervisors, and lowers the limit of all tasks as their use allows. Never rejects. */
+async function limitAllTasks({ shared, supervisors }: CgroupRoot, limitMb: number, logger: Logger): Promise<Poller> {
+  let isDone = false;
+  const poll = async () => {
+    isDone ||= await applyTotalMemoryLimit(shared, limitMb).catch((error) => {
+      logger.warn(
+        { cgroup: shared.path, reason: getErrorMessage(error) },
+        'cannot limit the total memory of tasks; set memory.max of this cgroup, or use a child of it as --cgroups-root',
+      );
+      return true;
+    });
+  };
+  // The cgroup of a further agent's supervisors lacks this file, and is protected by its parent.
+  await supervisors.write(SUPERVISORS_PROTECTION).catch(() => undefined);
+  await poll();
+  const poller = new Poller({ intervalMs: LIMIT_RETRY_MS, poll, isNeeded: () => !isDone });
+  poller.begin();
+  return poller;
+}
+
+function createOnHost({ cgroupRoot, offeredMemMb }: IsolatorHostDeps, logger: Logger): Isolator {
+  const limiting = cgroupRoot && limitAllTasks(cgroupRoot, totalMemoryLimitMb(offeredMemMb), logger);
+  const canLimitSwap = cgroupRoot !== undefined && existsSync(`${cgroupRoot.cgroup.path}/memory.swap.max`);
+  // As under Docker, a container may use as much swap as memory.
+  const withSwap = (writes: readonly CgroupWrite[]) =>
+    writes.flatMap((one) =>
+      canLimitSwap && one.file === 'memory.max' ? [one, { ...one, file: 'memory.swap.max' }] : one,
+    );
   const protectedMemory = cgroupRoot && new ProtectedMemory(cgroupRoot.cgroup, cgroupRoot.mount);
   const protect = (containerId: string, { requests }: ContainerResources) =>
     protectedMemory?.set(containerId, memoryLowBytes(requests.memMb, isRevocable(requests)));
@@ -36,15 +72,17 @@ function createOnHost({ cgroupRoot }: IsolatorHostDeps): Isolator {
       const low = await cgroup?.find('memory.low');
       if (low !== undefined) protectedMemory?.set(containerId, parseMemoryBytes(low));
     },
-    prepare(spec: ContainerSpec) {
+    async prepare(spec: ContainerSpec) {
+      await limiting;
       const size = spec.within?.size;
       // A nested container is covered by its parent's protection.
       if (spec.within === undefined) protect(spec.containerId, spec);
       else if (size !== undefined) protect(spec.within.containerId, size);
-      return Promise.resolve({
-        cgroupWrites: hasOwnLimits(spec) ? memoryWrites(boundsOf(spec)) : sharedLimitMemoryWrites(boundsOf(spec)),
-        outerCgroupWrites: size && taskGroupMemoryWrites(boundsOf(size)),
-      });
+      const bounds = { ...boundsOf(spec), killsOneProcess: spec.docker !== undefined };
+      return {
+        cgroupWrites: hasOwnLimits(spec) ? withSwap(memoryWrites(bounds)) : sharedLimitMemoryWrites(bounds),
+        outerCgroupWrites: size && withSwap(taskGroupMemoryWrites(boundsOf(size))),
+      };
     },
     async watch({ ended }) {
       return memoryLimitation((await ended).memory);
@@ -55,7 +93,7 @@ function createOnHost({ cgroupRoot }: IsolatorHostDeps): Isolator {
     },
     async update({ cgroup, containerId, within }, resources) {
       const currentMax = (await cgroup?.find('memory.max')) ?? 'max';
-      for (const write of memoryUpdateWrites(boundsOf(resources), currentMax)) await cgroup?.write(write);
+      for (const write of withSwap(memoryUpdateWrites(boundsOf(resources), currentMax))) await cgroup?.write(write);
       if (within === undefined) protect(containerId, resources);
     },
     async usage({ cgroup }) {
@@ -66,6 +104,7 @@ function createOnHost({ cgroupRoot }: IsolatorHostDeps): Isolator {
         low: await cgroup?.find('memory.low'),
       });
     },
+    close: async () => (await limiting)?.close(),
     cleanup(containerId) {
       protectedMemory?.delete(containerId);
       return Promise.resolve();

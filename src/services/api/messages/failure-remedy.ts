@@ -6,12 +6,20 @@ interface FailedWorkload {
   /** Memory and disk are in MB. */
   readonly mem: number;
   readonly disk: number;
+  readonly resourceLimits?: { readonly mem?: number | 'unlimited' | undefined } | undefined;
   readonly host: string | undefined;
 }
 
-export function suggestFailureRemedy(cause: FailureCause, { disk, host = 'its agent', mem }: FailedWorkload): string {
+export function suggestFailureRemedy(
+  cause: FailureCause,
+  { disk, host = 'its agent', mem, resourceLimits }: FailedWorkload,
+): string {
   switch (cause) {
+    case 'host-memory':
+      return `Memory ran out on ${host}, which its log cannot show. Tasks above their reservations are killed first: raise --mem ("mem" in a file, "mem_reservation" in Compose), now ${formatMegabytes(mem)}, to what it uses, or limit the other tasks there.`;
     case 'memory-limit':
+      if (typeof resourceLimits?.mem === 'number')
+        return `It ran out of memory: raise "limits.mem" ("mem_limit" in Compose), now ${formatMegabytes(resourceLimits.mem)}.`;
       return `It ran out of memory: raise --mem ("mem" in a file), now ${formatMegabytes(mem)}.`;
     case 'disk-limit':
       return `It exceeded a disk limit: raise --disk ("disk" in a file), now ${formatMegabytes(disk)}.`;

@@ -104,7 +104,8 @@ describe('the verdict of an app', () => {
   it.each<[RegExp, ...object[]]>([
     [/raise --mem .* app set web --mem 200$/, oom],
     [/--mem 200 --force$/, oom, LOCKED],
-    [/raise "limits.mem"\.$/, oom, limited],
+    [/raise "limits.mem" \("mem_limit" in Compose\), now \w+\.$/, oom, limited],
+    [/^Memory ran out on a1.*"mem_reservation".* mesoctl agent show a1$/, failure({ cause: 'host-memory' })],
     [/Raise "mem" of that container/, oom, spec(podKeys(['a']))],
     [/raise --disk .* app set web --disk 60$/, failure({ cause: 'disk-limit' }), limited],
     [/--pids-limit of the agent on a1. mesoctl agent show a1$/, failure({ cause: 'pids-limit' })],
