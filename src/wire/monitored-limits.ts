@@ -25,6 +25,8 @@ export interface MonitoredLimit {
   readonly criticalAt?: number;
   /** For a date, the title is completed by "expires soon" or "has expired". */
   title(names: Names): string;
+  /** What distinguishes the named consumer. Defaults to "uses the most". */
+  readonly consumer?: string;
   readonly remedy: string;
   command?(names: Names): string;
 }
@@ -57,6 +59,17 @@ export const MONITORED_LIMITS = {
     cause: 'MACHINE',
     title: ({ item, name }) => `the disk of ${item} on agent ${name} has few inodes left`,
     remedy: 'Find the directory with the most files (du --inodes -x), and have its owner delete some.',
+  },
+  'agent-memory': {
+    summary: "An agent's offered memory, if tasks exceed their reservations",
+    cause: 'MACHINE',
+    format: formatBytes,
+    warnAt: 0.95,
+    title: ({ name }) => `agent ${name} is running out of memory`,
+    consumer: 'is furthest above its reservation',
+    remedy:
+      'Raise the reservations of its tasks to what they use ("mem", or "mem_reservation" in Compose), or limit them. Tasks above their reservations are killed first.',
+    command: () => 'mesoctl app list',
   },
   'master-disk': {
     ...DISK,
@@ -192,4 +205,9 @@ export function summarizeReadings(readings: readonly LimitReading[]): string {
       largest: one.largest?.subject,
     })),
   );
+}
+
+/** Whether an agent has reported that its memory is near its limit. */
+export function isShortOfMemory(readings: readonly LimitReading[] | undefined): boolean {
+  return readings?.some(({ kind }) => kind === 'agent-memory') === true;
 }

@@ -26,6 +26,7 @@ const FIELD_USES: Readonly<Record<keyof SchedulerAgent, 'agent' | 'group' | 'unu
   isRecovered: 'agent',
   isUnreachable: 'agent',
   launchFault: 'agent',
+  isShortOfMemory: 'agent',
   unavailableAt: 'agent',
   hasPendingOperations: 'unused',
   reserved: 'unused',

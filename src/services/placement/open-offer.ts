@@ -31,8 +31,8 @@ export interface OpenOffer extends AgentSupport {
   /** The time until the agent's next maintenance, or infinity. */
   readonly availableMs: number;
   /**
-   * True if other offers are preferred: the agent recently failed to create a sandbox or has maintenance within a day,
-   * or all offered ports are fixed or in cooldown.
+   * True if other offers are preferred: the agent recently failed to create a sandbox, is short of memory or has
+   * maintenance within a day, or all offered ports are fixed or in cooldown.
    */
   readonly isLastChoice: boolean;
   readonly hasGpus: boolean;
@@ -92,6 +92,7 @@ export function openOffer(
     availableMs: leavesAt - at,
     isLastChoice:
       agent?.launchFault !== undefined ||
+      agent?.isShortOfMemory === true ||
       leavesAt <= at + LEAVING_SOON_MS ||
       hasOnly(remaining, (port) => fixedPorts?.has(port) || isPortCoolingDown(agentId, port)),
     taken: 0,

@@ -28,6 +28,8 @@ export interface SchedulerAgent extends AgentSupport {
    * `on-trial`: other agents are preferred until a task starts on it or the failure expires.
    */
   readonly launchFault?: 'avoided' | 'on-trial' | undefined;
+  /** Whether tasks above their reservations use most of its memory, so that other agents are preferred. */
+  readonly isShortOfMemory?: boolean | undefined;
   /** True if the agent is disconnected from the master. */
   readonly isAway?: boolean | undefined;
   /** True if the agent is away because it has not re-registered since an election. */

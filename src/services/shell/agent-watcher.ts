@@ -161,6 +161,7 @@ export class AgentWatcher {
       total: totalOf(agent),
       isDraining: UNSCHEDULABLE_STATES.has(state),
       full: agent.full,
+      isShortOfMemory: agent.short_of_memory,
       isAway: AWAY.has(state) || undefined,
       isRecovered: state === 'RECOVERED' || undefined,
       isUnreachable: state === 'UNREACHABLE' || undefined,

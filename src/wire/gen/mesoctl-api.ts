@@ -952,6 +952,8 @@ export interface Agent {
   features?: string[] | undefined;
   /** those that it lacks; a feature in neither list is unknown */
   missing_features?: string[] | undefined;
+  /** tasks above their reservations use most of the memory that it offers */
+  short_of_memory?: boolean | undefined;
 }
 export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () => [
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
@@ -982,6 +984,7 @@ export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () 
   { no: 35, name: "platform", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 46, name: "features", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 47, name: "missing_features", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 48, name: "short_of_memory", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export type Agent_State = 'UNKNOWN' | 'ACTIVE' | 'DISCONNECTED' | 'UNREACHABLE' | 'RECOVERED' | 'DRAINING' | 'DRAINED' | 'DEACTIVATED';

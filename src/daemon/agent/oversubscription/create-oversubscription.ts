@@ -32,7 +32,7 @@ export interface OversubscriptionDeps {
 
 /** Throws ISOLATION_MISSING if the flags need pressure stall information and the kernel lacks it. */
 export async function openResourceUsageReader(
-  { qosController, resourceEstimator }: Config,
+  { cgroupsRoot, qosController, resourceEstimator }: Config & { readonly cgroupsRoot?: string },
   proc = '/proc',
 ): Promise<ResourceUsageReader> {
   const flag = resourceEstimator === 'pressure' ? '--resource-estimator' : '--qos-controller';
@@ -45,7 +45,7 @@ export async function openResourceUsageReader(
         suggestions: ['boot with psi=1', 'mesoctl doctor'],
       },
     );
-  return new ResourceUsageReader({ proc, cgroupMount: (await findCgroupHierarchy())?.mount });
+  return new ResourceUsageReader({ proc, cgroupsRoot, cgroupMount: (await findCgroupHierarchy())?.mount });
 }
 
 export function createOversubscription(

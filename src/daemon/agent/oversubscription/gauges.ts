@@ -6,11 +6,14 @@ import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
+import { readOrEmptySync } from '../../../base/system/optional-files.js';
 import { parseFlatKeyed } from '../../../runtime/cgroups/flat-keyed.js';
+import { parseMemoryBytes, unreclaimableMemoryBytes, workingSetBytes } from '../../../runtime/cgroups/memory.js';
 import { TICKS_PER_SEC } from '../../../runtime/process/process-tree.js';
 
 const USEC_PER_SEC = 1_000_000;
 const KB_PER_MB = 1024;
+const DOCKER_ID = /[0-9a-f]{64}/;
 
 export interface MachineReading {
   /** Cumulative busy time of all cores. */
@@ -36,12 +39,15 @@ export interface UsageReading {
   readonly cpuSecs: number;
   /** Undefined without cgroup memory accounting. */
   readonly memBytes: number | undefined;
+  /** `memBytes` without the inactive page cache. Undefined if that is unknown. */
+  readonly workingSetBytes?: number | undefined;
 }
 
 export interface ProcAndCgroupPaths {
   readonly proc: string;
   /** The cgroup v2 mount point, if any. */
   readonly cgroupMount: string | undefined;
+  readonly cgroupsRoot?: string | undefined;
 }
 
 export class ResourceUsageReader {
@@ -62,16 +68,45 @@ export class ResourceUsageReader {
       read('pressure/memory').catch(() => ''),
     ]);
     const [, load5Min = 0, load15Min = 0] = loads.split(' ').map(Number);
-    return { ...parseMachine(stat, meminfo), memWaitSecs: parsePsiStallSeconds(pressure), load5Min, load15Min };
+    const machine = parseMachine(stat, meminfo);
+    const freeMemMb = Math.min(machine.freeMemMb, this.#readTaskHeadroomMb());
+    return { ...machine, freeMemMb, memWaitSecs: parsePsiStallSeconds(pressure), load5Min, load15Min };
   }
 
-  /** Reads only CPU time and total memory, in a tenth of the time of `readContainer`. */
+  /** Returns what is left of the limit of all tasks, which they can reach while the host still has memory. */
+  #readTaskHeadroomMb(): number {
+    const { cgroupMount, cgroupsRoot } = this.paths;
+    const read = (name: string) =>
+      cgroupMount && cgroupsRoot ? readOrEmptySync(join(cgroupMount, cgroupsRoot, name)) : '';
+    const used = unreclaimableMemoryBytes(Number(read('memory.current')), read('memory.stat'));
+    return (parseMemoryBytes(read('memory.max') || 'max') - used) / BYTES_PER_MB;
+  }
+
+  /** Reads the host's memory. Free swap counts as available. */
+  readHostMemory(): { readonly totalMb: number; readonly availableMb: number } {
+    const meminfo = readOrEmptySync(join(this.paths.proc, 'meminfo'));
+    const availableMb = meminfoMb(meminfo, 'MemAvailable') + meminfoMb(meminfo, 'SwapFree');
+    return { totalMb: meminfoMb(meminfo, 'MemTotal'), availableMb };
+  }
+
+  /** Returns the memory that the kernel cannot reclaim from a container, if it has a memory cgroup of its own. */
+  readHeldMemory(pid: number, containerId: string): { readonly cgroup: string; readonly memMb: number } | undefined {
+    return this.#readCgroup(pid, containerId, (read, _find, cgroup) => {
+      if (!cgroup.endsWith(containerId) && !DOCKER_ID.test(cgroup)) return undefined;
+      const bytes = unreclaimableMemoryBytes(Number(read('memory.current')), read('memory.stat'));
+      return { cgroup, memMb: bytes / BYTES_PER_MB };
+    });
+  }
+
+  /** Reads only CPU time and memory. */
   readUsage(pid: number, containerId: string): UsageReading | undefined {
     return this.#readCgroup(pid, containerId, (read, find) => {
       const memory = find('memory.current');
+      const stat = memory && find('memory.stat');
       return {
         cpuSecs: (parseFlatKeyed(read('cpu.stat')).get('usage_usec') ?? 0) / USEC_PER_SEC,
         memBytes: memory === undefined ? undefined : Number(memory),
+        workingSetBytes: stat === undefined ? undefined : workingSetBytes(Number(memory), stat),
       };
     });
   }
@@ -98,7 +133,7 @@ export class ResourceUsageReader {
   #readCgroup<Reading>(
     pid: number,
     containerId: string,
-    take: (read: (name: string) => string, find: (name: string) => string | undefined) => Reading,
+    take: (read: (name: string) => string, find: (name: string) => string | undefined, dir: string) => Reading,
   ): Reading | undefined {
     const { cgroupMount, proc } = this.paths;
     if (cgroupMount === undefined) return undefined;
@@ -106,7 +141,11 @@ export class ResourceUsageReader {
       const path = parseContainerCgroup(readFileSync(join(proc, String(pid), 'cgroup'), 'utf8'), containerId);
       if (path === undefined || path === this.#own) return undefined;
       const read = (name: string) => readFileSync(join(cgroupMount, path, name), 'utf8');
-      return take(read, (name) => (existsSync(join(cgroupMount, path, name)) ? read(name) : undefined));
+      return take(
+        read,
+        (name) => (existsSync(join(cgroupMount, path, name)) ? read(name) : undefined),
+        join(cgroupMount, path),
+      );
     } catch {
       return undefined;
     }
@@ -125,8 +164,15 @@ function parseMachine(stat: string, meminfo: string) {
     .split(' ')
     .map(Number);
   const ticks = [user, nice, system, ...interrupts.slice(0, 3)].reduce((sum, one) => sum + one, 0);
-  const mb = (name: string) => Number(new RegExp(`^${name}:\\s*(\\d+) kB$`, 'm').exec(meminfo)?.[1] ?? 0) / KB_PER_MB;
-  return { busySecs: ticks / TICKS_PER_SEC, memMb: mb('MemTotal'), freeMemMb: mb('MemAvailable') };
+  return {
+    busySecs: ticks / TICKS_PER_SEC,
+    memMb: meminfoMb(meminfo, 'MemTotal'),
+    freeMemMb: meminfoMb(meminfo, 'MemAvailable'),
+  };
+}
+
+function meminfoMb(meminfo: string, name: string): number {
+  return Number(new RegExp(`^${name}:\\s*(\\d+) kB$`, 'm').exec(meminfo)?.[1] ?? 0) / KB_PER_MB;
 }
 
 /** Returns the total "some" stall time from a pressure stall information (PSI) file. */

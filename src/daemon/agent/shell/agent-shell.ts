@@ -37,6 +37,7 @@ import { DriverSessions } from '../drivers/driver-sessions.js';
 import { createOversubscription } from '../oversubscription/create-oversubscription.js';
 import type { ResourceUsageReader } from '../oversubscription/gauges.js';
 import type { Oversubscription } from '../oversubscription/oversubscription.js';
+import { MemoryGuard } from '../usage/memory-guard.js';
 import { UsageMonitor } from '../usage/usage-monitor.js';
 import { BackupTasks } from './backup-tasks.js';
 import { CheckRunner } from './checks/checks.js';
@@ -99,6 +100,7 @@ export class AgentShell {
   readonly #oversubscription: Oversubscription;
   /** The resource usage history of containers. */
   readonly usage: UsageMonitor;
+  readonly #memory: MemoryGuard;
   readonly #usageReports = new UsageReportSchedule();
   readonly #commandChecks: CommandChecks;
   readonly #checks: CheckRunner;
@@ -160,7 +162,7 @@ export class AgentShell {
         this.#driver.post({ kind: 'resource-pressure', full, isCheckpointBlocked }),
       forwardingBlock: options.forwardingBlock,
       onForwardingBlock: (block) => this.#driver.post({ kind: 'firewall-block', block }),
-      limitSources: [() => this.disks.read()],
+      limitSources: [async () => this.#memory.readLevel(), () => this.disks.read()],
       onLimitReadings: (readings) => this.#driver.post({ kind: 'limit-readings', readings }),
       onFull: () => {
         options.fetcher.freeDiskSpace();
@@ -173,6 +175,7 @@ export class AgentShell {
       logger,
       post: (event) => this.#driver.post(event),
     });
+    this.#memory = new MemoryGuard({ ...options, view: core.view });
     this.usage = new UsageMonitor({
       clock,
       gauges: options.gauges,
@@ -231,6 +234,7 @@ export class AgentShell {
   join(): void {
     this.#oversubscription.start();
     this.usage.start(() => {
+      this.#memory.check();
       const { clock, core } = this.#options;
       if (!core.view.registered) return;
       const usage = this.#usageReports.poll(clock.now().monotonicMs, () => this.usage.meter.take());
@@ -262,7 +266,7 @@ export class AgentShell {
     if (!this.#commandChecks.onTerminated(termination))
       await this.#driver.postDurably({
         kind: 'container-terminated',
-        termination: this.usage.meter.finish(termination),
+        termination: this.usage.meter.finish(this.#memory.explain(termination)),
       });
   }
 

@@ -49,7 +49,7 @@ export function findLimitProblem(
     role: largest.role,
     framework_id: largest.framework_id,
     user: largest.user,
-    title: `${largest.subject.kind} ${largest.subject.name ?? largest.subject.id} uses the most: ${format(largest.used)}`,
+    title: `${largest.subject.kind} ${largest.subject.name ?? largest.subject.id} ${row.consumer ?? 'uses the most'}: ${format(largest.used)}`,
   };
   const advice = { text: reading.remedy ?? row.remedy, commands: row.command ? [row.command(names)] : [] };
   const problem = { ...common, cause: row.cause, advice };

@@ -169,6 +169,13 @@ describe('offers', () => {
     expect(spread(result)).toBe('a3:1');
   });
 
+  it('from agents that are short of memory are used last', () => {
+    const offers = threeOffers();
+    const short = schedulerAgentsOf(offers.slice(0, 2), { isShortOfMemory: true });
+    const agents = new Map([...schedulerAgentsOf(offers), ...short]);
+    expect(spread(matchOffers(passInput([demandOf(appSpec(), 1)], offers, { agents })))).toBe('a3:1');
+  });
+
   it('from agents without Docker Engine are declined only for containers that need it', () => {
     const docker = { image: 'nginx', forcePullImage: false, privileged: false, parameters: [] };
     const inEngine = (changes: Partial<typeof docker>): Partial<AppSpec> => ({

@@ -7,7 +7,7 @@ import { Resources } from '../../../../offers/resources/resources.js';
 import { validateResources } from '../../../../offers/resources/validation.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { MAX_NODE_READINGS } from '../../../../wire/monitored-limits.js';
+import { isShortOfMemory, MAX_NODE_READINGS } from '../../../../wire/monitored-limits.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { sendToAgent } from '../events/agent.js';
 import { sendStatusUpdate, sendToFramework } from '../events/framework.js';
@@ -184,7 +184,10 @@ function handleUpdateAgent(context: Context, agent: AgentRecord, update: link.Up
   updateAgentTotal(context, agent, Resources.of(given));
   updateResourcePressure(context, agent, update.full);
   agent.firewallBlock = update.firewall_block;
+  const wasShort = isShortOfMemory(agent.limitReadings);
   agent.limitReadings = update.limit_readings?.length ? update.limit_readings.slice(0, MAX_NODE_READINGS) : undefined;
+  if (wasShort !== isShortOfMemory(agent.limitReadings))
+    publishChange(context, { type: 'agent-changed', agentId: agent.id, reason: 'CHANGED' });
 }
 
 /**

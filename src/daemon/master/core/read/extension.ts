@@ -12,6 +12,7 @@ import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
 import { isDetachedCliLaunch } from '../../../../wire/launch-label.js';
+import { isShortOfMemory } from '../../../../wire/monitored-limits.js';
 import { hasPendingOperations } from '../model/operation.js';
 import { ResourceTally } from '../model/tally.js';
 import type {
@@ -78,6 +79,7 @@ function registeredAgent(agent: AgentView): api.Agent {
     total: toApiAmounts(total),
     reserved: someAmounts(reserved),
     labeled_reservations: labeledReservationsOf(reserved),
+    short_of_memory: isShortOfMemory(agent.limitReadings) || undefined,
     has_pending_operations: hasPendingOperations(agent) || undefined,
     revocable: someAmounts(total.revocable()),
     usage: toApiAgentUsage(agent),
