@@ -14,6 +14,7 @@ export const DAY_MS = 86_400_000;
 const CPU_LABEL = 'mesoctl.cpu_seconds';
 const PEAK_LABEL = 'mesoctl.peak_mem_mb';
 const KILL_LABEL = 'mesoctl.cpus_before_kill';
+const WORKING_SET_LABEL = 'mesoctl.peak_working_set_mb';
 const MAX_ACCOUNT_LENGTH = 256;
 /** Patterns for the task ids of apps and jobs, as built in services/records/instance-id.ts and run-id.ts. */
 const APP_TASK = /^(.+)\.instance-[^.]+\.(_app|[a-z0-9-]+)\.\d+$/;
@@ -23,6 +24,8 @@ const JOB_TASK = /^(.+)\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?(?:_\d+)?\.\d+$/;
 export interface RunUsage {
   readonly cpuSeconds: number;
   readonly peakMemMb?: number | undefined;
+  /** The peak without the inactive page cache. Undefined if the agent did not measure that cache. */
+  readonly peakWorkingSetMb?: number | undefined;
 }
 
 /**
@@ -68,6 +71,11 @@ export function emptyLoad(): Load {
   return { cpus: 0, mem_mb: 0, instances: 0, steady_instances: 0, steady_cpus: 0, steady_requested_cpus: 0 };
 }
 
+/** Returns the memory in use without the inactive page cache, which agents of earlier releases do not report. */
+export function workingSetMbOf({ inactive_file_mb = 0, mem_mb }: Load): number {
+  return Math.max(0, mem_mb - inactive_file_mb);
+}
+
 /** Adds `more` to `sum` in place, and returns `sum`. */
 export function addAmounts(sum: Amounts, more: Amounts): Amounts {
   sum.allocated_cpu_seconds += more.allocated_cpu_seconds;
@@ -87,14 +95,20 @@ export function addAllocation(sum: Amounts, resources: readonly mesos.Resource[]
 /** Returns the usage labels for a terminal status. Only job tasks get them, so that other statuses match Mesos. */
 export function buildRunUsageLabels(taskId: string, usage: RunUsage | undefined): mesos.Label[] {
   if (usage === undefined || !JOB_TASK.test(taskId)) return [];
-  const peak = usage.peakMemMb === undefined ? [] : [{ key: PEAK_LABEL, value: String(Math.ceil(usage.peakMemMb)) }];
-  return [{ key: CPU_LABEL, value: usage.cpuSeconds.toFixed(2) }, ...peak];
+  const peak = (key: string, mb: number | undefined) =>
+    mb === undefined ? [] : [{ key, value: String(Math.ceil(mb)) }];
+  return [
+    { key: CPU_LABEL, value: usage.cpuSeconds.toFixed(2) },
+    ...peak(PEAK_LABEL, usage.peakMemMb),
+    ...peak(WORKING_SET_LABEL, usage.peakWorkingSetMb),
+  ];
 }
 
 export function parseRunUsageLabels(labels: mesos.Labels | undefined): RunUsage | undefined {
   const cpuSeconds = Number(labelValue(labels, CPU_LABEL));
   if (!Number.isFinite(cpuSeconds)) return undefined;
-  return { cpuSeconds, peakMemMb: Number(labelValue(labels, PEAK_LABEL)) || undefined };
+  const peak = (key: string) => Number(labelValue(labels, key)) || undefined;
+  return { cpuSeconds, peakMemMb: peak(PEAK_LABEL), peakWorkingSetMb: peak(WORKING_SET_LABEL) };
 }
 
 /** Returns the label with the cores that a task was using when its kill began. Only the tasks of apps get it. */

@@ -53,7 +53,7 @@ export interface AppReport {
   /** The number of instances that run an earlier definition and that no deployment replaces. Earlier releases do not report it. */
   readonly outdated?: number | undefined;
   /** Total measured usage of the app's tasks. Undefined if no task has been measured. */
-  readonly used?: { readonly cpus: number; readonly memMb: number } | undefined;
+  readonly used?: { readonly cpus: number; readonly memMb: number; readonly workingSetMb?: number } | undefined;
   /** The requests of the last minute, over all routes. Undefined if no ingress has reported any for 30 minutes. */
   readonly traffic?: TrafficSummary | undefined;
   /** Present only together with `instances` and `traffic`. */

@@ -155,8 +155,12 @@ export function withHighestUsage(run: Run, usage: RunUsage | undefined): Run {
   if (usage === undefined) return run;
   const cpuSeconds = Math.max(usage.cpuSeconds, run.usage?.cpuSeconds ?? 0);
   const peakMemMb = Math.max(usage.peakMemMb ?? 0, run.usage?.peakMemMb ?? 0) || undefined;
-  const isSame = cpuSeconds === run.usage?.cpuSeconds && peakMemMb === run.usage.peakMemMb;
-  return isSame ? run : { ...run, usage: { cpuSeconds, peakMemMb } };
+  const peakWorkingSetMb = Math.max(usage.peakWorkingSetMb ?? 0, run.usage?.peakWorkingSetMb ?? 0) || undefined;
+  const isSame =
+    cpuSeconds === run.usage?.cpuSeconds &&
+    peakMemMb === run.usage.peakMemMb &&
+    peakWorkingSetMb === run.usage.peakWorkingSetMb;
+  return isSame ? run : { ...run, usage: { cpuSeconds, peakMemMb, peakWorkingSetMb } };
 }
 
 /** Whether the task ended because its agent is unreachable, has left the cluster or is unknown to the master. */

@@ -66,6 +66,10 @@ function highestUsage(histories: readonly (readonly UsagePoint[])[]): AppUsage['
   return Array.from(slots, ([slot, points]) => ({
     at: end - slot * step,
     cpus: highest(points.flatMap(({ cpus }) => cpus ?? [])),
-    memMb: highest(points.flatMap(({ mem_bytes }) => (mem_bytes === undefined ? [] : Number(mem_bytes) / 1024 ** 2))),
+    memMb: highest(
+      points.flatMap(({ mem_bytes, working_set_bytes: bytes = mem_bytes }) =>
+        bytes === undefined ? [] : Number(bytes) / 1024 ** 2,
+      ),
+    ),
   })).sort((a, b) => a.at - b.at);
 }

@@ -47,7 +47,9 @@ export async function pollTaskUsage(
       if (taken > 0) await clock.pause(intervalMs, signal);
       const now = await sample(client, subject, signal);
       if (now === undefined) return;
-      publish(computeContainerUsage(now, before));
+      const workingSetMb =
+        now.mem_file_bytes && subject.containerId && (await fetchWorkingSetMb(client, subject.containerId, signal));
+      publish({ ...computeContainerUsage(now, before), workingSetMb: workingSetMb || undefined });
       before = now;
     }
   } finally {
@@ -77,6 +79,16 @@ export async function fetchUsageHistory(
   } finally {
     client.close();
   }
+}
+
+/** Fetches the memory without the inactive page cache, which Mesos's statistics lack. Undefined if the agent does too. */
+export async function fetchWorkingSetMb(
+  client: AgentClient,
+  container_id: mesos.ContainerID,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const call = client.callExtension({ type: 'CONTAINER_USAGE', container_usage: { container_id } }, signal);
+  return megabytes((await call.catch(() => undefined))?.working_set_bytes);
 }
 
 interface TaskContainerRef {

@@ -93,6 +93,7 @@ export type EntityDetailState =
     };
 
 export interface ContainerUsage {
+  readonly workingSetMb?: number | undefined;
   /** Average cores used between the last two samples. Undefined until there are two samples. */
   readonly cpus: number | undefined;
   readonly memMb: number | undefined;

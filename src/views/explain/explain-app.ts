@@ -37,7 +37,8 @@ export async function explainApp(
     explainBlockedBridge(client, [report], signal),
   ]);
   const ofReservations = await explainForeignReservations(client, report, ofMaster, signal);
-  return withEvidence(explainAppState(report), ofMaster, ofReservations, ofAgents.find(Boolean), ofPorts);
+  const ofAgent = ofAgents.find((one) => one?.first_step) ?? ofAgents.find(Boolean);
+  return withEvidence(explainAppState(report), ofMaster, ofReservations, ofAgent, ofPorts);
 }
 
 /** Explains an app from its report alone. Pure. */

@@ -1,6 +1,6 @@
 /**
- * Queries agents for problems that produce no status update. A task stays TASK_RUNNING when it reaches its pids limit
- * or its Docker Engine stops.
+ * Queries agents for problems that produce no status update. A task stays TASK_RUNNING when it reaches its pids or CPU
+ * limit, or its Docker Engine stops.
  */
 import { sh } from '../../base/text/shell-word.js';
 import { createAgentClient } from '../../client/agent-endpoint.js';
@@ -22,7 +22,11 @@ interface RunningWorkload {
 const MAX_TASKS = 20;
 /** This exceeds the agent's own timeout for Docker Engine statistics. */
 const AGENT_TIMEOUT_MS = 6_000;
+const MIN_THROTTLED_SHARE = 0.75;
+const THROTTLING_REMEDY =
+  'If it is too slow, raise "limits.cpus" ("cpus" in Compose), or --cpus if it has no such limit.';
 const SYMPTOMS: Readonly<Record<LabelledCause, string>> = {
+  'host-memory': 'is short of memory',
   'pids-limit': 'could not start a process or thread',
   'docker-engine': 'may be down: its Docker engine is not responding',
 };
@@ -39,9 +43,12 @@ export async function explainImpairedTasks(
   const results = await Promise.all(
     workload.taskIds.slice(0, MAX_TASKS).map((id) => diagnose(client, id, signal).catch(() => undefined)),
   );
-  const found = results.find((result) => result !== undefined);
+  const found = results.find((result) => result && result.cause !== 'cpu-limit') ?? results.find(Boolean);
   if (found === undefined) return undefined;
   const { cause, host } = found;
+  // Throttling may be intended, so it does not replace the advice on anything else.
+  if (cause === 'cpu-limit')
+    return { summary: `A task of ${workload.name} on ${host} is throttled at its CPU limit. ${THROTTLING_REMEDY}` };
   return {
     summary: `A task of ${workload.name} on ${host} ${SYMPTOMS[cause]}.`,
     first_step: suggestFailureRemedy(cause, { ...workload, host }),
@@ -60,11 +67,11 @@ async function diagnose(client: Client, taskId: string, signal: AbortSignal) {
     { timeoutMs: AGENT_TIMEOUT_MS },
   );
   try {
-    const { problem } = await connection.callExtension(
+    const { problem, throttled_share = 0 } = await connection.callExtension(
       { type: 'CONTAINER_USAGE', container_usage: { container_id, diagnose: true } },
       signal,
     );
-    const cause = parseLabelledCause(problem);
+    const cause = throttled_share >= MIN_THROTTLED_SHARE ? ('cpu-limit' as const) : parseLabelledCause(problem);
     return cause && { cause, host: agent.hostname ?? agent.ip };
   } finally {
     connection.close();

@@ -113,6 +113,10 @@ export interface Response {
   sandboxes?: Sandbox[] | undefined;
   /** at or before the first output since the time; unset if the log has no offsets */
   log_offset?: Int64 | undefined;
+  /** CONTAINER_USAGE: current memory without the inactive page cache */
+  working_set_bytes?: Int64 | undefined;
+  /** CONTAINER_USAGE with `diagnose`: the share of current periods that reach the CPU limit */
+  throttled_share?: number | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.agent.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -124,6 +128,8 @@ export const Response: MessageType<Response> = messageType('mesoctl.agent.v1.Res
   { no: 7, name: "problem", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 8, name: "sandboxes", label: 'repeated', kind: 'message', message: Sandbox },
   { no: 9, name: "log_offset", label: 'optional', kind: 'scalar', scalar: 'uint64' },
+  { no: 10, name: "working_set_bytes", label: 'optional', kind: 'scalar', scalar: 'uint64' },
+  { no: 11, name: "throttled_share", label: 'optional', kind: 'scalar', scalar: 'double' },
 ]);
 
 /** The latest run of an executor. The executor id of a command task is its task id. */
@@ -161,11 +167,14 @@ export interface UsagePoint {
   cpus?: number | undefined;
   /** highest sample, including page cache; unset if not measured */
   mem_bytes?: Int64 | undefined;
+  /** the same without the inactive page cache */
+  working_set_bytes?: Int64 | undefined;
 }
 export const UsagePoint: MessageType<UsagePoint> = messageType('mesoctl.agent.v1.UsagePoint', () => [
   { no: 1, name: "time", label: 'required', kind: 'scalar', scalar: 'double' },
   { no: 2, name: "cpus", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 3, name: "mem_bytes", label: 'optional', kind: 'scalar', scalar: 'uint64' },
+  { no: 4, name: "working_set_bytes", label: 'optional', kind: 'scalar', scalar: 'uint64' },
 ]);
 
 /** A network that tasks can request by name. */

@@ -32,6 +32,8 @@ export interface Load {
   steady_cpus: number;
   /** allocated to the steady instances */
   steady_requested_cpus: number;
+  /** the page cache in `mem_mb` that is not part of the working set */
+  inactive_file_mb?: number | undefined;
 }
 export const Load: MessageType<Load> = messageType('mesoctl.usage.v1.Load', () => [
   { no: 1, name: "cpus", label: 'required', kind: 'scalar', scalar: 'double' },
@@ -40,6 +42,7 @@ export const Load: MessageType<Load> = messageType('mesoctl.usage.v1.Load', () =
   { no: 4, name: "steady_instances", label: 'required', kind: 'scalar', scalar: 'uint32' },
   { no: 5, name: "steady_cpus", label: 'required', kind: 'scalar', scalar: 'double' },
   { no: 6, name: "steady_requested_cpus", label: 'required', kind: 'scalar', scalar: 'double' },
+  { no: 7, name: "inactive_file_mb", label: 'optional', kind: 'scalar', scalar: 'double' },
 ]);
 
 /** What an agent's tasks have used since its previous report. */

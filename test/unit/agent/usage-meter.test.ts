@@ -85,6 +85,16 @@ test.each([
   expect(parseKillUsageLabel(agent.drain().at(-1)?.labels)).toBe(cpus);
 });
 
+test('the inactive page cache is reported separately, and is not part of the peak working set', () => {
+  const { agent, meter, start } = setUp();
+  const containerId = start(RUN_TASK);
+  meter.update();
+  meter.record(containerId, { cpuSecs: 1, memBytes: 99 * MB, workingSetBytes: 4 * MB });
+  expect(meter.take()[0]?.load).toMatchObject({ mem_mb: 99, inactive_file_mb: 95 });
+  agent.terminate(containerId, meter.finish({ containerId, waitStatus: 0 }));
+  expect(parseRunUsageLabels(agent.drain().at(-1)?.labels)).toMatchObject({ peakMemMb: 99, peakWorkingSetMb: 4 });
+});
+
 test('the steady load omits young and unmeasured instances', () => {
   const { meter, start, time } = setUp();
   const old = start(appTask('a'));

@@ -82,7 +82,7 @@ function viewOf({
     hostPathHomesOf: () => undefined,
     orphanedCopyOf: () => undefined,
     secrets: new SecretCatalog(),
-    usage: new Map([['/web', { cpus: 0.25, mem_mb: 2 }]]),
+    usage: new Map([['/web', { cpus: 0.25, mem_mb: 2, inactive_file_mb: 1 }]]),
     versionsOf: () => [app],
     awaySinceOf: () => undefined,
     rolloutOf: () => rollout && { to: VERSION, instancesBefore: 0, progressAt: NOW - 1_000, ...rollout },
@@ -292,6 +292,7 @@ test('the metrics name the apps and jobs with problems, but only those that the 
     'mesoctl_services_app_instances_ready{app="/web",role="*"} 0',
     'mesoctl_services_app_cpu_cores{app="/web",role="*"} 0.25',
     'mesoctl_services_app_memory_bytes{app="/web",role="*"} 2097152',
+    'mesoctl_services_app_memory_working_set_bytes{app="/web",role="*"} 1048576',
   ]);
   expect((await samplesFor(({ role }) => role === 'b'))?.join()).not.toContain('/web');
   expect(await samplesFor(({ role }) => role === 'b')).toContain('mesoctl_services_problems{kind="volume"} 0');

@@ -4,6 +4,7 @@ import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { AGENT_QUERY_TIMEOUT_MS, createAgentClient } from '../../../client/agent-endpoint.js';
 import { DEFAULT_AGENT_PORT } from '../../../net/address.js';
+import { fetchWorkingSetMb } from '../../../views/control/task-usage.js';
 import { agentDetails } from '../../../views/fields/details/agent.js';
 import {
   type AgentFindMatch,
@@ -48,11 +49,16 @@ async function queryAgent(
     client.getContainers(deadline, { show_standalone: true }).catch(() => []),
     client.callExtension({ type: 'LIST_NETWORKS' }, deadline).catch(() => undefined),
   ]);
+  const standalone = await Promise.all(
+    containers
+      .filter(({ framework_id }) => framework_id === undefined)
+      .map(async (one) => ({
+        ...toStandaloneContainer(one),
+        workingSetMb: await fetchWorkingSetMb(client, one.container_id, deadline),
+      })),
+  );
   client.close();
-  return {
-    containers: containers.filter(({ framework_id }) => framework_id === undefined).map(toStandaloneContainer),
-    networks: response?.networks,
-  };
+  return { containers: standalone, networks: response?.networks };
 }
 
 function toStandaloneContainer(container: agent.Response_GetContainers_Container): StandaloneContainer {

@@ -15,6 +15,7 @@ export function appToJson(report: AppReport): Readonly<Record<string, unknown>> 
     mem_mb: spec.mem,
     used_cpus: report.used?.cpus,
     used_mem_mb: report.used?.memMb,
+    working_set_mb: report.used?.workingSetMb,
     addresses: report.addresses,
     version,
     created_at: new Date(oldestVersionUnixSeconds(report) * 1000).toISOString(),

@@ -23,6 +23,7 @@ export function jobToJson({
     next_at: timeOf(nextDueAt),
     used_cpus: used?.cpus,
     used_mem_mb: used?.memMb,
+    working_set_mb: used?.workingSetMb,
     last_run: last === undefined ? null : jobRunToJson(last),
     verdict,
   };
@@ -47,6 +48,7 @@ export function jobRunToJson(run: Run): Readonly<Record<string, unknown>> {
     account: run.account,
     cpu_seconds: run.usage?.cpuSeconds,
     peak_mem_mb: run.usage?.peakMemMb,
+    peak_working_set_mb: run.usage?.peakWorkingSetMb,
   };
 }
 

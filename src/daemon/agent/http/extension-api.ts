@@ -1,6 +1,7 @@
 /** Handles `POST /api/mesoctl/v1`, the agent calls that the Mesos API lacks. See docs/extension-api.md. */
 
 import { lstat, realpath } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { entriesOf } from '../../../base/system/optional-files.js';
@@ -18,6 +19,9 @@ import { pruneImages } from '../images/prune-images.js';
 import type { UsagePoint } from '../usage/usage-curve.js';
 import type { AgentHandlerContext } from './handler-context.js';
 import { NOT_RECOVERED_REJECTION } from './operator-api.js';
+
+/** Five periods of a CPU quota. */
+const THROTTLING_WINDOW_MS = 500;
 
 export function createAgentExtensionApi(context: AgentHandlerContext): CallApiDefinition<api.Call, api.Response> {
   return {
@@ -57,7 +61,8 @@ async function answer(
       (view && authorizeContainerAction(exchange, view, 'view', id)) ?? {
         type,
         usage: findUsage(id.value).map(describePoint),
-        problem: container_usage?.diagnose === true ? await context.diagnose?.(id.value) : undefined,
+        working_set_bytes: await context.readWorkingSetBytes?.(id.value),
+        ...(container_usage?.diagnose === true && (await diagnose(context, id.value))),
       }
     );
   }
@@ -78,6 +83,20 @@ async function answer(
   } catch (error) {
     return reject('conflict', getErrorMessage(error));
   }
+}
+
+async function diagnose(
+  context: AgentHandlerContext,
+  containerId: string,
+): Promise<Pick<api.Response, 'problem' | 'throttled_share'>> {
+  const problem = await context.diagnose?.(containerId);
+  const before = problem === undefined ? await context.usage(containerId) : undefined;
+  if (!before?.cpus_nr_throttled) return { problem };
+  // The counters cover the container's whole life, so only their growth describes the present.
+  await delay(THROTTLING_WINDOW_MS);
+  const { cpus_nr_periods = 0, cpus_nr_throttled = 0 } = (await context.usage(containerId)) ?? {};
+  const periods = cpus_nr_periods - (before.cpus_nr_periods ?? 0);
+  return periods > 0 ? { throttled_share: (cpus_nr_throttled - before.cpus_nr_throttled) / periods } : {};
 }
 
 function answerLogCall(
@@ -133,8 +152,8 @@ function describeImage(image: StoredImage): api.Image {
   };
 }
 
-function describePoint({ at, cpus, memBytes }: UsagePoint): api.UsagePoint {
-  return { time: at, cpus, mem_bytes: memBytes };
+function describePoint({ at, cpus, memBytes, workingSetBytes }: UsagePoint): api.UsagePoint {
+  return { time: at, cpus, mem_bytes: memBytes, working_set_bytes: workingSetBytes };
 }
 
 function describePull({ bytes, name, totalBytes }: ImageProgress): api.Pull {

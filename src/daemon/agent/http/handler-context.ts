@@ -43,6 +43,7 @@ export interface AgentHandlerContext {
   diagnose?: Containerizer['diagnose'];
   signal: Containerizer['signal'];
   dial: Containerizer['dial'];
+  readWorkingSetBytes?(containerId: string): Promise<number | undefined>;
   /** Returns the container's usage history, which is empty for an unknown container. */
   findUsage(containerId: string): readonly UsagePoint[];
   /** Returns a container's fetch progress, or undefined if nothing is being fetched. */

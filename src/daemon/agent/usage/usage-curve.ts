@@ -12,6 +12,7 @@ export interface UsagePoint {
   readonly cpus: number | undefined;
   /** Peak sampled memory. Undefined without memory accounting. */
   readonly memBytes: number | undefined;
+  readonly workingSetBytes?: number | undefined;
 }
 
 interface Reading extends UsageReading {
@@ -50,10 +51,10 @@ export class UsageTimeSeries {
 
   /** The usage samples, oldest first. */
   get points(): readonly UsagePoint[] {
-    return this.#readings.map(({ at, cpuSecs, memBytes }, index) => {
+    return this.#readings.map(({ at, cpuSecs, memBytes, workingSetBytes }, index) => {
       const before = this.#readings[index - 1];
       const cpus = before === undefined ? undefined : Math.max(0, (cpuSecs - before.cpuSecs) / (at - before.at));
-      return { at, cpus, memBytes };
+      return { at, cpus, memBytes, workingSetBytes };
     });
   }
 
@@ -72,5 +73,6 @@ export class UsageTimeSeries {
 /** Merges two readings into the later CPU counter and the higher memory value. */
 function joined(earlier: Reading, later: Reading): Reading {
   const memBytes = later.memBytes === undefined ? undefined : Math.max(earlier.memBytes ?? 0, later.memBytes);
-  return { ...later, memBytes };
+  const workingSetBytes = later.workingSetBytes && Math.max(earlier.workingSetBytes ?? 0, later.workingSetBytes);
+  return { ...later, memBytes, workingSetBytes };
 }

@@ -39,6 +39,7 @@ interface Metered {
   recent?: { readonly end: Sample; readonly cpus?: number };
   isBeingKilled?: boolean;
   peakMb: number;
+  peakWorkingSetMb?: number;
   mbSeconds: number;
   hasEnded?: true;
 }
@@ -47,6 +48,7 @@ interface Sample {
   readonly at: number;
   readonly cpuSecs: number;
   readonly memMb: number;
+  readonly inactiveMb: number;
 }
 
 const MAX_SAMPLE_AGE_SECS = 300;
@@ -86,7 +88,7 @@ export class UsageMeter {
     this.#updatedAt = this.#now();
   }
 
-  record(containerId: string, { cpuSecs, memBytes = 0 }: UsageReading): void {
+  record(containerId: string, { cpuSecs, memBytes = 0, workingSetBytes }: UsageReading): void {
     const metered = this.#containers.get(containerId);
     if (metered === undefined || metered.hasEnded) return;
     // Keeps the CPU time from decreasing. Without a cgroup, the measured total drops when an orphaned process exits.
@@ -94,6 +96,7 @@ export class UsageMeter {
       at: this.#now(),
       cpuSecs: Math.max(cpuSecs, metered.last?.cpuSecs ?? 0),
       memMb: memBytes / BYTES_PER_MB,
+      inactiveMb: (memBytes - (workingSetBytes ?? memBytes)) / BYTES_PER_MB,
     };
     if (metered.isRecovered) metered.reported ??= sample;
     const before = metered.last ?? metered.reported ?? { at: metered.runningSince ?? sample.at, cpuSecs: 0 };
@@ -103,6 +106,8 @@ export class UsageMeter {
     amounts.used_mem_mb_seconds += mbSeconds;
     metered.mbSeconds += mbSeconds;
     metered.peakMb = Math.max(metered.peakMb, sample.memMb);
+    if (workingSetBytes !== undefined)
+      metered.peakWorkingSetMb = Math.max(metered.peakWorkingSetMb ?? 0, workingSetBytes / BYTES_PER_MB);
     metered.last = sample;
     metered.recent ??= { end: sample };
     const { end } = metered.recent;
@@ -132,7 +137,14 @@ export class UsageMeter {
       this.#group(key).amounts.used_mem_mb_seconds += Math.max(0, peakMb * ranSecs - mbSeconds);
     this.#endedCpuSecs.set(key, (this.#endedCpuSecs.get(key) ?? 0) + cpuSecs - (reported?.cpuSecs ?? 0));
     const cpusBeforeKill = metered.isBeingKilled ? metered.recent?.cpus : undefined;
-    return { ...termination, cpusBeforeKill, cpuTimeMs: cpuSecs * 1000, maxRssKb: peakMb * 1024 || undefined };
+    const peakWorkingSetMb = metered.peakWorkingSetMb && Math.max(metered.peakWorkingSetMb, maxRssKb / 1024);
+    return {
+      ...termination,
+      peakWorkingSetMb,
+      cpusBeforeKill,
+      cpuTimeMs: cpuSecs * 1000,
+      maxRssKb: peakMb * 1024 || undefined,
+    };
   }
 
   /** Returns the usage accumulated since the previous call. */
@@ -150,6 +162,7 @@ export class UsageMeter {
       const load = this.#load(metered.key);
       load.cpus += metered.cpus ?? (reported === undefined ? last.cpuSecs / seconds : 0);
       load.mem_mb += last.memMb;
+      if (last.inactiveMb > 0) load.inactive_file_mb = (load.inactive_file_mb ?? 0) + last.inactiveMb;
       if (!instances.has(instance)) load.instances++;
       instances.add(instance);
       if (metered.cpus === undefined || now - runningSince < STEADY_AFTER_SECS) continue;

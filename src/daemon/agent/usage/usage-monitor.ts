@@ -18,7 +18,7 @@ export interface UsageMonitorOptions {
 }
 
 const TICK_MS = 1_000;
-/** Maximum samples per tick, at about 50 µs each. With more containers, each is sampled less often. */
+/** Maximum samples per tick, each of which reads four small files. With more containers, each is sampled less often. */
 const MAX_SAMPLES_PER_TICK = 100;
 /** Maximum concurrent fallback queries, each of which may scan all host processes. */
 const MAX_FALLBACK_QUERIES = 3;
@@ -52,6 +52,10 @@ export class UsageMonitor {
   /** Returns the usage history, oldest first. Empty for an unknown container. */
   find(containerId: string): readonly UsagePoint[] {
     return (this.#running.get(containerId) ?? this.#ended.get(containerId))?.points ?? [];
+  }
+
+  readWorkingSetBytes(pid: number, containerId: string): number | undefined {
+    return this.options.gauges.readUsage(pid, containerId)?.workingSetBytes;
   }
 
   sample(): void {

@@ -32,6 +32,10 @@ export function createHandlerContext(agent: AgentComponents): AgentHandlerContex
     signal: async (containerId, signalNumber) => agent.containerizer?.signal(containerId, signalNumber),
     dial: (containerId, target) =>
       assertPresent(agent.containerizer, 'the containerizer must exist after recovery').dial(containerId, target),
+    readWorkingSetBytes: async (containerId) => {
+      const pid = (await agent.containerizer?.status(containerId))?.executor_pid;
+      return pid && agent.shell?.usage.readWorkingSetBytes(pid, containerId);
+    },
     findUsage: (containerId) => agent.shell?.usage.find(containerId) ?? [],
     fetchProgress: (containerId) => agent.fetcher.progressOf(containerId),
     clones: agent.clones,

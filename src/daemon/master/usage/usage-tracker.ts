@@ -41,7 +41,7 @@ interface AgentLoads {
   readonly values: readonly number[];
 }
 
-const LOAD_FIELDS = Object.keys(emptyLoad()) as readonly (keyof Load)[];
+const LOAD_FIELDS = [...Object.keys(emptyLoad()), 'inactive_file_mb'] as readonly (keyof Load)[];
 const SAVE_INTERVAL_MS = 60_000;
 const SAVE_WAIT_MS = 1_000;
 /** A load expires after this many report intervals. */
@@ -70,7 +70,7 @@ export class UsageTracker {
       group.pending = addAmounts(group.pending ?? emptyAmounts(), amounts);
       if (load === undefined || group.owner.workload === '') continue;
       groups.push(group);
-      for (const field of LOAD_FIELDS) values.push(load[field]);
+      for (const field of LOAD_FIELDS) values.push(load[field] ?? 0);
     }
     const before = this.#agents.get(agentId);
     if (before !== undefined) applyLoads(before, -1);
@@ -90,7 +90,7 @@ export class UsageTracker {
       workloads.set(`${role} ${id}`, sum);
       // Rounding removes the floating-point error from subtracting earlier loads.
       for (const [at, field] of LOAD_FIELDS.entries())
-        sum.load[field] = Math.max(0, Math.round((sum.load[field] + (load[at] ?? 0)) * 1e4) / 1e4);
+        sum.load[field] = Math.max(0, Math.round(((sum.load[field] ?? 0) + (load[at] ?? 0)) * 1e4) / 1e4);
     }
     return [...workloads.values()];
   }
@@ -165,7 +165,7 @@ function applyLoads({ groups, values }: AgentLoads, sign: 1 | -1): void {
 function isPlausible(amounts: Amounts, load: Load | undefined): boolean {
   const { allocated_cpu_seconds, allocated_mem_mb_seconds, gpu_seconds, used_cpu_seconds, used_mem_mb_seconds } =
     amounts;
-  const ofLoad = load === undefined ? 0 : load.cpus + load.mem_mb + load.steady_cpus + load.steady_requested_cpus;
+  const ofLoad = LOAD_FIELDS.reduce((sum, field) => sum + (load?.[field] ?? 0), 0);
   return Number.isFinite(
     allocated_cpu_seconds + allocated_mem_mb_seconds + gpu_seconds + used_cpu_seconds + used_mem_mb_seconds + ofLoad,
   );

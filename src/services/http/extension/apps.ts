@@ -1,6 +1,7 @@
 /** The read-only routes below `/mesoctl/v1` for apps and their histories. */
 
 import { hostAndPort } from '../../../net/address.js';
+import { workingSetMbOf } from '../../../wire/usage.js';
 import { appFilter, compareApps } from '../../api/app-order.js';
 import type { AppHistory, AppListPage, AppReport } from '../../api/reports.js';
 import { reportTargets } from '../../core/decisions/report-targets.js';
@@ -145,7 +146,7 @@ export function buildAppReport(view: ServicesView, app: App, now = Date.now()): 
     ready,
     outdated,
     problem,
-    used: load && { cpus: load.cpus, memMb: load.mem_mb },
+    used: load && { cpus: load.cpus, memMb: load.mem_mb, workingSetMb: workingSetMbOf(load) },
     traffic: summarizeTraffic(view.traffic, { app: id }, now),
     by: app.by,
     addresses: readySample.flatMap((instance) => addressOf(view, app, instance) ?? []).slice(0, SAMPLE_SIZE),

@@ -4,6 +4,7 @@
  */
 
 import { isJsonObject } from '../../../base/json-object.js';
+import { workingSetMbOf } from '../../../wire/usage.js';
 import type { JobReport, RunMembersPage, RunReport } from '../../api/reports.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
 import type { JobChangeResult } from '../../core/protocol/job-protocol.js';
@@ -88,7 +89,7 @@ export function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueu
       reference: deciding && referenceTo(deciding, visible),
     }),
     runs: runs.slice(0, maxRuns).map((run) => buildRunReport(withoutFileContents(run), queue)),
-    used: load && { cpus: load.cpus, memMb: load.mem_mb },
+    used: load && { cpus: load.cpus, memMb: load.mem_mb, workingSetMb: workingSetMbOf(load) },
     secrets: jobSecretStatuses(secrets, job.spec.run),
     awaitedSecret: findSecretAwaitedByRuns(secrets, runs),
   };

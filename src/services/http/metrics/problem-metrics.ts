@@ -2,6 +2,7 @@
 
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import type { Load } from '../../../wire/gen/mesoctl-usage.js';
+import { workingSetMbOf } from '../../../wire/usage.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import type { JobsView } from '../../core/protocol/job-protocol.js';
 import { appStatusOf, compareProblems, findJobProblem, listAgentProblems } from '../../core/read/problems.js';
@@ -82,9 +83,11 @@ function formatUsageMetrics(kind: 'app' | 'job', subjects: readonly Subject[]): 
     subjects.flatMap(({ labels, load }): Sample[] => (load === undefined ? [] : [[labels, read(load)]]));
   const cores = samples(({ cpus }) => cpus);
   const bytes = samples(({ mem_mb }) => Math.round(mem_mb * BYTES_PER_MB));
+  const workingSets = samples((load) => Math.round(workingSetMbOf(load) * BYTES_PER_MB));
   return (
     gauge(`${kind}_cpu_cores`, `Cores that the tasks of the ${kind} use.`, cores) +
-    gauge(`${kind}_memory_bytes`, `Memory that the tasks of the ${kind} use.`, bytes)
+    gauge(`${kind}_memory_bytes`, `Memory that the tasks of the ${kind} use.`, bytes) +
+    gauge(`${kind}_memory_working_set_bytes`, `Memory of the ${kind} without inactive page cache.`, workingSets)
   );
 }
 

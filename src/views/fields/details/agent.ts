@@ -28,10 +28,10 @@ export function agentDetails(row: AgentRow, match: Omit<AgentFindMatch, 'agent'>
     ...[reserved, allocated, offered].map(formatAmountList),
   ]);
   const networks = match.networks?.map(({ kind, name = '', problem = 'works' }) => [name, kind, problem]);
-  const containers = match.containers?.map(({ id, memMb, pid }) => [
+  const containers = match.containers?.map(({ id, memMb, workingSetMb, pid }) => [
     id,
     String(pid ?? ''),
-    formatAmountList({ mem_mb: memMb }),
+    formatAmountList({ mem_mb: workingSetMb ?? memMb }),
   ]);
   return {
     name: row.displayName ?? agent.hostname ?? key,

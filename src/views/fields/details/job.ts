@@ -60,7 +60,10 @@ export function jobDetails({
       ['Resources', workloadResourcesText(run)],
       ['Using', workloadUsedText(used)],
       ['CPU time', usage && `${formatElapsedMs(1000 * usage.cpuSeconds)}${highest}`],
-      ['Peak memory', usage?.peakMemMb !== undefined && `${formatMegabytes(usage.peakMemMb)}${highest}`],
+      [
+        'Peak memory',
+        usage?.peakMemMb !== undefined && `${formatMegabytes(usage.peakWorkingSetMb ?? usage.peakMemMb)}${highest}`,
+      ],
       ['Array', codeSpan(array && truncateEnd(array, MAX_ARRAY_TEXT))],
       ['Max failures', maxFailures?.toString()],
       ['Nodes', nodes?.toString()],

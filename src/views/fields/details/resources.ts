@@ -26,7 +26,7 @@ export function resourceSection(
 }
 
 type MeasuredUsage = Partial<
-  Record<'cpus' | 'memMb' | 'diskMb' | 'cpusLimit' | 'memLimitMb', number | null | undefined>
+  Record<'cpus' | 'memMb' | 'workingSetMb' | 'diskMb' | 'cpusLimit' | 'memLimitMb', number | null | undefined>
 >;
 
 /** The fraction of a limit at which usage is flagged. */
@@ -37,7 +37,12 @@ export function taskUsageSection(
   { resources, limits }: Pick<Task, 'resources' | 'limits'>,
   usage: MeasuredUsage | undefined,
 ): DetailSection {
-  const measured = { cpus: usage?.cpus, mem_mb: usage?.memMb, disk_mb: usage?.diskMb, gpus: undefined };
+  const measured = {
+    cpus: usage?.cpus,
+    mem_mb: usage?.workingSetMb ?? usage?.memMb,
+    disk_mb: usage?.diskMb,
+    gpus: undefined,
+  };
   const defaultLimits = { ...resources, cpus: usage?.cpusLimit, mem_mb: usage?.memLimitMb ?? resources?.mem_mb };
   const rows = RESOURCE_KINDS.flatMap((kind): DetailRow[] => {
     const { name } = kind;

@@ -83,5 +83,8 @@ export function formatSpecCommand({ args = [], cmd }: Pick<AppSpec, 'args' | 'cm
 }
 
 export function workloadUsedText(used: AppReport['used']): string | undefined {
-  return used && `${used.cpus.toFixed(2)} cpus, ${formatMegabytes(Math.ceil(used.memMb))} memory in total`;
+  return (
+    used &&
+    `${used.cpus.toFixed(2)} cpus, ${formatMegabytes(Math.ceil(used.workingSetMb ?? used.memMb))} memory in total`
+  );
 }

@@ -20,6 +20,7 @@ export interface StandaloneContainer {
   readonly id: string;
   readonly pid: number | undefined;
   /** Memory in use, in MB. */
+  readonly workingSetMb?: number | undefined;
   readonly memMb: number | undefined;
 }
 

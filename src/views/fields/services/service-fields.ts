@@ -233,7 +233,9 @@ const NAME = { isFlexible: true, maxWidth: 60 } as const;
 function usedColumns<R extends Pick<AppRow, 'used'>>(): readonly Column<R>[] {
   return [
     listColumn('cpu_used', 'number', 6, ({ used }) => used && Number(used.cpus.toFixed(2)), { heading: 'CPU USED' }),
-    listColumn('mem_used', 'size', 6, ({ used }) => used && Math.ceil(used.memMb), { heading: 'MEM USED' }),
+    listColumn('mem_used', 'size', 6, ({ used }) => used && Math.ceil(used.workingSetMb ?? used.memMb), {
+      heading: 'MEM USED',
+    }),
   ];
 }
 

@@ -131,7 +131,7 @@ export interface AppRow extends WithTraffic {
   readonly changedAt: number;
   readonly failure: AppFailure | null;
   /** The total measured usage of the app's tasks. Undefined if no task is measured. */
-  readonly used?: { readonly cpus: number; readonly memMb: number } | undefined;
+  readonly used?: { readonly cpus: number; readonly memMb: number; readonly workingSetMb?: number } | undefined;
 }
 
 /** The most recent unexpected termination of one of an app's tasks. */

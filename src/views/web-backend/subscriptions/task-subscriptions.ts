@@ -88,10 +88,10 @@ export async function fetchUsagePoints(
   await waitForTaskRow(context, key, signal);
   const match = await findEntity(context.client, { table: 'tasks', key }, signal);
   const points = await fetchUsageHistory(context, { key, match }, signal);
-  return points.map(({ time, cpus, mem_bytes }) => ({
+  return points.map(({ time, cpus, mem_bytes, working_set_bytes }) => ({
     at: time,
     cpus: cpus === undefined ? null : roundToThousandths(cpus),
-    memMb: mem_bytes === undefined ? null : roundToThousandths(Number(mem_bytes) / 1024 ** 2),
+    memMb: mem_bytes === undefined ? null : roundToThousandths(Number(working_set_bytes ?? mem_bytes) / 1024 ** 2),
   }));
 }
 

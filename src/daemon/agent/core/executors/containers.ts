@@ -153,9 +153,11 @@ export function handleContainerExit(
           killedAfterGraceSeconds: expiredGraceSeconds(termination, kill),
         })
       : outcomeOfExecutorEnd(termination, kill, isAware);
-  const { cpusBeforeKill, cpuTimeMs, maxRssKb } = termination;
+  const { cpusBeforeKill, cpuTimeMs, maxRssKb, peakWorkingSetMb } = termination;
   const usage =
-    cpuTimeMs === undefined ? undefined : { cpuSeconds: cpuTimeMs / 1000, peakMemMb: maxRssKb && maxRssKb / 1024 };
+    cpuTimeMs === undefined
+      ? undefined
+      : { cpuSeconds: cpuTimeMs / 1000, peakMemMb: maxRssKb && maxRssKb / 1024, peakWorkingSetMb };
   markContainerTerminated(
     context,
     container,

@@ -15,7 +15,7 @@ const USED_COLUMNS: readonly GridColumn<Pick<AppRow, 'used'>>[] = [
     heading: 'Memory used',
     cardSlot: 'hidden',
     style: 'num low-priority',
-    cell: ({ used }) => used && <FormattedSize mb={Math.ceil(used.memMb)} />,
+    cell: ({ used }) => used && <FormattedSize mb={Math.ceil(used.workingSetMb ?? used.memMb)} />,
   },
 ];
 
