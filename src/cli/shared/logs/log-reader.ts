@@ -1,12 +1,13 @@
 /** Prints the logs of several tasks, and prefixes each line with its task's label. */
 import { getErrorMessage, isNotFound, MesoError } from '../../../base/error.js';
+import { workloadName } from '../../../base/text/format.js';
 import type { LabelledTaskId } from '../../../views/fields/services/log-tasks.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type { Response_Match } from '../../../wire/gen/mesoctl-api.js';
 import type { ServicesSession } from '../sessions/services-session.js';
 import { ServicesWatch, type ServicesWatchOptions } from '../sessions/services-watch.js';
 import { PrefixedLineWriter } from './labelled-lines.js';
-import { findTasksSince, type TaskSearch } from './task-history.js';
+import { findTasksSince, removedTaskSearches, type TaskSearch } from './task-history.js';
 import { selectLogStreams, streamTaskLogs, type TaskLogSink, withLogSink } from './task-logs.js';
 
 export interface LogFlags {
@@ -55,6 +56,26 @@ export function printLogs(source: LogSource, flags: LogFlags, session: ServicesS
   });
 }
 
+/**
+ * Handles the failed lookup of an app or job: with `--since`, prints the logs that it has left on the agents. Throws
+ * `error` if there are none, so that a caller who may not read them cannot tell that it existed.
+ */
+export function printRemovedLogs(
+  id: string,
+  error: unknown,
+  flags: LogFlags & { readonly container?: string | undefined },
+  session: ServicesSession,
+): Promise<number> {
+  const { container, since } = flags;
+  if (since === undefined || workloadName(id) === '' || !(error instanceof MesoError && isNotFound(error))) throw error;
+  const searches = removedTaskSearches(workloadName(id), (owner, label) =>
+    owner === id && (container === undefined || label.endsWith(` ${container}`)) ? label : undefined,
+  );
+  return withLogSink((out) =>
+    new LogReader(session, { ...flags, follow: false }, out).readSince(searches, since, error),
+  );
+}
+
 /** Maximum number of tasks whose logs are followed at once. Further tasks wait until a followed task terminates. */
 const MAX_FOLLOWED = 100;
 
@@ -87,12 +108,16 @@ export class LogReader {
 
   /**
    * Prints the output of all tasks since `sinceMs`, oldest task first. With `--follow`, live tasks are read last and in
-   * the background.
+   * the background. Throws `notFound`, if given, when there is no task.
    */
-  async readSince(searches: readonly TaskSearch[], sinceMs: number): Promise<void> {
+  async readSince(searches: readonly TaskSearch[], sinceMs: number, notFound?: MesoError): Promise<void> {
     const { flags, out, session } = this;
     const found = await findTasksSince(searches, sinceMs, session, out.printMessage);
     const failures = [...found.failures];
+    if (found.tasks.length === 0 && notFound !== undefined) {
+      if (failures.length > 0) out.printMessage(`cannot search for logs on ${failures.join(', ')}`);
+      throw notFound;
+    }
     const width = found.tasks.reduce((max, { label }) => Math.max(max, label.length), 0);
     for (const task of found.tasks) {
       if (out.interrupt.aborted) return;

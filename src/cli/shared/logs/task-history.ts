@@ -7,7 +7,7 @@ import { Semaphore } from '../../../base/system/semaphore.js';
 import { sandboxPath } from '../../../client/agent-client.js';
 import { createAgentClient } from '../../../client/agent-endpoint.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
-import { formatInstanceId } from '../../../services/records/instance-id.js';
+import { appIdFromInstanceId, formatInstanceId, parseTaskId } from '../../../services/records/instance-id.js';
 import { MAX_RECENT_AGENTS } from '../../../services/records/instances.js';
 import { hasLog, isRunFinished } from '../../../services/records/jobs.js';
 import { jobIdFromRunId, runIdFromTaskId } from '../../../services/records/run-id.js';
@@ -76,6 +76,30 @@ export function jobTaskSearch({ runs, spec: { id } }: JobReport, sinceMs: number
   return { executorIdPrefix: `${id}.`, known, agentIds: undefined, labelOf };
 }
 
+/**
+ * Builds the searches for apps, pods and jobs of which the scheduler has no record, and whose names start with `prefix`.
+ * An agent lists only the sandboxes that the caller may read. `labelOf` receives the ID of a task's app or job.
+ */
+export function removedTaskSearches(
+  prefix: string,
+  labelOf: (id: string, label: string) => string | undefined,
+): TaskSearch[] {
+  const labelTask = (taskId: string) => {
+    const instanceId = parseTaskId(taskId)?.instanceId;
+    const id = instanceId ? appIdFromInstanceId(instanceId) : jobIdFromRunId(runIdFromTaskId(taskId) ?? '');
+    return labelOf(id, labelAppTask(id, taskId, undefined) ?? taskId.slice(id.length + 1));
+  };
+  const common = { known: [], agentIds: undefined, labelOf: labelTask };
+  const ofApps = prefix.replaceAll('/', '_');
+  return [
+    ...Array.from(new Set([ofApps, prefix.replaceAll('/', '.')]), (executorIdPrefix) => ({
+      ...common,
+      executorIdPrefix,
+    })),
+    { ...common, executorIdPrefix: `instance-${ofApps}`, isPod: true },
+  ];
+}
+
 /** Returns the tasks in starting order, and the agents that could not be searched, each with the cause. */
 export async function findTasksSince(
   searches: readonly TaskSearch[],
@@ -89,9 +113,17 @@ export async function findTasksSince(
       session.cluster.client.find({ kind: 'AGENTS', reference, complete: reference === '', limit }, { signal }),
     );
   const cluster = searches.every(({ agentIds }) => agentIds) ? undefined : await findAgents('', MAX_SEARCHED_AGENTS);
-  if (cluster !== undefined && cluster.total > MAX_SEARCHED_AGENTS)
-    warn(`searching ${MAX_SEARCHED_AGENTS} of ${cluster.total} agents for older tasks; some may be missing`);
   const anywhere = cluster?.matches?.flatMap(({ agent }) => agent?.agent_id.value ?? []) ?? [];
+  if (cluster !== undefined && cluster.total > MAX_SEARCHED_AGENTS) {
+    warn(`searching ${MAX_SEARCHED_AGENTS} of ${cluster.total} agents for older tasks; some may be missing`);
+    // The master may still know where the tasks of a removed workload ran.
+    for (const search of searches.filter(({ agentIds, known }) => !agentIds && known.length === 0)) {
+      const request = { kind: 'TASKS', reference: search.executorIdPrefix, limit: MAX_SEARCHED_AGENTS } as const;
+      const { matches = [] } = await send(session, (signal) => session.cluster.client.find(request, { signal }));
+      for (const { task } of matches)
+        if (task?.agent_id && search.labelOf(task.task_id.value)) anywhere.push(task.agent_id.value);
+    }
+  }
   const tasks = new Map<string, FoundTask>();
   const failures = new Set<string>();
   const searchAgent = async (search: TaskSearch, agentId: string) => {

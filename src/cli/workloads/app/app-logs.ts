@@ -8,6 +8,7 @@ import { formatAgeSince, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { formatContainerTaskId, parseTaskId } from '../../../services/records/instance-id.js';
+import { absoluteId } from '../../../services/spec/app-id.js';
 import { findAppAndInstance } from '../../../views/fields/services/app-name.js';
 import type { LabelledTaskId } from '../../../views/fields/services/log-tasks.js';
 import {
@@ -20,7 +21,13 @@ import {
 } from '../../../views/fields/services/log-tasks.js';
 import { refuseUnknownContainer } from '../../../views/fields/services/pod-containers.js';
 import { replaceControlChars } from '../../../views/text/width.js';
-import { type LogFlags, type LogTasks, type LogWatch, printLogs } from '../../shared/logs/log-reader.js';
+import {
+  type LogFlags,
+  type LogTasks,
+  type LogWatch,
+  printLogs,
+  printRemovedLogs,
+} from '../../shared/logs/log-reader.js';
 import { appTaskSearch, type TaskSearch } from '../../shared/logs/task-history.js';
 import type { TaskLogSink } from '../../shared/logs/task-logs.js';
 import {
@@ -40,7 +47,13 @@ export function showAppLogs(target: string, flags: AppLogFlags): Promise<number>
   return withServicesSession(flags, async (session) => {
     const { timeoutMs } = session.cluster;
     const apps = await withinTimeout(timeoutMs, 'the list of apps', (signal) => session.services.apps(signal));
-    const { app, instance } = findAppAndInstance(apps, target);
+    let app: AppReport;
+    let instance: string | undefined;
+    try {
+      ({ app, instance } = findAppAndInstance(apps, target));
+    } catch (error) {
+      return printRemovedLogs(absoluteId(target), error, flags, session);
+    }
     const report = await withinTimeout(timeoutMs, 'the app', (signal) => session.services.app(app.id, signal));
     if (report === undefined) throw new MesoError('NOT_FOUND', `app "${workloadName(app.id)}" no longer exists`);
     refuseUnknownContainer(report, flags.container);

@@ -9,7 +9,7 @@ import { formatMemberId, taskNumberOf } from '../../../services/records/run-id.j
 import { jobIdOfName } from '../../../services/spec/app-id.js';
 import { parseArrayIndexes } from '../../../services/spec/array-indexes.js';
 import { memberNoun } from '../../../views/fields/services/job.js';
-import { printLogs } from '../../shared/logs/log-reader.js';
+import { printLogs, printRemovedLogs } from '../../shared/logs/log-reader.js';
 import { jobTaskSearch } from '../../shared/logs/task-history.js';
 import { selectLogStreams, showLogs } from '../../shared/logs/task-logs.js';
 import { type ServicesSession, withServicesSession } from '../../shared/sessions/services-session.js';
@@ -26,7 +26,13 @@ interface JobLogFlags extends AppLogFlags {
 export function showJobLogs(target: string, flags: JobLogFlags): Promise<number> {
   return withServicesSession(flags, async (session) => {
     const { follow, index, rank, since, tail } = flags;
-    const report = await fetchJobOrRun(target, session);
+    let report: JobReport;
+    try {
+      report = await fetchJobOrRun(target, session);
+    } catch (error) {
+      if ((index ?? rank) !== undefined) throw error;
+      return printRemovedLogs(jobIdOfName(target), error, flags, session);
+    }
     if (since !== undefined && jobIdOfName(target) === report.spec.id && (index ?? rank) === undefined)
       return printLogs({ search: (sinceMs) => [jobTaskSearch(report, sinceMs)] }, flags, session);
     const run = selectRun(target, report, flags);
