@@ -94,6 +94,7 @@ test('the overview starts with apps, deployments, jobs and routes, and names the
   await expectText('Jobs', /backup Succeeded/);
   await expectText('Routes', /login.example.com auth 1/);
   await page.getByRole('list', { name: 'Problems' }).getByRole('link', { name: 'app mailer' }).waitFor();
+  await page.getByRole('list', { name: 'Problems' }).getByText('no SMTP host').waitFor();
   await checkAppearance(page, 'services-overview');
   expect((await page.getByRole('main').allInnerTexts()).join()).not.toContain('marathon');
   expect(await cluster.run('top', '--once')).toMatch(

@@ -1,5 +1,6 @@
 /** Adds warnings that do not affect an app's verdict to its explanation. Pure. */
 import { sh } from '../../base/text/shell-word.js';
+import { taskLogsCommand } from '../../services/api/messages/failure-remedy.js';
 import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
 import { describeSecretUpdate } from '../../services/api/messages/secret-messages.js';
 import { HELD_DATA_ADVICE } from '../../services/api/messages/symptom.js';
@@ -38,7 +39,7 @@ function explainProblem({ problem, rollout, spec, verdict }: AppReport): WhyExpl
     case 'rolled-back':
       return toEvidence(summary, {
         text: 'Find out why the new version failed, then deploy a corrected definition.',
-        commands: [failedTask ? sh`mesoctl task logs ${failedTask}` : logs, sh`mesoctl app history ${name}`],
+        commands: [failedTask ? taskLogsCommand(failedTask) : logs, sh`mesoctl app history ${name}`],
       });
     case 'outdated':
       return toEvidence(summary, {

@@ -121,6 +121,8 @@ export interface Problem extends ProblemEntry {
   /** Symptoms of other workloads that this problem affects. The list is truncated if `hasMoreAffected` is true. */
   readonly affected: readonly ProblemEntry[];
   readonly hasMoreAffected: boolean;
+  /** The row key of the task whose log may explain the problem. */
+  readonly failedTask?: string;
 }
 
 /** The first entries of the problem list, worst first. `total` counts all of them. */

@@ -5,8 +5,9 @@ import type { WhyExplanation } from '../../../views/fields/health/problems.js';
 import type * as extension from '../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { validateRole } from '../../../wire/validation/roles.js';
-import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../../shared/output/output-format.js';
-import { formatWhyExplanation, type WhySubject, whyExplanationToJson } from '../../shared/output/why-output.js';
+import { printExplanation } from '../../shared/logs/print-explanation.js';
+import { type OutputFormat, resolveOutputFormat } from '../../shared/output/output-format.js';
+import type { WhySubject } from '../../shared/output/why-output.js';
 import { findTask } from '../../shared/sessions/find-task.js';
 import {
   AGENT_REFERENCE_KIND,
@@ -44,6 +45,8 @@ type WhySession = Pick<ClusterSession<WhyClient>, 'access' | 'client' | 'nowMs'>
 interface WhyResult {
   readonly subject: WhySubject;
   readonly answer: WhyExplanation;
+  /** Set if the subject is a task that has crashed or is unhealthy. */
+  readonly failed?: extension.Response_Match;
 }
 
 const REFERENCES: Readonly<Record<WhySubjectKind, ReferenceKind>> = {
@@ -72,7 +75,9 @@ export async function runWhy(args: WhyArgs, flags: WhyFlags): Promise<void> {
     const result = await withinTimeout(session.timeoutMs, 'the response', (signal) =>
       requestExplanation(session, { subject, query, flags, signal }),
     );
-    await print(result, format, session, flags.agents);
+    const { answer: explanation, failed: match } = result;
+    const explained = { subject: result.subject, explanation, match, task: match?.task?.task_id.value };
+    await printExplanation(explained, { agents: flags.agents, format }, { cluster: session, console: session.console });
   });
 }
 
@@ -128,7 +133,8 @@ async function requestTaskExplanation(
     const match = await findTask({ access, client }, reference, { signal, frameworkId });
     const { task } = match;
     if (task === undefined) throw new MesoError('PROTOCOL', 'the FIND response contains no task');
-    return { subject: subjectOf(task), answer: explainTask({ ...match, task }, nowMs() / 1000) };
+    const result = { subject: subjectOf(task), answer: explainTask({ ...match, task }, nowMs() / 1000) };
+    return task.state === 'TASK_FAILED' || task.healthy === false ? { ...result, failed: match } : result;
   } catch (error) {
     if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
     const request = { kind: 'TASKS', reference, framework_id: wrap(frameworkId) } as const;
@@ -172,16 +178,4 @@ async function findSubject(
 
 function wrap(value: string | undefined): { readonly value: string } | undefined {
   return value === undefined ? undefined : { value };
-}
-
-async function print(
-  { subject, answer }: WhyResult,
-  format: OutputFormat,
-  { console }: ClusterSession,
-  agents: boolean,
-): Promise<void> {
-  if (format === 'json' || format === 'yaml')
-    await console.print(await formatJsonOrYaml(format, whyExplanationToJson(subject, answer)));
-  else if (format === 'name') await console.print(`${answer.reasons?.[0]?.code ?? subject.state ?? '-'}\n`);
-  else await console.print(formatWhyExplanation(answer, { agents }));
 }

@@ -12,7 +12,7 @@ import { isTerminal } from '../../../wire/task-state.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import type { TaskLookupClients } from '../sessions/find-task.js';
 import type { ClusterSession } from '../sessions/session.js';
-import { openSandbox, type Sandbox, translateSandboxReadError } from '../tasks/open-sandbox.js';
+import { openSandbox, type Sandbox, sourceOf, translateSandboxReadError } from '../tasks/open-sandbox.js';
 import { waitForTermination } from '../tasks/wait-for-termination.js';
 import { tailLogFile } from './last-lines.js';
 import { LogRelay } from './log-relay.js';
@@ -214,11 +214,4 @@ function endText(task: Task): string {
   return isTerminal(task.state) && !isWanted && cause !== ''
     ? `${taskStateLabel(task.state)} (${cause})`
     : taskStateLabel(task.state);
-}
-
-function sourceOf({ agent, path }: Sandbox, signal: AbortSignal): FileSource {
-  return {
-    list: () => agent.listFiles(path, signal),
-    read: (name, offset) => agent.readFile(`${path}/${name}`, offset, undefined, signal),
-  };
 }

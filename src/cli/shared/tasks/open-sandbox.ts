@@ -7,6 +7,7 @@ import { isNotFound, isTransient, MesoError } from '../../../base/error.js';
 import { formatAgeSince } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { createAgentClient } from '../../../client/agent-endpoint.js';
+import type { FileSource } from '../../../client/log-follower.js';
 import { findAgentAddress, RelocatingAgentClient } from '../../../client/relocating-agent-client.js';
 import { FORBIDDEN } from '../../../security/rules/approver.js';
 import { isMemberTaskId, runIdFromTaskId, unitIdFromTaskId } from '../../../services/records/run-id.js';
@@ -42,6 +43,8 @@ export interface SandboxRequest {
   readonly canWait: boolean;
   /** The task and its agent, if the caller has found them already. */
   readonly match?: Response_Match | undefined;
+  /** Aborts the request to the agent. */
+  readonly signal?: AbortSignal;
 }
 
 /** Timeout for each request to the agent. */
@@ -49,7 +52,7 @@ const AGENT_TIMEOUT_MS = 10_000;
 
 /** Finds the task and its agent, and checks that the sandbox exists. */
 export async function openSandbox(
-  { canWait, framework, match: known, reference, subject }: SandboxRequest,
+  { canWait, framework, match: known, reference, signal: deadline, subject }: SandboxRequest,
   session: ClusterSession & Pick<TaskLookupClients, 'services'>,
 ): Promise<Sandbox> {
   const found = await withinTimeout(session.timeoutMs, 'the task', async (signal) => {
@@ -75,18 +78,25 @@ export async function openSandbox(
   const agentId = agent.agent_id.value;
   const client = new RelocatingAgentClient({
     address: { host: agent.ip, port: agent.port },
-    find: () => findAgentAddress(session.client, agentId),
+    find: () => findAgentAddress(session.client, agentId, deadline),
     connect: (address) => createAgentClient(session.client, { ...address, agentId }, { timeoutMs: AGENT_TIMEOUT_MS }),
   });
   const sandbox = { task, match, agent: client, path, subject };
   try {
-    await client.listFiles(path);
+    await client.listFiles(path, deadline);
   } catch (error) {
     if (isNotFound(error) && canWait && !isTerminal(task.state)) return sandbox;
     client.close();
     throw translateSandboxReadError(error, sandbox, session);
   }
   return sandbox;
+}
+
+export function sourceOf({ agent, path }: Sandbox, signal: AbortSignal): FileSource {
+  return {
+    list: () => agent.listFiles(path, signal),
+    read: (name, offset) => agent.readFile(`${path}/${name}`, offset, undefined, signal),
+  };
 }
 
 /** Throws AMBIGUOUS if a task that was found by name is one of several array or gang members, which share a name. */

@@ -6,13 +6,9 @@ import type { AppReport } from '../../../services/api/reports.js';
 import type { Verdict } from '../../../services/records/verdict.js';
 import { explainBlockedBridge } from '../../../views/explain/blocked-bridge.js';
 import { collectTaskWarnings, formatTaskWarning } from '../../../views/fields/services/task-warnings.js';
-import type { LogStreamName } from '../logs/task-logs.js';
 import type { ChangeSession } from '../sessions/change-session.js';
 import type { ServicesSession } from '../sessions/services-session.js';
-import type { ClusterSession } from '../sessions/session.js';
 
-const LINES_PER_STREAM = 10;
-const MAX_LINE_LENGTH = 500;
 const LOG_TIMEOUT_MS = 15_000;
 const DIAGNOSIS_TIMEOUT_MS = 5_000;
 
@@ -69,14 +65,10 @@ export async function toVerdictError(
  * followed by that log. Never rejects.
  */
 export async function describeLastOutput(task: string | undefined, cluster: ServicesSession['cluster']) {
-  const { describeCheckOutput } = await import('../logs/check-output.js');
-  const [log = [], checkOutput] =
-    task === undefined ? [] : await Promise.all([readLastLines(task, cluster), describeCheckOutput(task, cluster)]);
-  const lines = [
-    ...(checkOutput === undefined ? [] : [checkOutput]),
-    ...(log.length === 0 ? [] : [`Last log lines of task ${task}:`, ...log.map((line) => `  ${line}`)]),
-  ];
-  return { lines, log };
+  if (task === undefined) return { lines: [], log: [] };
+  const { formatLastLines, readLastOutput } = await import('../logs/last-output.js');
+  const { check, log } = await readLastOutput(task, { ...cluster, timeoutMs: LOG_TIMEOUT_MS });
+  return { lines: [...(check === undefined ? [] : [check]), ...formatLastLines(task, log)], log };
 }
 
 /**
@@ -87,29 +79,6 @@ export function combineErrors(errors: readonly unknown[]): unknown {
   const first = errors.find((error) => !(error instanceof MesoError) || error.code === 'TASK_FAILED') ?? errors[0];
   if (!(first instanceof MesoError) || errors.length === 1) return first;
   return new MesoError(first.code, errors.map(getErrorMessage).join('\n'), first);
-}
-
-async function readLastLines(taskId: string, session: ClusterSession): Promise<readonly string[]> {
-  const names = ['stdout', 'stderr'] as const;
-  const chunks: Record<LogStreamName, Uint8Array[]> = { stdout: [], stderr: [] };
-  try {
-    const { streamTaskLogs } = await import('../logs/task-logs.js');
-    await streamTaskLogs(
-      { reference: taskId, framework: undefined, names, follow: false, tail: LINES_PER_STREAM },
-      { ...session, timeoutMs: LOG_TIMEOUT_MS },
-      {
-        write: async (name, data) => void chunks[name].push(data),
-        printMessage: () => undefined,
-        interrupt: AbortSignal.timeout(LOG_TIMEOUT_MS),
-      },
-    );
-  } catch {
-    // The logs are optional: the task may never have reached an agent, or the user may lack access to its sandbox.
-  }
-  return names
-    .flatMap((name) => Buffer.concat(chunks[name]).toString('utf8').split(/\r?\n/))
-    .filter((line) => line.trim() !== '')
-    .map((line) => line.slice(0, MAX_LINE_LENGTH));
 }
 
 /**

@@ -1,11 +1,11 @@
 /** Implements `why app`. */
 
 import type { AppReport } from '../../../services/api/reports.js';
+import { GRACE_MS } from '../../../services/diagnosis/grace-periods.js';
 import { explainApp } from '../../../views/explain/explain-app.js';
 import { findApp } from '../../../views/fields/services/app-name.js';
-import { describeCheckOutput } from '../../shared/logs/check-output.js';
-import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
-import { formatWhyExplanation, whyExplanationToJson } from '../../shared/output/why-output.js';
+import { printExplanation } from '../../shared/logs/print-explanation.js';
+import { resolveOutputFormat } from '../../shared/output/output-format.js';
 import { withServicesSession } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 import {
@@ -25,27 +25,30 @@ export function runWhyApp(name: string | undefined, flags: WhyAppFlags & TaskFla
 function whyApp(name: string, flags: WhyAppFlags): Promise<void> {
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async (session) => {
-    const { cluster, console, services } = session;
-    const { explanation: cause, report } = await withinTimeout(cluster.timeoutMs, 'the response', async (signal) => {
+    const { cluster, services } = session;
+    const { explanation, report } = await withinTimeout(cluster.timeoutMs, 'the response', async (signal) => {
       const found = findApp(await services.apps(signal, name), name);
       const one = (await services.app(found.id, signal)) ?? found;
       return { report: one, explanation: await explainApp(one, cluster.client, signal) };
     });
-    const taskId = findUnhealthyTaskId(report);
-    const checkOutput = taskId === undefined ? undefined : await describeCheckOutput(taskId, cluster);
-    const explanation = checkOutput === undefined ? cause : { ...cause, summary: `${cause.summary} ${checkOutput}` };
     const subject = { kind: 'app', id: report.id, state: report.state } as const;
-    if (format === 'json' || format === 'yaml')
-      return console.print(
-        await formatJsonOrYaml(format, { ...whyExplanationToJson(subject, explanation), verdict: report.verdict }),
-      );
-    if (format === 'name') return console.print(`${explanation.reasons?.[0]?.code ?? report.state}\n`);
-    return console.print(formatWhyExplanation(explanation, { agents: flags.agents }));
+    const explained = { subject, explanation, verdict: report.verdict, task: findFailedTask(report, session.nowMs()) };
+    return printExplanation(explained, { agents: flags.agents, format }, session);
   });
 }
 
-/** Returns a task that fails its health check, or else the last failed task of an app that lacks ready instances. */
-function findUnhealthyTaskId({ instances = [], lastFailure, ready, wanted }: AppReport): string | undefined {
+/** Returns the task whose output explains the app's verdict, or the failure from which it has recently recovered. */
+function findFailedTask(
+  { instances = [], lastFailure, problem, rollout, verdict }: AppReport,
+  nowMs: number,
+): string | undefined {
+  const { code, state, subject } = verdict;
+  if (state === 'failed' && subject.task !== undefined) return subject.task;
   const unhealthy = instances.find(({ health }) => health.some((check) => !check.isAlive && check.lastFailureCause));
-  return unhealthy?.taskId ?? (ready < wanted ? lastFailure?.taskId : undefined);
+  if (unhealthy !== undefined) return unhealthy.taskId;
+  const isRolledBack = code === 'rolling-back' || problem?.code === 'rolled-back';
+  if (isRolledBack && rollout?.failure?.taskId !== undefined) return rollout.failure.taskId;
+  if (state !== 'ok') return subject.task;
+  const isRecent = lastFailure?.state === 'TASK_FAILED' && nowMs - lastFailure.at < GRACE_MS.recentOutcome;
+  return isRecent || problem?.code === 'restarted' ? lastFailure?.taskId : undefined;
 }

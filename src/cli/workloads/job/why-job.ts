@@ -1,10 +1,11 @@
 /** Implements `why job`: explains the outcome of the last run, or what the run is waiting for. */
 
-import { withJobName } from '../../../base/text/format.js';
-import { explainJob } from '../../../views/explain/explain-job.js';
-import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
-import { formatWhyExplanation, whyExplanationToJson } from '../../shared/output/why-output.js';
-import { withServicesSession } from '../../shared/sessions/services-session.js';
+import type { JobReport } from '../../../services/api/reports.js';
+import { hasLog, isRunFinished, type Run, usesJobCommand } from '../../../services/records/jobs.js';
+import { explainJob, findExplainedRun } from '../../../views/explain/explain-job.js';
+import { printExplanation } from '../../shared/logs/print-explanation.js';
+import { resolveOutputFormat } from '../../shared/output/output-format.js';
+import { type ServicesSession, send, withServicesSession } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 import {
   parseWhySubject,
@@ -20,18 +21,34 @@ export function runWhyJob(name: string | undefined, flags: WhyAppFlags & TaskFla
   rejectInapplicableTaskFlags('job', flags);
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async (session) => {
-    const { cluster, console, nowMs } = session;
-    const report = await fetchJobOrRun(reference, session);
+    const { cluster, nowMs } = session;
+    const job = await fetchJobOrRun(reference, session);
+    const report = narrowToActiveRun(job);
     const explanation = await withinTimeout(cluster.timeoutMs, 'the response', (signal) =>
       explainJob(report, cluster.client, nowMs(), signal),
     );
-    const subject = { kind: 'job', id: report.spec.id, state: report.runs[0]?.state ?? null } as const;
-    if (format === 'json' || format === 'yaml')
-      return console.print(
-        await formatJsonOrYaml(format, { ...whyExplanationToJson(subject, explanation), verdict: report.verdict }),
-      );
-    if (format === 'name') return console.print(`${explanation.reasons?.[0]?.code ?? subject.state ?? '-'}\n`);
-    const shown = withJobName(explanation, { kind: 'job', name: subject.id });
-    return console.print(formatWhyExplanation(shown, { agents: flags.agents }));
+    const run = findExplainedRun(report);
+    const { state = null } = report.runs.find((one) => one === run || usesJobCommand(one)) ?? {};
+    const subject = { kind: 'job', id: report.spec.id, state } as const;
+    const explained = { subject, explanation, verdict: job.verdict, task: run && (await findFailedTask(run, session)) };
+    return printExplanation(explained, { agents: flags.agents, format }, session);
   });
+}
+
+/** Selects an active run of another command if the job itself is healthy, because users ask why that run waits. */
+function narrowToActiveRun(job: JobReport): JobReport {
+  const [run] = job.runs;
+  if (run === undefined || isRunFinished(run) || usesJobCommand(run) || job.verdict.state !== 'ok') return job;
+  return { ...job, runs: [run], verdict: run.verdict };
+}
+
+/** Returns the task that failed the run, or the last attempt of a run that is being retried. */
+async function findFailedTask(run: Run, session: ServicesSession): Promise<string | undefined> {
+  const { earlierTasks = [], failedIndex: from, state, taskId } = run;
+  if (state === 'succeeded' || state === 'stopped') return undefined;
+  if (from !== undefined) {
+    const members = send(session, (signal) => session.services.runMembers(run, { from, first: 1 }, signal));
+    return (await members.catch(() => []))[0]?.taskId;
+  }
+  return isRunFinished(run) && hasLog(run) ? taskId : earlierTasks.find((task) => task.state === 'TASK_FAILED')?.taskId;
 }

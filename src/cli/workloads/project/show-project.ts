@@ -10,9 +10,9 @@ import { projectDetails } from '../../../views/fields/details/project.js';
 import { projectRow, releaseRow } from '../../../views/fields/services/project-rows.js';
 import { PROJECT_COLUMNS, RELEASE_COLUMNS } from '../../../views/fields/services/service-fields.js';
 import { printList, type ServicesListFlags } from '../../shared/list/print-services-list.js';
+import { printExplanation } from '../../shared/logs/print-explanation.js';
 import { formatDetails } from '../../shared/output/format-details.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
-import { formatWhyExplanation, whyExplanationToJson } from '../../shared/output/why-output.js';
 import { type ServicesSession, send, withServicesSession } from '../../shared/sessions/services-session.js';
 import {
   parseWhySubject,
@@ -109,9 +109,9 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
         }),
       ),
     );
-    const json = { ...whyExplanationToJson({ kind: 'project', id, state: release.state }, explanation), verdict };
-    if (format === 'json' || format === 'yaml') return session.console.print(await formatJsonOrYaml(format, json));
     if (format === 'name') return session.console.print(`${verdict.code}\n`);
-    return session.console.print(formatWhyExplanation(withJobName(explanation, verdict.subject), { agents: false }));
+    const subject = { kind: 'project', id, state: release.state } as const;
+    const explained = { subject, explanation, verdict, task: verdict.subject.task };
+    return printExplanation(explained, { agents: false, format }, session);
   });
 }

@@ -1,5 +1,7 @@
 /** Names the setting to change, or the action to take, for each known cause of a task failure. Pure. */
+
 import { formatMegabytes } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import type { FailureCause } from '../../../wire/failure-cause.js';
 
 interface FailedWorkload {
@@ -40,3 +42,8 @@ export function forcedKillText(graceSeconds: number): string {
 }
 
 export const FORCED_KILL_REMEDY = 'Launch it with a longer --grace, or check that the program handles its stop signal.';
+
+/** Returns the command that prints a task's whole output. By default, `task logs` omits stderr, where most errors are. */
+export function taskLogsCommand(taskId: string): string {
+  return sh`mesoctl task logs ${taskId} --stdout --stderr`;
+}

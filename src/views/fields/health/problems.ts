@@ -63,13 +63,22 @@ export function problemCountText({ notice, total }: ProblemList): string {
 export function toProblem(problem: wire.Problem): Problem {
   const { impact = '', omitted = [], subject, symptoms = [] } = problem;
   const others = symptoms.filter(({ subject: { id, kind } }) => id !== subject.id || kind !== subject.kind);
+  const failedTask = findFailedTask(problem);
   return {
     ...toEntry(problem),
+    ...(failedTask && { failedTask }),
     link: subjectLink(problem.cause === 'OTHER' ? (symptoms[0] ?? problem) : problem),
     impact: replaceControlChars(impact),
     affected: others.slice(0, MAX_AFFECTED).map(toEntry),
     hasMoreAffected: others.length > MAX_AFFECTED || omitted.length > 0,
   };
+}
+
+/** Returns undefined for a cause outside the workload, such as a lost machine, which no log explains. */
+function findFailedTask({ cause, symptoms = [] }: wire.Problem): string | undefined {
+  if (cause !== 'OTHER' && cause !== 'RELEASE') return undefined;
+  const { framework_id, task_id } = symptoms.find((one) => one.task_id !== undefined && !one.failed_at_launch) ?? {};
+  return framework_id && task_id && taskRowKey(framework_id, task_id);
 }
 
 /** Replaces the stored IDs of apps and jobs in a problem, a symptom or a change with their names. */

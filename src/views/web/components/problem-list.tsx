@@ -3,8 +3,9 @@ import './problem-list.css';
 import { type ReactNode, useState } from 'react';
 import { formatLocalDateTime } from '../../../base/text/format.js';
 import type { Problem, ViewLink } from '../../fields/rows.js';
+import { excerptLog } from '../../text/log-excerpt.js';
 import { Age } from '../live/age.js';
-import { masterNowSeconds } from '../live/hooks.js';
+import { masterNowSeconds, useSubscription } from '../live/hooks.js';
 import { detailPath, Link } from '../shell/router.js';
 import { CopyButton } from './copy.js';
 import { entityPath } from './entity-link.js';
@@ -44,6 +45,7 @@ export function IncompleteNotice({ text }: { readonly text: string }) {
 function ProblemItem({ problem, isOpenByDefault }: { readonly problem: Problem; readonly isOpenByDefault: boolean }) {
   const { advice, cause, commands, impact, link, severity, since, text } = problem;
   const [isOpen = isOpenByDefault, setOpen] = useState<boolean>();
+  const lastLines = useLastLines(isOpen ? problem.failedTask : undefined);
   const [date, time] = formatLocalDateTime(since).split(' ');
   const commandLines = commands.map((command) => (
     <p key={command}>
@@ -70,10 +72,25 @@ function ProblemItem({ problem, isOpenByDefault }: { readonly problem: Problem; 
             ['Cause', cause],
             ['Next step', advice],
             ['Try', commands.length > 0 && commandLines],
+            ['Last lines', lastLines],
           ]}
         />
       )}
     </li>
+  );
+}
+
+/** Renders the end of a task's log. Returns undefined if it is empty, or if the user cannot read it. */
+function useLastLines(task: string | undefined): ReactNode {
+  const stdout = useSubscription(task === undefined ? undefined : { part: 'log', task, file: 'stdout' });
+  const stderr = useSubscription(task === undefined ? undefined : { part: 'log', task, file: 'stderr' });
+  const lines = excerptLog([stdout?.rows ?? [], stderr?.rows ?? []]);
+  if (task === undefined || lines.length === 0) return undefined;
+  return (
+    <>
+      <pre>{lines.join('\n')}</pre>
+      <Link to={entityPath('tasks', task)}>Open the task</Link>
+    </>
   );
 }
 
