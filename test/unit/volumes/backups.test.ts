@@ -446,6 +446,20 @@ describe('a run with an earlier backup', () => {
     expect((await backUp({ restic: { run } })).endsWith(status)).toBe(fails);
   });
 
+  it.each([
+    [40, 5],
+    [6, Number.POSITIVE_INFINITY],
+  ])('waits %i minutes to remove old backups if a lock is refreshed every %d', async (expected, refresh) => {
+    let minutes = 0;
+    const run = async ([command]: string[]) => command === 'prune' && Promise.reject(failure('locked'));
+    const list = async () => [`lock${Math.floor(minutes / refresh)}`];
+    async function sleep(ms: number): Promise<void> {
+      minutes += ms / 60_000;
+    }
+    expect(await backUp({ restic: { list, run } }, { sleep })).not.toContain('locked');
+    expect(Math.floor(minutes + 1e-9)).toBe(expected);
+  });
+
   it('refuses to create the repository', async () => {
     expect(await backUp({}, { createsRepository: true })).toBe('the repository already exists: omit --init');
   });

@@ -1,6 +1,7 @@
 /** The steps of a backup task: open the repository, save a clone, and apply the retention policy. See DESIGN.md. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { getErrorMessage } from '../../../base/error.js';
+import { getOrInsert } from '../../../base/get-or-insert.js';
 import { formatBytes, formatElapsedMs } from '../../../base/text/format.js';
 import { BACKUP_SHRUNK_STATUS, type BackupPlan, type BackupVolume, KEEP_PERIODS } from '../../../wire/backup-task.js';
 import type { RemoteClone } from './clone-socket.js';
@@ -30,6 +31,8 @@ export interface BackupRun extends BackupPlan {
 const RETRY_MS = 10_000;
 /** Maximum wait for a repository lock. It exceeds the 30 minutes after which restic considers a lock stale. */
 const LOCK_TIMEOUT_MS = 40 * 60_000;
+/** A running restic replaces its lock every five minutes, so a lock that lasts this long has lost its process. */
+const ABANDONED_LOCK_MS = 6 * 60_000;
 const PROGRESS_MS = 10_000;
 /** A volume of at least `minBytes` has collapsed below `share` of its last size, until it regains `recoveredShare`. */
 const COLLAPSE = { minBytes: 100 * 1024, share: 0.1, recoveredShare: 0.5 };
@@ -197,32 +200,40 @@ async function applyRetention(
   for (const one of complete.filter(({ backup }) => backups.has(backup)))
     if (!volumes.some((volume) => continues(volume, one)) && complete.find((last) => continues(last, one)) === one)
       policy.push(...[one.backup, one.shrunkFrom ?? []].flat().map((backup) => `--keep-tag=backup=${backup}`));
+  const remove = (args: readonly string[]) => retryWhileLocked(run, () => restic.run(args), ABANDONED_LOCK_MS);
   // Prune first, so that a damaged repository fails the run while it still has its earlier backups. DESIGN.md explains
   // why `forget --prune` is unsafe.
-  await retryWhileLocked(run, () => restic.run(['prune']));
+  await remove(['prune']);
   // Remove incomplete backups next, so that the retention policy does not keep them instead of complete ones.
   const partial = earlier.flatMap(({ isComplete, snapshotId }) => (isComplete ? [] : snapshotId));
-  if (partial.length > 0) await retryWhileLocked(run, () => restic.run(['forget', '--', ...partial]));
+  if (partial.length > 0) await remove(['forget', '--', ...partial]);
   const own = volumes.map(({ app, instance }) => `--tag=${formatTags({ role, app, instance })}`);
-  await retryWhileLocked(run, () => restic.run(['forget', '--group-by=host,paths', ...own, ...policy]));
+  await remove(['forget', '--group-by=host,paths', ...own, ...policy]);
   log('Removed the backups that "keep" does not cover.');
 }
 
 /**
  * Retries `work` while the repository is locked, as during a prune. restic 0.14 neither waits for a lock nor has an
- * exit status for that case.
+ * exit status for that case. `perLockMs` limits the wait for any single lock.
  */
-async function retryWhileLocked({ log, restic, sleep }: BackupRun, work: () => Promise<unknown>): Promise<void> {
+async function retryWhileLocked(
+  { log, restic, sleep }: BackupRun,
+  work: () => Promise<unknown>,
+  perLockMs = LOCK_TIMEOUT_MS,
+): Promise<void> {
+  const firstSeenMs = new Map<string, number>();
   for (let [waitedMs, unexplained] = [0, 0]; ; ) {
     try {
       await work();
       return;
     } catch (error) {
       if (!mayBe(error, RESTIC_STATUS.locked)) throw error;
-      const isLocked = resticStatusOf(error) === RESTIC_STATUS.locked || (await restic.list('locks')).length > 0;
+      const locks = await restic.list('locks');
+      const isLocked = resticStatusOf(error) === RESTIC_STATUS.locked || locks.length > 0;
       // Retry twice even if no lock is found, because it may have been released since the failure.
       if (!isLocked && ++unexplained > 2) throw error;
-      if (waitedMs >= LOCK_TIMEOUT_MS)
+      const isAbandoned = locks.some((id) => waitedMs - getOrInsert(firstSeenMs, id, () => waitedMs) >= perLockMs);
+      if (isAbandoned || waitedMs >= LOCK_TIMEOUT_MS)
         throw new LockedError(`the repository stays locked: ${(error as Error).message}`);
       if (waitedMs === 0) log(isLocked ? 'Waiting for a lock on the repository.' : 'restic failed. Trying again.');
       // `restic unlock` removes only stale locks.
