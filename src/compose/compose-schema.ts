@@ -4,6 +4,7 @@ import { isJsonObject } from '../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../base/rejection.js';
 import { parseDuration } from '../base/text/duration.js';
 import { parseSize } from '../base/text/size.js';
+import { MAX_SERVICES } from '../services/spec/project-spec.js';
 import { mapSchema, strictSchemaFactory } from '../services/spec/schemas/schema.js';
 import { parseTmpfs } from '../wire/container-settings.js';
 import { type CommandWords, splitCommand } from './variables.js';
@@ -12,7 +13,7 @@ export const EXTENSION_KEY = 'x-mesoctl';
 /** Each port takes a host port of the agent, which has 1,000 by default. */
 const MAX_PORT_RANGE = 100;
 /** The conversion compares services in pairs, and follows dependencies recursively. */
-const MAX_SERVICES = 500;
+const MAX_FILE_SERVICES = 500;
 
 export type Json = Readonly<Record<string, unknown>>;
 
@@ -252,8 +253,8 @@ export const FILE_KEYS = {
   ...{ version: z.unknown(), name: text, [EXTENSION_KEY]: anyMap },
   ...{
     services: anyMap.refine(
-      (all) => Object.keys(all).length <= MAX_SERVICES,
-      `a file can have at most ${MAX_SERVICES} services: split the project`,
+      (all) => Object.keys(all).length <= MAX_FILE_SERVICES,
+      `a project can have at most ${MAX_SERVICES} services, and its file at most ${MAX_FILE_SERVICES} services with those of inactive profiles: split the project`,
     ),
     networks: anyMap,
     volumes: anyMap,

@@ -9,6 +9,7 @@ import type { FileEntry } from '../services/spec/common-spec.js';
 import { ANONYMOUS_VOLUME_PREFIX, isGitPlaceholder, LOCAL_VOLUME_PREFIX } from '../services/spec/project-spec.js';
 import { directoryPrefix } from '../services/spec/secrets/file-map.js';
 import { withoutEmpty } from '../services/spec/warnings.js';
+import { parseTmpfs } from '../wire/container-settings.js';
 import { type ComposeService, EXTENSION_KEY, type Json } from './compose-schema.js';
 import { instancesOf, isSpread } from './convert-deploy.js';
 import type { Diagnostics } from './diagnostics.js';
@@ -195,6 +196,7 @@ export class MountConverter {
     const definition = context.root.at('volumes', source);
     const { device = '', o = '' } = driver_opts;
     if (/(^|,)r?bind(,|$)/.test(o) && device.startsWith('/')) return hostVolume(device, mount, context);
+    if (driver_opts.type === 'tmpfs' && !external) return this.#tmpfsVolume(mount, o, definition.at('driver_opts'));
     if (external)
       definition
         .at('external')
@@ -212,6 +214,19 @@ export class MountConverter {
     };
     if (name !== implied) this.volumeKeys.set(name, 'per_instance' in keys ? undefined : source);
     return this.#declare(name === implied ? source : name, name, own, context, definition);
+  }
+
+  /** Converts a named volume in memory. Unlike a tmpfs mount, Docker mounts it without `noexec`. */
+  #tmpfsVolume({ source, target }: Mount, options: string, report: Diagnostics): Json | undefined {
+    if ([...this.#mounts.values()].flat().filter((one) => one.source === source).length > 1)
+      return report.fail('a tmpfs cannot be shared: remove this key for a volume on disk, or give each mount its own');
+    const [, tmpfs] = parseTmpfs(`${target}:exec,${options}`) ?? [];
+    if (tmpfs === undefined)
+      return report.fail(
+        `cannot mount a tmpfs with the options "${options}" at ${target}: use only size, mode, uid, gid and noexec`,
+      );
+    report.note(`each instance gets its own empty tmpfs at ${target}`);
+    return printTmpfs({ [target]: tmpfs })?.[target] as Json;
   }
 
   #declare(name: string, source: string, given: Json, { service }: ServiceContext, report: Diagnostics): Json {

@@ -115,6 +115,8 @@ test.each([
   ['{external: true, name: real, x-mesoctl: {driver: nfs}}', { driver: 'nfs', name: 'real' }],
   ['{driver: nfs, external: {name: real}}', { driver: 'nfs', name: 'real' }],
   ['{driver_opts: {type: none, o: bind, device: /srv/v}}', { host: '/srv/v' }],
+  ['{driver_opts: {type: tmpfs, device: tmpfs}}', { tmpfs: { exec: true } }],
+  ['{driver_opts: {type: tmpfs, o: "size=64m,noexec"}}', { tmpfs: '64M' }],
 ])('the volume %s is outside the project', async (volume, expected) => {
   const { document, services } = await convert('volumes: ["v:/a"]', '', `v: ${volume}`);
   expect(services.a?.volumes).toEqual({ '/a': expected });
@@ -124,6 +126,8 @@ test.each([
 test.each([
   ['{external: true}', '', 'line 4, .*x-mesoctl: {driver: NAME}'],
   ['{driver_opts: {type: nfs, device: ":/v"}}', '', 'line 4, .*use its absolute path'],
+  ['{driver_opts: {type: tmpfs}}', 'volumes: ["v:/b"]', 'line 4, .*cannot be shared'],
+  ['{driver_opts: {type: tmpfs, o: huge=always}}', '', 'line 4, .*use only size'],
   ['{driver: nfs}', AWAITS_A, 'line 2, .*without a driver'],
   ['{x-mesoctl: {sise: 1G}}', '', 'line 4, .*Did you mean "size"'],
 ])('refuses the volume %s', async (volume, b, message) => {
