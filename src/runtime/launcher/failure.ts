@@ -34,11 +34,13 @@ const STAGES: Readonly<Record<number, (detail: string) => string>> = {
 
 const STAGE_EXEC = 18;
 const STAGE_ROOT = 22;
-const [ENOENT, ENOEXEC, ELOOP, ELIBACC] = [2, 8, 40, 79];
+const [ENOENT, E2BIG, ENOEXEC, ELOOP, ELIBACC] = [2, 7, 8, 40, 79];
 
 /** Messages that replace the generic errno text, by launch stage and errno. */
 const REASONS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   [STAGE_EXEC]: {
+    [E2BIG]:
+      'E2BIG: an environment variable or argument exceeds 128 KiB, or their total is too large: pass large values in files',
     [ENOEXEC]: 'exec format error: the binary is built for another architecture',
     [ELIBACC]:
       'its interpreter or dynamic loader was not found: in a script, check the #! line, including for a trailing carriage return',

@@ -30,6 +30,8 @@ type WrittenApp = AppDraft &
     container: Optional<{ docker: Optional<{ image: string; portMappings: Ports }> }>;
   }>;
 
+/** Linux's limit on one argument or variable, with its terminator. It is higher on hosts with pages above 4 KiB. */
+const MAX_ARG_STRLEN = 128 * 1024;
 const PLAIN_HTTP = 'HTTPS is ignored: a check that is not a health check always uses HTTP';
 
 /** Yields the warnings for an app. `app` has only the keys that were written, and `spec` is the complete resulting definition. */
@@ -79,6 +81,7 @@ export function* podWarnings(pod: PodDraft, spec: AppSpec): Warnings {
 
 export function* runWarnings(run: Pick<RunDraft, 'placement' | 'restart'>, spec: JobSpec): Warnings {
   yield* capabilityWarnings(spec.run);
+  yield* variableSizeWarnings(spec.run.env, ['run', 'env']);
   for (const [i, constraint] of (run.placement?.constraints ?? []).entries())
     if (isConstraintValueMissing(constraint))
       yield {
@@ -145,7 +148,17 @@ function* networkWarnings(app: WrittenApp, spec: AppSpec): Warnings {
     };
 }
 
+function* variableSizeWarnings(env: AppDraft['env'], at: FieldPath): Warnings {
+  for (const [name, value] of Object.entries(env ?? {}))
+    if (typeof value === 'string' && new TextEncoder().encode(`${name}=${value}`).length >= MAX_ARG_STRLEN)
+      yield {
+        at: [...at, name],
+        why: 'Linux cannot start a task with a variable above 128 KiB: move the value to "files"',
+      };
+}
+
 function* environmentWarnings(spec: AppSpec, env: AppDraft['env'], at: FieldPath): Warnings {
+  yield* variableSizeWarnings(env, at);
   for (const [name, value] of Object.entries(env ?? {})) {
     if (name.includes('='))
       yield { at: [...at, name], why: 'the name ends at the first "="; the rest joins the value' };
