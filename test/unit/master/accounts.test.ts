@@ -108,6 +108,15 @@ describe('access tokens', () => {
     expect(accounts.checkToken(secret, nowMs)).toMatchObject({ level: 'view', roles: undefined, runAs: ['www'] });
   });
 
+  test('are those of an ingress until the account gets another level', async () => {
+    await addUser('edge', { level: 'VIEW', ingress: true });
+    const { secret } = await create({ user: 'edge' });
+    await accounts.setUser({ name: 'edge', roles: { names: ['web'] } }, 'root');
+    expect(accounts.checkToken(secret, nowMs)).toMatchObject({ level: 'view', isIngress: true });
+    await accounts.setUser({ name: 'edge', level: 'VIEW' }, 'root');
+    expect(accounts.checkToken(secret, nowMs)).toMatchObject({ level: 'view', isIngress: undefined });
+  });
+
   test('are rejected with the time since expiry when expired, and as unknown when deleted', async () => {
     await addUser('ann');
     const { secret, token } = await create({ user: 'ann', ttl_seconds: 60 });
