@@ -87,9 +87,17 @@ export async function openSandbox(
   } catch (error) {
     if (isNotFound(error) && canWait && !isTerminal(task.state)) return sandbox;
     client.close();
-    throw translateSandboxReadError(error, sandbox, session);
+    const shortage = isNotFound(error) ? await findDiskShortage(agentId, session) : undefined;
+    throw translateSandboxReadError(error, sandbox, session, shortage);
   }
   return sandbox;
+}
+
+/** Returns the title of the problem of the agent's disk, if the leader lists one. */
+async function findDiskShortage(agentId: string, { client, timeoutMs }: ClusterSession): Promise<string | undefined> {
+  const response = await client.callExtension({ type: 'LIST_PROBLEMS' }, { timeoutMs }).catch(() => undefined);
+  const prefixes = [`limit/agent-disk/${agentId}/`, `limit/agent-inodes/${agentId}/`];
+  return response?.problems?.problems?.find(({ id }) => prefixes.some((prefix) => id.startsWith(prefix)))?.title;
 }
 
 export function sourceOf({ agent, path }: Sandbox, signal: AbortSignal): FileSource {
@@ -123,6 +131,7 @@ export function translateSandboxReadError(
   error: unknown,
   { match, subject }: Pick<Sandbox, 'match' | 'subject'>,
   session: Pick<ClusterSession, 'nowMs'>,
+  diskShortage?: string,
 ): unknown {
   if (!(error instanceof MesoError)) return error;
   // Replaces the generic Mesos 403 message, which gives no cause. Other 403 responses already state their cause.
@@ -135,9 +144,10 @@ export function translateSandboxReadError(
   if (error.code === 'NOT_FOUND') {
     const id = match.task?.task_id.value ?? '';
     const host = match.agent?.hostname ?? 'its agent';
-    return new MesoError('NOT_FOUND', `${id} has no sandbox on ${host}: it never started there, or it was cleaned up`, {
+    const cause = `it never started there, or it was cleaned up${diskShortage ? ` early, because ${replaceControlChars(diskShortage)}` : ''}`;
+    return new MesoError('NOT_FOUND', `${id} has no sandbox on ${host}: ${cause}`, {
       details: error.details,
-      suggestions: [sh`mesoctl task show ${id}`],
+      suggestions: [diskShortage ? 'mesoctl problem list' : sh`mesoctl task show ${id}`],
     });
   }
   return isTransient(error, 'agent') ? unreachableError({ match, subject }, session, error) : error;

@@ -263,11 +263,16 @@ export class AgentShell {
   async onTerminated(termination: ContainerTermination): Promise<void> {
     this.#backups.release(termination.containerId);
     this.#options.clones.forget(termination.containerId);
-    if (!this.#commandChecks.onTerminated(termination))
-      await this.#driver.postDurably({
-        kind: 'container-terminated',
-        termination: this.usage.meter.finish(this.#memory.explain(termination)),
-      });
+    if (this.#commandChecks.onTerminated(termination)) return;
+    const { core, sandboxes } = this.#options;
+    const tasks = [...(termination.waitStatus === 0 ? [] : core.view.frameworks.values())]
+      .flatMap((framework) => [...framework.tasks.values()])
+      .filter(({ container }) => container.id === termination.containerId);
+    await this.#driver.postDurably({
+      kind: 'container-terminated',
+      termination: this.usage.meter.finish(this.#memory.explain(termination)),
+    });
+    for (const task of tasks) sandboxes.keepIfFailed(core.view.agentInfo.id?.value ?? '', task);
   }
 
   get hasRecovered(): boolean {
