@@ -158,6 +158,13 @@ export class ServicesClient {
     return (report as RoutesReport | undefined) ?? { routes: [], ingresses: [] };
   }
 
+  /** Returns false if there is no such disconnected ingress. A scheduler that predates this route remembers none. */
+  async forgetIngress(name: string, signal: AbortSignal): Promise<boolean> {
+    const path = `/mesoctl/v1/ingresses/${encodeURIComponent(name)}`;
+    const response = await this.#requestOptional(path, signal, { method: 'DELETE' });
+    return Boolean((response as { readonly forgotten: number } | undefined)?.forgotten);
+  }
+
   async history(id: string, signal: AbortSignal): Promise<AppHistory> {
     return (await this.#request({ path: `/mesoctl/v1/histories${pathOf(id)}` }, signal)) as AppHistory;
   }

@@ -16,6 +16,7 @@ type Revocable = Pick<StreamWriter, 'destroy' | 'isClosed'>;
 
 interface Reader extends RequestCredentials {
   readonly caller: Caller;
+  readonly onRejected: (() => void) | undefined;
 }
 
 export class StreamRevocation {
@@ -31,12 +32,12 @@ export class StreamRevocation {
 
   /**
    * Revalidates the stream's credentials until it closes. Skips callers without an account, whose access cannot be
-   * revoked.
+   * revoked. `onRejected` is called before the stream is closed, unless the credentials merely could not be verified.
    */
-  watch(exchange: Exchange, writer: Revocable): void {
+  watch(exchange: Exchange, writer: Revocable, onRejected?: () => void): void {
     const { caller, remoteIp } = exchange;
     if (caller.level === undefined || caller.isRoot === true || isServicesCaller(caller)) return;
-    this.#readers.set(writer, { authorization: exchange.header('authorization'), caller, remoteIp });
+    this.#readers.set(writer, { authorization: exchange.header('authorization'), caller, onRejected, remoteIp });
     this.#timer ??= setInterval(() => this.#reviewsRunning === 0 && void this.#review(), REVIEW_MS).unref();
   }
 
@@ -51,8 +52,12 @@ export class StreamRevocation {
     const reviews = Array.from(this.#readers, async ([writer, reader]) => {
       const answer = answers.get(reader.authorization) ?? this.#control.authenticate(reader);
       answers.set(reader.authorization, answer);
+      const outcome = await answer;
+      if (hasSamePermissions(reader.caller, outcome)) return;
+      if (!(outcome instanceof AuthenticationFailure) || outcome.rejection.code !== 'unavailable')
+        reader.onRejected?.();
       // Queued events are dropped with the connection.
-      if (!hasSamePermissions(reader.caller, await answer)) writer.destroy();
+      writer.destroy();
     });
     this.#reviewsRunning += 1;
     await Promise.all(reviews);

@@ -26,6 +26,7 @@ import { handleProjectRequest } from './projects/requests.js';
 import type { JobsView } from './protocol/job-protocol.js';
 import type { ServicesEffect, ServicesEvent } from './protocol/protocol.js';
 import { reconcileChangedApps } from './reconcile/reconcile-loop.js';
+import { recordForce, setIngresses } from './rollouts/ingress-holds.js';
 import { handleProbeResult } from './status/health.js';
 import { handleStatus } from './status/status-updates.js';
 import { ServicesContext, type ServicesCoreOptions } from './step/context.js';
@@ -114,7 +115,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     const context = this.#context;
     const { state, offerManager, outbox, options, jobsHost, volumes } = context;
     assert(
-      state.isLoaded || event.kind === 'loaded' || event.kind === 'tick',
+      state.isLoaded || event.kind === 'loaded' || event.kind === 'tick' || event.kind === 'ingresses',
       'stored state must be loaded before other events are handled',
     );
     switch (event.kind) {
@@ -188,6 +189,9 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
       case 'traffic':
         recordTraffic(context, event);
         break;
+      case 'ingresses':
+        setIngresses(context, event.ingresses);
+        break;
       case 'run-limits':
         if (isDeepEqual(context.runLimits.all, event.limits)) break;
         context.runLimits = new RunLimitTable(event.limits);
@@ -206,6 +210,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
           change.type === 'project'
             ? handleProjectRequest(context, change, by)
             : handleChangeRequest(context, change, by);
+        recordForce(context, change, answer);
         outbox.push({ type: 'afterPersist', kind: 'answer', id: event.id, answer });
         break;
       }

@@ -3,6 +3,7 @@
 import { formatAge } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { describeFailedCheck, findFailedCheck } from '../api/messages/failed-check.js';
+import { describeIngressHold } from '../api/messages/ingress-loss.js';
 import { describeOfferRejections, formatFullAgents } from '../api/messages/offer-rejections.js';
 import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import { describeResize, describeRestartBlocker, describeVolumeWait } from '../api/messages/reservation-messages.js';
@@ -10,6 +11,7 @@ import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secre
 import type { AppReport } from '../api/reports.js';
 import { effectiveHealthChecks, type Instance, isCompleted, isQueued, taskIdOf } from '../records/instances.js';
 import type { OrphanedCopy, SharedVolumeStatus } from '../records/reservations.js';
+import type { LostIngress } from '../records/routes.js';
 import type { Advice, VerdictCode } from '../records/verdict.js';
 import { effectiveRolloutPolicy, isResidentApp } from '../spec/app-traits.js';
 import {
@@ -56,6 +58,7 @@ export interface AppFacts
   readonly isHeldByRestore?: boolean | undefined;
   /** The id of an app in an earlier step of the deployment, for which a blocked rollout waits. */
   readonly awaitedAppId?: string | undefined;
+  readonly awaitedIngress?: LostIngress | undefined;
   /** For a service of a project, the commands that replace `app rollback` and `app abort`. Empty if none applies. */
   readonly projectUndo?: readonly string[] | undefined;
   /**
@@ -101,6 +104,7 @@ export function findObstacle(app: AppFacts, now: number): Obstacle | undefined {
   const ofMachines =
     findRestoreObstacle(app) ?? findSharedVolumeObstacle(app) ?? findVolumeObstacle(app) ?? findAgentObstacle(app);
   if (ofMachines !== undefined) return ofMachines;
+  if (app.awaitedIngress !== undefined) return describeIngressHold(app.awaitedIngress);
   if (awaitedAppId !== undefined)
     return {
       code: 'awaiting-dependency',

@@ -50,6 +50,8 @@ function isExpected(app: AppAssessment, problem: ServiceProblem): boolean {
   const { instances, lastFailure, now, obstacle, rollout, spec, streak, verdict } = app;
   if (problem.code === 'rolled-back')
     return rollout?.failure?.code === 'cancelled' || effectiveRolloutPolicy(spec).onFailure !== 'rollback';
+  // The lost ingress has its own problem.
+  if (problem.code === 'stalled' && app.awaitedIngress !== undefined) return true;
   if (streak || verdict.state === 'failed') return false;
   if (problem.code === 'restarted') return !hasRecentFailure(app) || lastFailure?.cause === 'launch';
   if (!SHORTAGES.includes(problem.code) || hasRecentFailure(app)) return false;

@@ -85,11 +85,11 @@ export function judgeRelease(facts: ReleaseFacts): Verdict {
       subjectOf(failure),
     );
   if (failure !== undefined) return judgeFailure(release, failure);
-  if (state === 'preparing')
+  if (state === 'preparing' || obstacle !== undefined)
     return toVerdict(
       release,
       obstacle?.code ?? 'starting',
-      `${name} is preparing. ${obstacle?.reason ?? ''}`.trimEnd(),
+      `${name} is ${state}. ${obstacle?.reason ?? ''}`.trimEnd(),
       {
         ...subjectOf(obstacle),
         advice: obstacle?.advice?.text ?? 'Wait.',

@@ -22,6 +22,8 @@ export const SEVERITIES = {
   'rollback-failed': 'bad',
   /** An app wants instances, and none is ready. */
   down: 'bad',
+  /** A route has lost its last ingress. */
+  'ingress-lost': 'bad',
   /** About half of the requests to one of an app's routes fail, or more. */
   'requests-failing': 'bad',
   /** An instance is in a crash loop, or its replacement waits for a long back-off. */
@@ -47,6 +49,8 @@ export const SEVERITIES = {
   'secret-unavailable': 'waiting',
   /** A stopped app has a volume that is lost, or that awaits a restore. */
   'volume-unavailable': 'waiting',
+  /** One of a route's ingresses is disconnected, and may still be serving an outdated route table. */
+  'ingress-disconnected': 'waiting',
   outdated: 'waiting',
   /** A deployment has made no progress for `GRACE_MS.stalled`. */
   stalled: 'waiting',
@@ -84,6 +88,8 @@ export interface ServiceProblem {
   readonly since: number;
   /** The id of the failing agent, or of the agent that holds the orphaned volume. */
   readonly agentId?: string | undefined;
+  /** The name of the lost ingress. */
+  readonly ingress?: string | undefined;
   /** The agents to which failing requests are traced. */
   readonly agentIds?: readonly string[] | undefined;
   /** Replaces the general advice for the code. */

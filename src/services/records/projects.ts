@@ -27,7 +27,7 @@ export interface Release {
   /** For each app, the volumes that it last wrote, by mount path. */
   readonly writtenMounts?: Readonly<Record<string, Readonly<Record<string, string>>>> | undefined;
   readonly restore?: ProjectRestore | undefined;
-  /** Why the release cannot leave the `preparing` state yet. */
+  /** Why the release cannot advance. */
   readonly obstacle?: ReleaseFailure | undefined;
   /** Why the release did not succeed. If it is set on an active release, that release is rolling back. */
   readonly failure?: ReleaseFailure | undefined;

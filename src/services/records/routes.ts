@@ -34,6 +34,25 @@ export interface IngressReport extends IngressInfo {
   readonly since: number;
 }
 
+type IngressPorts = Pick<IngressInfo, 'httpPort' | 'httpsPort' | 'listen'>;
+
+/** An ingress that has subscribed, as the scheduler stores it. */
+export interface KnownIngress extends IngressPorts {
+  /** A hash of its name, address, ports and permissions. */
+  readonly id: string;
+  readonly name: string;
+  readonly principal?: string | undefined;
+  /** The roles whose routes it has received. Undefined if it receives all routes. */
+  readonly roles?: readonly string[] | undefined;
+  /**
+   * Set while it is disconnected, since `at` in Unix ms. `stopped` means that it closed its stream, and `silent` that its
+   * lease expired or that it has not subscribed since a takeover.
+   */
+  readonly loss?: { readonly cause: 'rejected' | 'silent' | 'stopped'; readonly at: number };
+}
+
+export type LostIngress = KnownIngress & Required<Pick<KnownIngress, 'loss'>>;
+
 /**
  * A stream with a lease closes this long after its last renewal. Without one, the scheduler notices a failed machine only
  * when TCP stops retransmitting the heartbeats, after about 15 minutes.
@@ -87,6 +106,12 @@ export interface RouteFeedLine {
 export function routeStateOf({ backends, problems }: Route & RouteServing): RouteState {
   const state = problems[0]?.code ?? 'ok';
   return backends.length === 0 && state !== 'no-ingress' && state !== 'no-port' ? 'no-backend' : state;
+}
+
+/** Returns the port on which an ingress serves the route, if it has one. */
+export function portOf(route: RouteAddress, { httpPort, httpsPort, listen }: IngressPorts): number | undefined {
+  if (route.scheme !== 'tcp') return route.scheme === 'http' ? httpPort : httpsPort;
+  return listen.some(({ begin, end }) => begin <= route.listen && route.listen <= end) ? route.listen : undefined;
 }
 
 export function compareRoutes(a: Pick<Route, 'key'>, b: Pick<Route, 'key'>): number {

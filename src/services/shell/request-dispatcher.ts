@@ -54,6 +54,7 @@ export interface RequestDispatcherOptions {
   readonly listSecrets?: ActiveScheduler['listSecrets'] | undefined;
   /** Resolves an image tag to a digest through the agents. If undefined, images stay unpinned. */
   readonly resolveImage?: ActiveScheduler['resolveImage'] | undefined;
+  readonly ingresses?: ActiveScheduler['ingresses'];
   readonly admitIngress?: ActiveScheduler['admitIngress'] | undefined;
   post(event: ServicesEvent): void;
 }
@@ -95,6 +96,10 @@ export class RequestDispatcher implements ActiveScheduler {
 
   get jobs(): JobsView {
     return this.#options.machine.jobs;
+  }
+
+  get ingresses(): ActiveScheduler['ingresses'] {
+    return this.#options.ingresses;
   }
 
   get hasJournal(): boolean {

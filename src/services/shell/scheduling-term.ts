@@ -6,6 +6,7 @@
  * Pending requests then fail.
  */
 
+import { KnownIngresses } from './known-ingresses.js';
 import type { Clock } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import { MesoError } from '../../base/error.js';
@@ -150,7 +151,9 @@ export async function runSchedulingTerm(
     machine,
     listMasters: async (deadline) => (await operator.members({ signal: deadline })).members.members ?? [],
   });
+  const ingresses = new KnownIngresses({ store: termStore, view: machine.view, clock, post });
   const dispatcher = new RequestDispatcher({
+    ingresses,
     machine,
     store: termStore,
     gate,
@@ -175,6 +178,8 @@ export async function runSchedulingTerm(
   });
   try {
     const { cluster_id: clusterId } = await operator.getInfo({ signal });
+    // The core needs the ingresses before it continues any rollout.
+    ingresses.publish();
     // Yield between batches, so that lease renewal is not blocked.
     for (const part of loadBatchesOf(stored, records.readInstances(), clusterId)) {
       post(part);
@@ -203,6 +208,7 @@ export async function runSchedulingTerm(
       scopes.run(),
       symptoms.run(),
       clients.run(signal),
+      ingresses.run(signal),
       termStore.maintain(),
       maintainJournal(records, termStore, gate, signal),
     ]);

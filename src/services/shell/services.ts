@@ -8,6 +8,7 @@ import type { AppChangeResult, PublishedEvent, ServicesChange } from '../core/pr
 import type { ChangeAuthorAndMessage } from '../records/apps.js';
 import type { TrafficReport } from '../records/traffic.js';
 import type { IdempotencyReceipt } from '../store/receipts.js';
+import type { KnownIngresses } from './known-ingresses.js';
 
 /**
  * Called in the step in which the core accepts a change. If it returns a promise, the write of that step waits for it and includes the receipt.
@@ -22,6 +23,7 @@ export type OnAccepted = () => Promise<IdempotencyReceipt | undefined> | undefin
 export interface ActiveScheduler {
   readonly view: ServicesView;
   readonly jobs: JobsView;
+  readonly ingresses?: KnownIngresses | undefined;
   /** True while the store has journal entries, which releases before 0.3.0 cannot read. */
   readonly hasJournal?: boolean;
   /** Aborts when this process stops scheduling. */

@@ -6,7 +6,7 @@ import type { Clock } from '../../base/clock.js';
 import { pause } from '../../base/system/pause.js';
 import type { Lease, Store, StoreEntry } from '../../client/store.js';
 import { type IdempotencyReceipt, IdempotencyReceipts } from '../store/receipts.js';
-import { INGRESSES_PREFIX, RECEIPT_PREFIX } from '../store/record-keys.js';
+import { INGRESSES_PREFIX, KNOWN_INGRESS_PREFIX, RECEIPT_PREFIX } from '../store/record-keys.js';
 import { isStaged, planRecoveryWrites } from '../store/staged-steps.js';
 import { StoreUsageTracker } from '../store/store-space.js';
 import type { KeyChanges } from '../store/value-parts.js';
@@ -33,6 +33,7 @@ export class TermStore {
   readonly space = new StoreUsageTracker();
   /** The stored addresses of ingresses, as of the start of the term. */
   readonly ingressEntries: readonly StoreEntry[];
+  readonly knownIngressEntries: readonly StoreEntry[];
   readonly #options: TermStoreOptions;
   readonly #receipts: IdempotencyReceipts;
 
@@ -51,7 +52,8 @@ export class TermStore {
 
   private constructor(options: TermStoreOptions, entries: readonly StoreEntry[]) {
     this.#options = options;
-    this.ingressEntries = entries.filter(isOfIngresses);
+    this.ingressEntries = entries.filter(({ key }) => key.startsWith(INGRESSES_PREFIX));
+    this.knownIngressEntries = entries.filter(({ key }) => key.startsWith(KNOWN_INGRESS_PREFIX));
     this.space.record(new Map(entries.map(({ key, value }) => [key, value])));
     const receipts = entries.filter(isReceipt).sort((a, b) => a.revision - b.revision);
     this.#receipts = new IdempotencyReceipts(receipts, this.#nowMs);
@@ -125,7 +127,7 @@ function sequenceEntryIn(entries: readonly StoreEntry[]): StoreEntry | undefined
 }
 
 function isOfIngresses({ key }: StoreEntry): boolean {
-  return key.startsWith(INGRESSES_PREFIX);
+  return key.startsWith(INGRESSES_PREFIX) || key.startsWith(KNOWN_INGRESS_PREFIX);
 }
 
 function isReceipt({ key }: StoreEntry): boolean {

@@ -11,6 +11,7 @@ export const STAGED_VALUE_PREFIX = 'part/-1/';
 export const STAGED_DELETIONS_PREFIX = 'part/-2/';
 export const RECEIPT_PREFIX = 'part/-3/';
 export const INGRESSES_PREFIX = 'part/-9/';
+export const KNOWN_INGRESS_PREFIX = 'part/-8/';
 /** The usage of accounts. It is a record, but an earlier release may delete it like the keys above. */
 export const USAGE_KEY = 'part/-4/usage';
 /** Prefix of file contents, followed by their SHA-256. It is not under `part/`, so that no earlier release deletes them. */

@@ -29,6 +29,16 @@ export const ProblemAdvice: MessageType<ProblemAdvice> = messageType('mesoctl.pr
   { no: 2, name: "commands", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
+/** A cause that the source of a symptom has identified. Symptoms with the same subject here form one problem. */
+export interface SharedCause {
+  subject: ProblemSubject;
+  title: string;
+}
+export const SharedCause: MessageType<SharedCause> = messageType('mesoctl.problems.v1.SharedCause', () => [
+  { no: 1, name: "subject", label: 'required', kind: 'message', message: ProblemSubject },
+  { no: 2, name: "title", label: 'required', kind: 'scalar', scalar: 'string' },
+]);
+
 export interface Symptom {
   subject: ProblemSubject;
   /** such as down, degraded or run-failed */
@@ -71,6 +81,7 @@ export interface Symptom {
   registry?: string | undefined;
   /** a drain or maintenance explains it, so it is listed but is no incident */
   planned?: boolean | undefined;
+  shared_cause?: SharedCause | undefined;
 }
 export const Symptom: MessageType<Symptom> = messageType('mesoctl.problems.v1.Symptom', () => [
   { no: 1, name: "subject", label: 'required', kind: 'message', message: ProblemSubject },
@@ -96,6 +107,7 @@ export const Symptom: MessageType<Symptom> = messageType('mesoctl.problems.v1.Sy
   { no: 21, name: "project", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 22, name: "registry", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 23, name: "planned", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 30, name: "shared_cause", label: 'optional', kind: 'message', message: SharedCause },
 ]);
 
 export interface Problem {

@@ -19,7 +19,7 @@ export const appArgs = {
 /** Flags of commands that wait for a deployment. */
 export const rolloutFlags = {
   detach: Flags.boolean({ char: 'd', summary: 'return once the change is accepted' }),
-  force: Flags.boolean({ summary: 'cancel deployments in progress for the same apps' }),
+  force: Flags.boolean({ summary: 'cancel deployments in progress for the same apps, and ignore lost ingresses' }),
   message: Flags.string({
     char: 'm',
     summary: 'reason for the change; recorded with your name in app history',
@@ -38,7 +38,7 @@ export const projectArgs = { project: Args.string({ description: 'name of the pr
 /** Flags of commands that create a release. */
 export const releaseFlags = {
   ...rolloutFlags,
-  force: Flags.boolean({ summary: 'replace a release that is in progress' }),
+  force: Flags.boolean({ summary: 'replace a release that is in progress, and ignore lost ingresses' }),
 };
 
 /** Flags of commands that print the logs of several tasks. */

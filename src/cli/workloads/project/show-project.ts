@@ -96,7 +96,12 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
     // because its advice replaces the others'.
     const report = await send(session, (signal) => session.services.problems(signal));
     const problems = (report?.problems ?? [])
-      .filter((one) => isRequestProblem(one) || (verdict.state === 'ok' && DATA_PROBLEMS.includes(one.code)))
+      .filter(
+        (one) =>
+          isRequestProblem(one) ||
+          (one.ingress !== undefined && verdict.state !== 'pending') ||
+          (verdict.state === 'ok' && DATA_PROBLEMS.includes(one.code)),
+      )
       .filter((one) => projectNameOf(one.id) === id)
       .map(toSymptom)
       .reverse();

@@ -143,6 +143,9 @@ function findOtherCause({ roles }: Causes, symptom: Symptom): Problem {
     since,
     title: `${kind} ${name} ${text}`,
   });
+  const known = symptom.shared_cause;
+  if (known !== undefined)
+    return { ...known, id: `${known.subject.kind}/${known.subject.id}`, cause: 'OTHER', severity, since };
   if (registry !== undefined) {
     const text =
       'Check that the registry runs, that the agents reach it, and its rate limit. Apps then start at their next attempt. Repeat the deployments and runs that have failed.';

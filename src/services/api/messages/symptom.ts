@@ -22,6 +22,10 @@ export function toSymptom(problem: ServiceProblem): Symptom {
     title: `${kind} ${id} ${summary}`,
     since: since / 1000,
     reason: cause,
+    ...(problem.ingress && {
+      id: `ingress-of${id}`,
+      shared_cause: { subject: { kind: 'ingress', id: problem.ingress }, title: cause ?? summary },
+    }),
     advice: adviseOn(problem),
   };
 }

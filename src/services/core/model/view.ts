@@ -18,6 +18,7 @@ import type {
   ReservedVolume,
   SharedVolumeStatus,
 } from '../../records/reservations.js';
+import type { KnownIngress, LostIngress } from '../../records/routes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AppTableView } from './app-table.js';
 import type { ArchiveEntry, Deployment, ForgottenTask, Group } from './records.js';
@@ -61,6 +62,14 @@ export interface ServicesView {
   /** The latest measurements, by app or job id. A workload without a measured task has no entry. */
   readonly usage: ReadonlyMap<string, Load>;
   readonly traffic: TrafficView;
+  /** The latest loss comes first. `since` is when this scheduler began to track them, in Unix ms. */
+  readonly ingresses: {
+    readonly since: number;
+    readonly connected: readonly KnownIngress[];
+    readonly lost: readonly LostIngress[];
+  };
+  /** The ingress for which a rollout waits, by app id. */
+  readonly ingressHolds: ReadonlyMap<string, { readonly ingress: LostIngress }>;
   /** Returns the app's instances by id, in creation order. */
   instancesOf(appId: string): ReadonlyMap<string, Instance>;
   /**

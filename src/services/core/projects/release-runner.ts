@@ -29,7 +29,7 @@ import { awaitMigrations, recordMigrations } from './migrations.js';
 import { reviewRestore } from './restored-projects.js';
 import { endRelease, failRelease, rollBack } from './roll-back.js';
 import { appStatusOf, deployService } from './services.js';
-import { withObstacle, withStep } from './steps.js';
+import { awaitIngresses, withObstacle, withStep } from './steps.js';
 import { releaseIdOf, storeRelease } from './store-release.js';
 
 /** Interval at which an active release is re-evaluated, because its verdict can change with time alone. */
@@ -130,12 +130,14 @@ export class ReleaseRunner {
   }
 
   #step(active: Release, progress: Progress): readonly [Release, ReleaseFailure?] {
+    const obstacle = awaitIngresses(this.#context, active);
+    if (obstacle !== undefined) return [withObstacle(active, obstacle)];
     if (active.state === 'rolling-back') {
       const outcome = rollBack(this.#context, active);
       return 'code' in outcome ? [active, outcome] : [outcome];
     }
     if (active.state === 'preparing') return this.#prepare(active, progress);
-    const [release, ofStep] = applySteps(this.#context, active);
+    const [release, ofStep] = applySteps(this.#context, withObstacle(active, undefined));
     const failure = ofStep ?? checkCallers(this.#context, release, progress.callerChecks);
     return failure === undefined ? [this.#stabilize(release, progress)] : [release, failure];
   }

@@ -1,5 +1,6 @@
 /** Helpers shared by the code that applies a release and the code that rolls it back. */
 
+import { describeIngressHold } from '../../api/messages/ingress-loss.js';
 import { simplifyFailureMessage } from '../../api/messages/plain-cause.js';
 import { LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
 import { nameOf } from '../../plan/planner.js';
@@ -8,6 +9,7 @@ import type { Release, ReleaseFailure, ReleaseStep } from '../../records/project
 import type { Reservation } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServiceSpec } from '../../spec/project-spec.js';
+import { findIngressHold } from '../rollouts/ingress-holds.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import type { ServicesContext } from '../step/context.js';
 import { shareHostPath } from '../volumes/host-paths.js';
@@ -71,6 +73,20 @@ export function awaitsRouteMove(
     const isBlocked = [...awaited].some((one) => isObstacle(appStatusOf(context, one)?.verdict.code ?? 'starting'));
     return !isBlocked && !moves.some((move) => awaited.has(move.from.id));
   });
+}
+
+/** Returns an obstacle while the release would move a route away from instances that a disconnected ingress uses. */
+export function awaitIngresses(context: ServicesContext, release: Release): ReleaseFailure | undefined {
+  const { state } = context;
+  const moves = state.ingresses.lost.length === 0 ? [] : listRouteMoves(state, release);
+  for (const appEntry of moves.flatMap(({ from }) => state.appEntry(from.id) ?? []))
+    for (const instance of appEntry.instances.values()) {
+      const hold = findIngressHold(context, appEntry, instance);
+      if (hold === undefined) continue;
+      const { advice, cause, code } = describeIngressHold(hold.ingress);
+      return { code, reason: `The ${cause}.`, advice };
+    }
+  return undefined;
 }
 
 /**

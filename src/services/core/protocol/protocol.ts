@@ -20,6 +20,7 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, HostPathHomes, Rollout } from '../../records/apps.js';
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../records/instances.js';
 import type { Reservation } from '../../records/reservations.js';
+import type { KnownIngress } from '../../records/routes.js';
 import type { TrafficReport } from '../../records/traffic.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../../spec/app-spec.js';
 import type { ImageDigests } from '../../spec/image-digests.js';
@@ -144,6 +145,7 @@ export type ServicesEvent =
   | { readonly kind: 'usage'; readonly usage: ReadonlyMap<string, Load> }
   /** The part of an ingress's report that its account, `principal`, was authorized to send. */
   | { readonly kind: 'traffic'; readonly report: TrafficReport; readonly principal?: string | undefined }
+  | { readonly kind: 'ingresses'; readonly ingresses: readonly KnownIngress[] }
   | { readonly kind: 'probed'; readonly results: readonly ProbeResult[] }
   | {
       readonly kind: 'request';
@@ -243,6 +245,8 @@ type ServicesOperation =
       readonly jobs?: readonly ConditionalJobChange[] | undefined;
       /** Cancels conflicting deployments. */
       readonly force: boolean;
+      /** True if the caller did not ask for `force`, which only supersedes a failing deployment. */
+      readonly isForceImplied?: boolean | undefined;
       /** Validates the change without applying it. The result is `planned` unless the change would be rejected. */
       readonly isDryRun?: boolean | undefined;
       /** Makes a dry run ignore deployment locks. Has no effect on a real change. */

@@ -41,6 +41,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     orphanedCopy: view.orphanedCopyOf(app.spec),
     isHeldByRestore: isHeldByRestore(view, app),
     awaitedAppId: rollout?.state === 'blocked' ? findAwaitedApp(view, rollout.deploymentId) : undefined,
+    awaitedIngress: spec.routes && view.ingressHolds.get(spec.id)?.ingress,
     projectUndo: projectUndoOf(view, app),
     deployments: deploymentsOf(view, spec.id),
     instances,

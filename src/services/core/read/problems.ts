@@ -3,6 +3,7 @@
  * problems have an urgency and grace periods, and can warn about healthy workloads. Pure; times are Unix ms.
  */
 
+import { findIngressProblem } from '../decisions/lost-ingresses.js';
 import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { BACKUP_SHRUNK_STATUS } from '../../../wire/backup-task.js';
@@ -59,7 +60,8 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
   const { instances, isDeleting, outdated = 0, ready, verdict } = assessed;
   const readySample = instances.filter(isReadyInstance);
   const ownProblem = findAppProblem(view, app, now, assessed);
-  const [problem] = [ownProblem ?? [], findRequestProblem(view, app, now) ?? []].flat().sort(compareProblems);
+  const found = [ownProblem, findRequestProblem(view, app, now), findIngressProblem(view, app, now)];
+  const [problem] = found.filter((one) => one !== undefined).sort(compareProblems);
   return {
     verdict,
     state: stateOf(assessed),

@@ -1,9 +1,13 @@
 /** Compares a route with what the ingresses have announced, to find which of them serve it and what they lack. Pure. */
+
 import { hostAndPort } from '../../../net/address.js';
+import { describeIngressLoss } from '../../api/messages/ingress-loss.js';
 import {
   type IngressInfo,
   type IngressReport,
   isAcmeHost,
+  type LostIngress,
+  portOf,
   type Route,
   type RouteProblem,
   type RouteServing,
@@ -12,10 +16,10 @@ import { wildcardOf } from '../../spec/network/match-request.js';
 
 const DEFAULT_PORTS = { http: 80, https: 443 };
 
-/** `ingresses` are those whose account may see the route. */
-export function evaluateServing(route: Route, ingresses: readonly IngressReport[]): RouteServing {
+/** `ingresses` are those whose account may see the route. `lost` is the last one that has disconnected from it. */
+export function evaluateServing(route: Route, ingresses: readonly IngressReport[], lost?: LostIngress): RouteServing {
   const listening = ingresses.filter((ingress) => portOf(route, ingress) !== undefined);
-  if (listening.length === 0) return { servedBy: [], urls: [], problems: [notServedProblem(route, ingresses)] };
+  if (listening.length === 0) return { servedBy: [], urls: [], problems: [notServedProblem(route, ingresses, lost)] };
   const serving = listening.filter((ingress) => findMiddlewareProblem(route, ingress) === undefined);
   return {
     servedBy: serving.map(({ name }) => name),
@@ -27,11 +31,6 @@ export function evaluateServing(route: Route, ingresses: readonly IngressReport[
   };
 }
 
-function portOf(route: Route, { httpPort, httpsPort, listen }: IngressInfo): number | undefined {
-  if (route.scheme !== 'tcp') return route.scheme === 'http' ? httpPort : httpsPort;
-  return listen.some(({ begin, end }) => begin <= route.listen && route.listen <= end) ? route.listen : undefined;
-}
-
 function urlOf(route: Route, ingress: IngressReport): string {
   if (route.scheme === 'tcp') return `tcp://${hostAndPort(ingress.address, route.listen)}`;
   const { host, path, scheme } = route;
@@ -40,7 +39,11 @@ function urlOf(route: Route, ingress: IngressReport): string {
   return `${scheme}://${port === DEFAULT_PORTS[scheme] ? authority.replace(/:\d+$/, '') : authority}${path}`;
 }
 
-function notServedProblem(route: Route, ingresses: readonly IngressInfo[]): RouteProblem {
+function notServedProblem(route: Route, ingresses: readonly IngressInfo[], lost?: LostIngress): RouteProblem {
+  if (lost !== undefined && !ingresses.some(({ name }) => name === lost.name)) {
+    const { advice, cause } = describeIngressLoss(lost);
+    return { code: ingresses.length === 0 ? 'no-ingress' : 'no-port', message: `The ${cause}.`, remedy: advice.text };
+  }
   if (ingresses.length === 0) {
     const flags = route.scheme === 'tcp' ? ` --listen ${route.listen}` : '';
     return {

@@ -13,6 +13,7 @@ import type { ServiceProblem } from '../../records/problems.js';
 import type { Project } from '../../records/projects.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';
+import { findIngressProblem } from '../decisions/lost-ingresses.js';
 import { findReleaseOf } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
@@ -29,6 +30,8 @@ import { findRequestProblem } from './request-problem.js';
 export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: number): Generator<Symptom | undefined> {
   for (const app of view.apps.values()) {
     yield findAppSymptom(view, app, now);
+    const ofIngress = findIngressProblem(view, app, now);
+    if (ofIngress !== undefined) yield { ...toSymptom(ofIngress), role: app.spec.role, user: hostUserOf(app.spec) };
     const problem = findRequestProblem(view, app, now);
     if (problem !== undefined) yield toRequestSymptom(app, problem);
   }

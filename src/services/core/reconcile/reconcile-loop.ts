@@ -15,6 +15,7 @@ import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { KillReason, ReconcileDecision } from '../model/records.js';
 import { advanceDeployment, removeApp } from '../rollouts/deployments.js';
+import { withoutHeldStops } from '../rollouts/ingress-holds.js';
 import { advanceRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { updateReadiness } from '../status/health.js';
@@ -83,7 +84,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
           reconcileApp({ app, phase, instanceIndex, heldIds, reservations }, MAX_ACTIONS_PER_APP),
         )
       : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP));
-  for (const { instance, why } of keepOldestHomes(appEntry, end)) {
+  for (const { instance, why } of withoutHeldStops(context, appEntry, keepOldestHomes(appEntry, end))) {
     recordInstanceEvent(context, instance, 'stopped', STOP_MESSAGES[why]);
     if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
     else stopInstance(context, appEntry, { ...instance, isRetired: true }, drainMsOf(appEntry));

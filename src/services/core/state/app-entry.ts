@@ -120,6 +120,8 @@ export class AppEntry {
   waits = 0;
   /** Timer that re-evaluates the rollout even if no event arrives. */
   reconcileTimer: TimerHandle | undefined;
+  /** When the last change was forced while an ingress was lost, in Unix ms. It is not stored. */
+  forcedAt: number | undefined;
   revision = 1;
 
   constructor(

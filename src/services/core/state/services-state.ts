@@ -22,6 +22,7 @@ import {
   type SharedVolumeStatus,
   sharedVolumeIn,
 } from '../../records/reservations.js';
+import type { LostIngress } from '../../records/routes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { RouteOwners } from '../../spec/network/route-owners.js';
@@ -112,6 +113,8 @@ export class ServicesState implements ServicesView {
   usage: ReadonlyMap<string, Load> = new Map();
   readonly traffic = new TrafficStore();
   isTrafficExpiryScheduled = false;
+  ingresses: ServicesView['ingresses'] = { since: 0, connected: [], lost: [] };
+  readonly ingressHolds = new Map<string, { readonly ingress: LostIngress; readonly timer: TimerHandle }>();
   readonly secretUsers = new Map<string, SecretUser>();
   readonly agents = new Map<string, KnownAgent>();
   readonly launchFailures = new LaunchFailures(this.agents);

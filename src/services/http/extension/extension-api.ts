@@ -34,7 +34,7 @@ import {
 } from './jobs.js';
 import { listProblems } from './problems.js';
 import { listQueue } from './queue.js';
-import { listRoutes } from './routes.js';
+import { forgetIngress, listRoutes } from './routes.js';
 import { acceptTrafficReport } from './traffic-reports.js';
 import {
   createReservation,
@@ -72,6 +72,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^problems$/, { get: listProblems }],
   [/^routes$/, { get: listRoutes }],
   [/^routes\/reports$/, { post: acceptTrafficReport }],
+  [/^ingresses\/([^/]+)$/, { delete: forgetIngress }],
   [/^secret-uses$/, { get: listSecretUses }],
   [/^image-uses$/, { get: listImageUses }],
   [/^needs$/, { get: listNeeds }],

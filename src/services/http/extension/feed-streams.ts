@@ -51,10 +51,11 @@ export class FeedStreams {
     const { permissions, query, services } = request;
     const ingress = readIngress(request);
     if (ingress instanceof ErrorReply) return ingress;
-    return await this.#serve(request, permissions.seesAll ? ROUTE_FEED : BOUND_ROUTE_FEED, (isWanted) =>
+    return await this.#serve(request, permissions.seesAll ? ROUTE_FEED : BOUND_ROUTE_FEED, (isWanted, isRejected) =>
       routeFeedOf(services).subscribe(
         { ingress, lease: query.get('lease') ?? undefined, permissions, remoteIp: request.exchange.remoteIp },
         isWanted,
+        isRejected,
       ),
     );
   }
@@ -63,7 +64,7 @@ export class FeedStreams {
   async #serve(
     { exchange, services }: ApiRequest,
     feed: Feed,
-    linesOf: (isWanted: () => boolean) => AsyncIterable<object>,
+    linesOf: (isWanted: () => boolean, isRejected: () => boolean) => AsyncIterable<object>,
   ): Promise<Reply | undefined> {
     if ([...this.#writers.values()].filter((other) => other === feed).length >= feed.maxReaders)
       return new ErrorReply(503, `The ${feed.name} has reached its limit of ${feed.maxReaders} subscribers`);
@@ -77,9 +78,13 @@ export class FeedStreams {
     const writer = exchange.openStream({ contentType: 'application/x-ndjson', limits: LIMITS, observer });
     if (writer === undefined) return undefined;
     this.#writers.set(writer, feed);
-    this.#revocation.watch(exchange, writer);
+    let isRejected = false;
+    this.#revocation.watch(exchange, writer, () => {
+      isRejected = true;
+    });
+    const isWanted = () => !writer.isClosed && this.#current() === services;
     try {
-      for await (const line of linesOf(() => !writer.isClosed && this.#current() === services)) {
+      for await (const line of linesOf(isWanted, () => isRejected)) {
         writer.write(Buffer.from(`${JSON.stringify(line)}\n`));
         await drained?.promise;
       }

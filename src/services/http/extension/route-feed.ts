@@ -4,11 +4,14 @@
  * Invariant: changes are coalesced, so a slow subscriber costs only a set of keys.
  */
 
+import { createHash } from 'node:crypto';
 import { getOrInsert } from '../../../base/get-or-insert.js';
 import { systemClock } from '../../../base/system/clock.js';
 import { pause } from '../../../base/system/pause.js';
 import { unmapIpv4 } from '../../../net/ip.js';
+import { rightsKey } from '../../../security/caller.js';
 import type { Permissions } from '../../auth/permissions.js';
+import { findRouteLosses } from '../../core/decisions/lost-ingresses.js';
 import { evaluateServing } from '../../core/read/route-serving.js';
 import { type RouteEntry, RouteTable } from '../../core/read/route-table.js';
 import {
@@ -27,10 +30,14 @@ const POLLS_PER_HEARTBEAT = 10;
 const POLLS_PER_ADMISSION = 600;
 /** A line ends once it has this many routes and backends. */
 const ITEMS_PER_LINE = 2_000;
+/** Keeps the record of an ingress within one value of the store. */
+const MAX_RECORDED_ROLES = 500;
 
 interface Subscriber {
   readonly permissions: Permissions;
   readonly ingress: IngressReport | undefined;
+  /** The `id` of its `KnownIngress`, once it has received the table. */
+  knownId?: string;
   /** The address of the connection. Unlike `ingress.address`, no header can change it. */
   readonly remoteIp?: string | undefined;
   /** The id with which the client renews the stream. Undefined if the stream never expires. */
@@ -70,7 +77,8 @@ class RouteFeed {
       const receivers = all.filter(({ permissions }) => permissions.maySee(spec));
       for (const receiver of receivers) visible.add(receiver);
       const ingresses = receivers.map(({ ingress }) => ingress);
-      return { ...route, ...evaluateServing(route, ingresses) };
+      const [loss] = findRouteLosses(this.#services.view, route, route.role, Date.now());
+      return { ...route, ...evaluateServing(route, ingresses, loss?.ingress) };
     };
     const entries = appId === undefined ? [...this.#table.entries.values()] : this.#table.entriesOf(appId);
     const routes = entries.filter(({ spec }) => caller.maySee(spec)).map(describe);
@@ -90,6 +98,7 @@ class RouteFeed {
   async *subscribe(
     client: Pick<Subscriber, 'ingress' | 'lease' | 'permissions' | 'remoteIp'>,
     isWanted: () => boolean,
+    isRejected = () => false,
   ): AsyncGenerator<RouteFeedLine, void> {
     const changedKeys = new Set(this.#table.entries.keys());
     const subscriber: Subscriber = {
@@ -108,12 +117,35 @@ class RouteFeed {
         if (polls === 0 || routes.length + removed.length > 0) {
           if (!(await this.#services.whenDurable())) return;
           yield* toLines(routes, removed);
+          this.#markConnected(subscriber);
         } else if (polls % POLLS_PER_HEARTBEAT === 0) yield {};
         await pause(POLL_INTERVAL_MS);
       }
     } finally {
       this.#subscribers.delete(subscriber);
+      this.#markLost(subscriber, isRejected());
     }
+  }
+
+  #markConnected(subscriber: Subscriber): void {
+    if (subscriber.ingress === undefined || this.#services.termEnded.aborted) return;
+    const { address, httpPort, httpsPort, listen, name } = subscriber.ingress;
+    const { caller, seesAll } = subscriber.permissions;
+    const fields = { name, httpPort, httpsPort, listen, principal: caller.principal };
+    subscriber.knownId ??= createHash('sha256')
+      .update(JSON.stringify([fields, address, rightsKey(caller)]))
+      .digest('hex');
+    const received = seesAll ? undefined : new Set(Array.from(subscriber.sent.values(), ({ role }) => role));
+    const roles = received && [...received].sort().slice(0, MAX_RECORDED_ROLES);
+    this.#services.ingresses?.markConnected({ ...fields, id: subscriber.knownId, roles });
+  }
+
+  #markLost(subscriber: Subscriber, isRejected: boolean): void {
+    const { knownId } = subscriber;
+    const hasReconnected = [...this.#subscribers].some((other) => other.knownId === knownId);
+    if (knownId === undefined || hasReconnected || this.#services.termEnded.aborted) return;
+    const cause = hasExpired(subscriber) ? 'silent' : 'stopped';
+    this.#services.ingresses?.markLost(knownId, isRejected ? 'rejected' : cause);
   }
 
   #admit({ ingress, remoteIp }: Subscriber, routes: Iterable<Route>): void {

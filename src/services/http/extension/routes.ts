@@ -42,6 +42,13 @@ export async function listRoutes({ permissions, query, services }: ApiRequest): 
   return { status: 200, body: await toJsonArrayInTimeSlices(routes, withTraffic, around) };
 }
 
+/** `DELETE /mesoctl/v1/ingresses/NAME`: forgets the lost ingresses of that name whose roles the caller may all use. */
+export function forgetIngress({ permissions, services }: ApiRequest, name: string): Reply {
+  const mayUse = (roles?: readonly string[]) =>
+    roles?.every((role) => permissions.mayUseRole(role)) ?? permissions.mayUseAllRoles;
+  return jsonReply({ forgotten: services.ingresses?.forget((one) => one.name === name && mayUse(one.roles)) ?? 0 });
+}
+
 /** Reads the query parameter `ingress`. Returns undefined for a subscriber that is not an ingress. */
 export function readIngress({ exchange, query }: ApiRequest): IngressReport | ErrorReply | undefined {
   const text = query.get('ingress');

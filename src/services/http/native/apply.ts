@@ -147,7 +147,8 @@ export async function checkSecrets(
 
 function changeOf(request: ApiRequest, { objects }: Plan, force: boolean): AppsChange {
   const { view } = request.services;
-  const changed = objects.filter(({ change }) => change !== 'none');
+  // Forcing an unchanged document ends its wait for a lost ingress.
+  const changed = objects.filter(({ change, spec }) => change !== 'none' || (force && view.ingressHolds.has(spec.id)));
   const apps = changed.flatMap(({ before, definition, imageDigests, kind, spec }): AppChange[] => {
     if (kind !== 'app') return [];
     const stored = view.apps.get(spec.id);
@@ -180,7 +181,7 @@ export function resolveLocks(
   request: ApiRequest,
   apps: readonly AppChange[],
   force: boolean,
-): Pick<AppsChange, 'apps' | 'force'> {
+): Pick<AppsChange, 'apps' | 'force' | 'isForceImplied'> {
   const { permissions, services } = request;
   const { view } = services;
   const now = systemClock.now().unixMs;
@@ -200,7 +201,7 @@ export function resolveLocks(
     const isUnfinished = rollout !== undefined && !hasRolloutEnded(rollout);
     return !ids.has(spec.id) && isUnfinished && mayChange(app) ? { id: spec.id, spec, basedOn: version } : [];
   });
-  return { apps: [...apps, ...continuing], force: true };
+  return { apps: [...apps, ...continuing], force: true, isForceImplied: !force };
 }
 
 /** Pins the images of apps and jobs that are deployed without a project. */

@@ -95,6 +95,8 @@ export class FakeServices implements ActiveScheduler {
       scopes: new ScopeIndex(),
       usage: new Map(),
       backupRefusals: new Map(),
+      ingresses: { since: 0, connected: [], lost: [] },
+      ingressHolds: new Map(),
       backupGaps: new Map(),
       forgottenTasksOf: () => [],
       hostPathHomesOf: () => undefined,

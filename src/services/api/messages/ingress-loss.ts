@@ -1,0 +1,29 @@
+/** Describes a lost ingress in the same words for problems, routes and verdicts. Pure. */
+
+import { sh } from '../../../base/text/shell-word.js';
+import type { LostIngress } from '../../records/routes.js';
+
+const TEXTS = {
+  stopped: ['has stopped', 'Start the ingress again. If it is running, its log says why it cannot connect.'],
+  silent: ['has stopped or cannot connect', 'Check the machine, the network and the log of the ingress.'],
+  rejected: [
+    'is disconnected, because its credential was rejected',
+    'Give the ingress a new token. Until then, it serves its last known routes.',
+  ],
+} as const;
+
+export function describeIngressLoss({ loss, name }: LostIngress) {
+  const [state, remedy] = TEXTS[loss.cause];
+  const text = `${remedy} If it was retired, run "${sh`mesoctl ingress forget ${name}`}".`;
+  return { cause: `ingress ${name} ${state}`, advice: { text, commands: ['mesoctl route list'] } };
+}
+
+/** Explains why a deployment keeps the instances that the ingress knows. */
+export function describeIngressHold(ingress: LostIngress) {
+  const { advice, cause } = describeIngressLoss(ingress);
+  return {
+    code: 'awaiting-dependency',
+    cause: `${cause}, so the instances that it knows keep running`,
+    advice: { ...advice, text: `${advice.text} To stop the instances anyway, repeat the change with --force.` },
+  } as const;
+}

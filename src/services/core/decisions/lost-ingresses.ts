@@ -1,0 +1,65 @@
+/** Decides what a disconnected ingress means for a route: a problem, and a hold on its instances. Pure; times are Unix ms. */
+
+import { describeIngressLoss } from '../../api/messages/ingress-loss.js';
+import { GRACE_MS } from '../../diagnosis/grace-periods.js';
+import type { App } from '../../records/apps.js';
+import { SEVERITIES, type ServiceProblem } from '../../records/problems.js';
+import { type KnownIngress, type LostIngress, portOf } from '../../records/routes.js';
+import { type RouteAddress, routesOf } from '../../spec/network/routes.js';
+import type { ServicesView } from '../model/view.js';
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 24 * 60 * MINUTE_MS;
+
+/**
+ * How long a lost ingress is assumed to use its last route table, if it was the route's last or if another remains. One
+ * that has stopped needs that table only while it restarts, and the failure of a redundant one must not stop all rollouts.
+ */
+const HOLD_MS = {
+  rejected: { last: 7 * DAY_MS, redundant: DAY_MS },
+  silent: { last: 7 * DAY_MS, redundant: 5 * MINUTE_MS },
+  stopped: { last: 5 * MINUTE_MS, redundant: 0 },
+} as const;
+
+export interface IngressLoss {
+  readonly ingress: LostIngress;
+  /** True if no connected ingress serves the route. */
+  readonly isLast: boolean;
+  readonly holdsUntil: number;
+}
+
+/** Returns the losses that still concern a route, the latest first. */
+export function findRouteLosses(
+  { ingresses }: ServicesView,
+  route: RouteAddress,
+  role: string,
+  now: number,
+): readonly IngressLoss[] {
+  if (ingresses.lost.length === 0) return [];
+  const serves = (one: KnownIngress) => one.roles?.includes(role) !== false && portOf(route, one) !== undefined;
+  const remaining = ingresses.connected.filter(serves);
+  const isLast = remaining.length === 0;
+  return ingresses.lost.filter(serves).flatMap((ingress) => {
+    // An ingress that returns with another account, address or ports has a new record.
+    const hasReturned = remaining.some(({ name }) => name === ingress.name);
+    const holdsUntil = ingress.loss.at + HOLD_MS[ingress.loss.cause][isLast ? 'last' : 'redundant'];
+    return isLast || (!hasReturned && now < holdsUntil) ? { ingress, isLast, holdsUntil } : [];
+  });
+}
+
+export function findAppLosses(view: ServicesView, { isDeleting, spec }: App, now: number): readonly IngressLoss[] {
+  if (isDeleting || spec.routes === undefined) return [];
+  return routesOf(spec).flatMap((route) => findRouteLosses(view, route, spec.role, now));
+}
+
+export function findIngressProblem(view: ServicesView, app: App, now: number): ServiceProblem | undefined {
+  const losses = app.spec.instances === 0 ? [] : findAppLosses(view, app, now);
+  const { ingress, isLast } = losses.find((one) => one.isLast) ?? losses[0] ?? {};
+  if (ingress === undefined || now - Math.max(ingress.loss.at, view.ingresses.since) < GRACE_MS.lostIngress)
+    return undefined;
+  const code = isLast ? 'ingress-lost' : 'ingress-disconnected';
+  const { advice, cause } = describeIngressLoss(ingress);
+  const summary = `has lost ${isLast ? 'its last' : 'an'} ingress`;
+  const details = { cause, advice, since: ingress.loss.at, ingress: ingress.name };
+  return { kind: 'app', id: app.spec.id, code, severity: SEVERITIES[code], summary, ...details };
+}

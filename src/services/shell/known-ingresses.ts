@@ -1,0 +1,82 @@
+/** Remembers the ingresses across terms, and reports to the core which of them are connected. */
+
+import type { Clock } from '../../base/clock.js';
+import { pause } from '../../base/system/pause.js';
+import { findAppLosses } from '../core/decisions/lost-ingresses.js';
+import type { ServicesView } from '../core/model/view.js';
+import type { ServicesEvent } from '../core/protocol/protocol.js';
+import type { KnownIngress, LostIngress } from '../records/routes.js';
+import { isDeepEqual } from '../spec/configuration.js';
+import { KNOWN_INGRESS_PREFIX } from '../store/record-keys.js';
+import type { TermStore } from './term-store.js';
+
+const PRUNE_INTERVAL_MS = 60_000;
+/** The route feed limits the number of connected ingresses. */
+const MAX_LOST_PER_ACCOUNT = 32;
+
+interface KnownIngressOptions {
+  readonly store: Pick<TermStore, 'knownIngressEntries' | 'space' | 'writer'>;
+  readonly view: ServicesView;
+  readonly clock: Pick<Clock, 'now'>;
+  post(event: ServicesEvent): void;
+}
+
+export class KnownIngresses {
+  readonly #byId = new Map<string, KnownIngress>();
+
+  /** The stored ingresses count as lost until they subscribe to this scheduler. */
+  constructor(private readonly options: KnownIngressOptions) {
+    for (const { value } of options.store.knownIngressEntries) {
+      const stored = JSON.parse(new TextDecoder().decode(value)) as KnownIngress;
+      this.#byId.set(stored.id, { loss: { cause: 'silent', at: options.clock.now().unixMs }, ...stored });
+    }
+  }
+
+  publish(): void {
+    this.options.post({ kind: 'ingresses', ingresses: [...this.#byId.values()] });
+  }
+
+  markConnected(ingress: KnownIngress): void {
+    if (!isDeepEqual(this.#byId.get(ingress.id), ingress)) this.#set(ingress.id, ingress);
+  }
+
+  markLost(id: string, cause: LostIngress['loss']['cause']): void {
+    const known = this.#byId.get(id);
+    if (known === undefined) return;
+    this.#set(id, { ...known, loss: { cause, at: this.options.clock.now().unixMs } });
+    const own = [...this.#byId.values()].filter(({ loss, principal }) => loss && principal === known.principal);
+    for (const oldest of own.slice(0, -MAX_LOST_PER_ACCOUNT)) this.#set(oldest.id, undefined);
+  }
+
+  /** Deletes the lost ingresses that match, and returns their number. */
+  forget(matches: (ingress: KnownIngress) => boolean): number {
+    const found = [...this.#byId.values()].filter((one) => one.loss !== undefined && matches(one));
+    for (const { id } of found) this.#set(id, undefined);
+    return found.length;
+  }
+
+  /** Deletes the lost ingresses that no longer concern any route. */
+  prune(): void {
+    const { clock, view } = this.options;
+    const unused = new Set<KnownIngress>(view.ingresses.lost);
+    for (const app of view.apps.values()) {
+      if (unused.size === 0) return;
+      for (const { ingress } of findAppLosses(view, app, clock.now().unixMs)) unused.delete(ingress);
+    }
+    this.forget((one) => unused.has(one));
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    for (await pause(PRUNE_INTERVAL_MS, signal); !signal.aborted; await pause(PRUNE_INTERVAL_MS, signal)) this.prune();
+  }
+
+  #set(id: string, ingress: KnownIngress | undefined): void {
+    const { space, writer } = this.options.store;
+    this.#byId.delete(id);
+    if (ingress !== undefined) this.#byId.set(id, ingress);
+    const value = ingress && Buffer.from(JSON.stringify(ingress));
+    if (value === undefined || !space.isOverCapacity)
+      writer.write(new Map([[KNOWN_INGRESS_PREFIX + id, value]]), () => undefined);
+    this.publish();
+  }
+}

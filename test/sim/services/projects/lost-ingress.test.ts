@@ -1,0 +1,135 @@
+/** The problems and the held rollouts that follow from the loss of an ingress. */
+import { expect, test } from 'vitest';
+import { generateSymptoms } from '../../../../src/services/core/read/symptoms.js';
+import type { KnownIngress, LostIngress } from '../../../../src/services/records/routes.js';
+import { KnownIngresses } from '../../../../src/services/shell/known-ingresses.js';
+import type { TermStore } from '../../../../src/services/shell/term-store.js';
+import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
+import { DEFAULT_RELEASE_SETTINGS } from '../../../../src/services/spec/project-spec.js';
+import { app, ProjectSimulation, shop } from './project-simulation.js';
+
+const EDGE: KnownIngress = { id: '1', name: 'edge', httpPort: 80, listen: [] };
+const SECOND = { ...EDGE, id: '2', name: 'second' };
+const LOST = ['CRITICAL ingress edge is disconnected, because its credential was rejected'];
+const ROUTED = { routes: [{ url: 'http://shop.test' }], portDefinitions: [{ port: 0, protocol: 'tcp' }] } as const;
+const version = (name: string, given: Partial<AppSpec> = {}, service = 'web') =>
+  shop([app(service, `serve ${name}`, {}, { ...ROUTED, ...given })]);
+
+function start(cause: LostIngress['loss']['cause'] | undefined, all = [EDGE], given: Partial<AppSpec> = {}) {
+  const world = new ProjectSimulation();
+  world.post({ kind: 'agents', changed: [...world.core.view.agents.values()], gone: [], isWhole: true });
+  const stored = new Map<string, Uint8Array | undefined>();
+  const write = (changes: typeof stored) => {
+    for (const [key, value] of changes) stored.set(key, value);
+  };
+  const openTerm = () => {
+    const knownIngressEntries = [...stored.values()].flatMap((value) => (value ? { value } : []));
+    const known = new KnownIngresses({
+      store: { knownIngressEntries, space: {}, writer: { write } } as unknown as TermStore,
+      view: world.core.view,
+      clock: { now: () => ({ monotonicMs: world.elapsedMs, unixMs: world.unixMs }) },
+      post: (event) => world.post(event),
+    });
+    known.publish();
+    return known;
+  };
+  const ingresses = openTerm();
+  for (const one of all) ingresses.markConnected(one);
+  expect(world.release(version('old', given))).toBe('succeeded');
+  if (cause !== undefined) ingresses.markLost(EDGE.id, cause);
+  world.run(1);
+  const problemsAfter = (seconds: number) => {
+    world.advance(seconds * 1000);
+    const symptoms = [...generateSymptoms(world.core.view, world.core.jobs, world.unixMs)];
+    return symptoms.flatMap((one) => (one ? `${one.severity} ${one.shared_cause?.title}` : []));
+  };
+  return { ingresses, openTerm, problemsAfter, world };
+}
+
+test.each<[string, LostIngress['loss']['cause'], KnownIngress[], string[]]>([
+  ['the only ingress stops', 'stopped', [EDGE], ['CRITICAL ingress edge has stopped']],
+  ['the only ingress is rejected', 'rejected', [EDGE], LOST],
+  ['the remaining one serves another role', 'rejected', [EDGE, { ...SECOND, roles: ['ads'] }], LOST],
+  ['the remaining one lacks the port', 'rejected', [EDGE, { ...SECOND, httpPort: undefined }], LOST],
+  ['one of two falls silent', 'silent', [EDGE, SECOND], ['WARNING ingress edge has stopped or cannot connect']],
+  ['one of two stops', 'stopped', [EDGE, SECOND], []],
+  ['it returns with another account', 'rejected', [EDGE, { ...SECOND, name: 'edge' }], []],
+  ['that of another role is lost', 'rejected', [{ ...EDGE, roles: ['ads'] }], []],
+  ['there has never been an ingress', 'rejected', [], []],
+])('the problem, the hold and the record agree if %s', (_, cause, all, expected) => {
+  const { ingresses, problemsAfter, world } = start(cause, all);
+  expect(problemsAfter(18)).toEqual([]);
+  expect(problemsAfter(1)).toEqual(expected);
+  world.deploy(version('new'));
+  world.run(10);
+  expect(world.commands.includes('serve old')).toBe(expected.length > 0);
+  ingresses.prune();
+  expect(ingresses.forget(() => true)).toBe(expected.length);
+  expect([world.finish(), world.commands, problemsAfter(1)]).toEqual(['succeeded', ['serve new'], []]);
+});
+
+const CHANGES: [string, Partial<AppSpec>, string][] = [
+  ['an update', {}, 'web'],
+  ['an update that stops first', { upgradeStrategy: { minimumHealthCapacity: 0, maximumOverCapacity: 0 } }, 'web'],
+  ['an update on all agents', { allAgents: true }, 'web'],
+  ['a rename', {}, 'front'],
+];
+
+test.each(CHANGES.flatMap(([name, ...rest]) => ['reconnection', 'force'].map((end) => [name, end, ...rest] as const)))(
+  '%s says why it waits, until a %s',
+  (_, end, given, service) => {
+    const { ingresses, world } = start('rejected', [EDGE], given);
+    const deploy = (force: boolean) =>
+      world.deploy(version('new', given, service), { force, prune: service === 'web' ? [] : ['web'] });
+    deploy(false);
+    world.run(20);
+    expect(world.commands).toContain('serve old');
+    expect(world.summary.verdict).toMatchObject({
+      state: 'pending',
+      message: expect.stringContaining('credential was rejected, so the instances that it knows keep running'),
+    });
+    if (end === 'force') deploy(true);
+    else ingresses.markConnected(EDGE);
+    expect(world.finish()).toBe('succeeded');
+    world.run(6);
+    expect(world.commands).toEqual(['serve new']);
+  },
+);
+
+test('a held release misses its deadline, and rolls back to the same tasks', () => {
+  const { world } = start('rejected');
+  const before = world.taskIds;
+  const release = { ...DEFAULT_RELEASE_SETTINGS, deadlineSeconds: 20 };
+  expect([world.release({ ...version('new'), release }), world.taskIds]).toEqual(['rolled-back', before]);
+});
+
+test('the hold of a stopped ingress expires, and its problem stays', () => {
+  const { problemsAfter, world } = start('stopped');
+  world.advance(280_000);
+  expect(world.release(version('new'))).toBe('succeeded');
+  expect(problemsAfter(1)).toEqual(['CRITICAL ingress edge has stopped']);
+});
+
+test.each([
+  ['rejected', LOST],
+  [undefined, ['CRITICAL ingress edge has stopped or cannot connect']],
+] as const)('a new scheduler misses an ingress whose stored loss is %s', (cause, expected) => {
+  const { openTerm, problemsAfter, world } = start(cause);
+  world.deploy(version('new'));
+  world.restart();
+  openTerm();
+  world.settle();
+  world.run(19);
+  expect(problemsAfter(0)).toEqual([]);
+  expect(problemsAfter(2)).toEqual(expected);
+  expect(world.commands).toEqual(['serve new', 'serve old']);
+});
+
+test('remembers a limited number of lost ingresses for an account', () => {
+  const { ingresses } = start('stopped');
+  for (let i = 0; i < 40; i++) {
+    ingresses.markConnected({ ...EDGE, id: `ads-${i}`, principal: 'ads' });
+    ingresses.markLost(`ads-${i}`, 'stopped');
+  }
+  expect([ingresses.forget(({ id }) => id === EDGE.id), ingresses.forget(() => true)]).toEqual([1, 32]);
+});
