@@ -1,6 +1,7 @@
 /** The verdicts of a release and of its project. Pure. */
 
 import { sh } from '../../base/text/shell-word.js';
+import { taskLogsCommand } from '../api/messages/failure-remedy.js';
 import { isReleaseActive, type Release, type ReleaseFailure } from '../records/projects.js';
 import { STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../records/verdict.js';
 import { serviceNameOf } from '../spec/project-spec.js';
@@ -147,7 +148,7 @@ function judgeFailure(release: Release, failure: ReleaseFailure): Verdict {
   const general =
     service === '' ? sh`mesoctl project history ${project}` : sh`mesoctl project logs ${project}` + service;
   // Name the task if possible, because the service's log is that of the old version if that runs.
-  const commands = [failure.taskId ? sh`mesoctl task logs ${failure.taskId}` : general];
+  const commands = [failure.taskId ? taskLogsCommand(failure.taskId) : general];
   const canReturn = state === 'failed' && plan.before !== undefined && kept.length > 0;
   if (canReturn)
     commands.push(
