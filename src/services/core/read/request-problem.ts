@@ -2,6 +2,7 @@
 
 import { formatAge, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { taskLogsCommand } from '../../api/messages/failure-remedy.js';
 import { clearlyExceeds, failureRateOf, MIN_REQUESTS, sumOutcomes } from '../../diagnosis/failure-rate.js';
 import { withVersionNumbers } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
@@ -99,7 +100,7 @@ function suspectInstances(failing: ReturnType<typeof findFailingInstances>['fail
     clause: ` on ${listSome([...new Set(failing.map(({ host }) => host))])}`,
     advice: {
       text: 'Its other instances work. Check the logs of the failing ones, and whether their agents reach the services that the app uses.',
-      commands: named.map(({ taskId }) => sh`mesoctl task logs ${taskId}`),
+      commands: named.map(({ taskId }) => taskLogsCommand(taskId)),
     },
     agentIds: named.map(({ agentId }) => agentId),
   };
