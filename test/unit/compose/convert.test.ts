@@ -161,6 +161,7 @@ test.each<[string, object]>([
       read_only: true,
     },
   ],
+  ['x-mesoctl: {request_check: false}', { request_check: false }],
   ['x-mesoctl: {kind: job, schedule: "0 2 * * *"}', { kind: 'job', schedule: '0 2 * * *' }],
 ])('converts %s', async (keys, expected) => {
   const { notes, services, warnings } = await web(keys);

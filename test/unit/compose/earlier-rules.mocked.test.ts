@@ -166,6 +166,19 @@ it("excludes a volume from the backups by Docker's name, although it is stored u
   expect(await deploy(file)).toContain('backup added');
 });
 
+it('why project names the failing requests of a ready service', async () => {
+  const { deploy, finish, world } = await start();
+  await deploy({ services: { db: { ...PLAIN, 'x-mesoctl': { ports: { http: 0 }, routes: ['http://shop.test'] } } } });
+  const samples = [{ app: '/shop/db', route: 'http://shop.test', requests: 50, failures: 50, latency: [] }];
+  for (let i = 0; i < 8; i++) {
+    world.post({ kind: 'traffic', principal: 'edge', report: { ingress: 'edge', judgesReleases: false, samples } });
+    world.advance(5000);
+  }
+  expect(await finish(runWhyProject('shop', { json: true } as never).then(() => 0))).toContain(
+    '/shop/db fails requests',
+  );
+});
+
 it('why project names the lost volume of a stopped project', async () => {
   const { deploy, finish, world } = await start();
   await deploy(compose({ db: DB }));

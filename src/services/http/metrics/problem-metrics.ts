@@ -39,7 +39,9 @@ export async function formatProblemMetrics(
   await forEachInTimeSlices(view.apps.values(), (app) => {
     if (app.isDeleting || !maySee(app.spec)) return;
     const { id, role } = app.spec;
-    const { problem, ready } = appStatusOf(view, app, now);
+    // Failing requests have their own metrics, and must not end the alert for another problem.
+    const status = appStatusOf(view, app, now);
+    const { ownProblem: problem = status.problem, ready } = status;
     const wanted = desiredInstancesOf(view, app.spec);
     apps.push({ labels: `app=${quoted(id)},role=${quoted(role)}`, problem, wanted, ready, load: view.usage.get(id) });
   });
