@@ -86,6 +86,8 @@ export interface RouteServing {
   readonly problems: readonly RouteProblem[];
   /** The requests of the last minute. Undefined if no ingress has reported any for 30 minutes. */
   readonly traffic?: TrafficSummary | undefined;
+  /** True while the route's failed requests are a problem of its app. Only the list of routes reports it. */
+  readonly isFailing?: boolean | undefined;
 }
 
 export interface RoutesReport {

@@ -25,6 +25,8 @@ export interface ReleaseMark {
   readonly at: number;
   readonly number: number;
   readonly kind: 'release' | 'rollback' | 'restart';
+  /** Why the version failed, if it did. */
+  readonly failure?: string | undefined;
 }
 
 /** All lists are oldest first. The points begin with the first request that this scheduler has counted. */

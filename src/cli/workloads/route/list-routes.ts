@@ -46,7 +46,10 @@ export function listRoutes(flags: ServicesListFlags): Promise<void> {
     const { cluster, console, services } = session;
     const { routes } = await withinTimeout(cluster.timeoutMs, 'the routes', (signal) => services.routes(signal));
     const rows = routes.map(
-      (route): RouteRow => ({ ...route, severity: routeStateOf(route) === 'ok' ? 'normal' : 'bad' }),
+      (route): RouteRow => ({
+        ...route,
+        severity: routeStateOf(route) === 'ok' && !route.isFailing ? 'normal' : 'bad',
+      }),
     );
     rows.sort((a, b) => Number(b.severity === 'bad') - Number(a.severity === 'bad'));
     await print(rows, session);

@@ -1,6 +1,7 @@
 /** Turns request counts into rates, failure ratios and percentiles. Times are in Unix ms. Pure. */
 
 import type { App } from '../../records/apps.js';
+import type { Release } from '../../records/projects.js';
 import { LATENCY_BOUNDS_MS, type RequestCounts, TRAFFIC_REPORT_INTERVAL_MS } from '../../records/traffic.js';
 import type { LatencyRange, ReleaseMark, TrafficHistory, TrafficSummary } from '../../records/traffic-summary.js';
 import { haveSameTasks } from '../../spec/configuration.js';
@@ -25,12 +26,13 @@ export function summarizeTraffic(
   return toSummary(counts, counts.requests / Math.min(now - from, countedMs));
 }
 
-/** `versions` are the app's, newest first. */
+/** `versions` are those of the app, and `releases` those of its project, newest first. */
 export function trafficHistoryOf(
   traffic: TrafficView,
   app: string,
   versions: readonly NumberedVersion[],
   now: number,
+  releases: readonly Release[] = [],
 ): TrafficHistory | undefined {
   const firstAt = traffic.firstReportAt(app);
   if (firstAt === undefined) return undefined;
@@ -46,7 +48,7 @@ export function trafficHistoryOf(
       return { at, ...toSummary(counts, (counts.requests + (pair?.requests ?? 0)) / periodMs) };
     });
   };
-  return { fine: pointsOf('fine'), coarse: pointsOf('coarse'), releases: releasesSince(versions, firstAt) };
+  return { fine: pointsOf('fine'), coarse: pointsOf('coarse'), releases: markReleases(versions, releases, firstAt) };
 }
 
 function toSummary({ failures, latency, requests }: RequestCounts, perMs: number): TrafficSummary {
@@ -68,12 +70,20 @@ function findP95(latency: RequestCounts['latency']): LatencyRange | undefined {
   return undefined;
 }
 
-function releasesSince(versions: readonly NumberedVersion[], from: number): readonly ReleaseMark[] {
+function markReleases(
+  versions: readonly NumberedVersion[],
+  releases: readonly Release[],
+  from: number,
+): readonly ReleaseMark[] {
   const marks = versions.flatMap((app, index): ReleaseMark[] => {
     const [before, ...older] = versions.slice(index + 1);
     const at = Date.parse(app.version);
     if (at < from || before === undefined || before.lastConfigChangeAt === app.lastConfigChangeAt) return [];
-    const mark = { at, number: app.number };
+    const { id } = app.spec;
+    const failed = releases.find(
+      ({ failure, steps }) => failure?.serviceId === id && steps[id]?.configId === app.version,
+    );
+    const mark = { at, number: app.number, failure: (failed ?? app).failure?.reason };
     // An automatic rollback restores a configuration. A manual one may create a new one with the same tasks.
     if (app.lastConfigChangeAt < before.lastConfigChangeAt) return [{ ...mark, kind: 'rollback' }];
     if (haveSameTasks(before, app)) return [{ ...mark, kind: 'restart' }];

@@ -20,6 +20,7 @@ import type { App } from '../../records/apps.js';
 import { type Instance, taskIdOf } from '../../records/instances.js';
 import { dataHostPathsOf } from '../../spec/app-traits.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
+import { projectNameOf } from '../../spec/project-spec.js';
 import { mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import type { ApiRequest } from '../api-request.js';
 import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
@@ -83,6 +84,7 @@ export function showApp({ isEarlierCommand, permissions, services }: ApiRequest,
   // Reservations of an earlier app with this id may belong to another role.
   const reservations = view.reservationsOf(id).filter((reservation) => permissions.maySee(reservation));
   const homes = dataHostPathsOf(app.spec).length > 0 ? view.hostPathHomesOf(id)?.agents : undefined;
+  const versions = withVersionNumbers(view.versionsOf(id)).filter(({ spec }) => permissions.maySee(spec));
   const routes = app.spec.routes && routeFeedOf(services).report(permissions, id).routes;
   return jsonReply({
     ...buildAppReport(view, app, now),
@@ -104,7 +106,7 @@ export function showApp({ isEarlierCommand, permissions, services }: ApiRequest,
       problems,
       traffic: summarizeTraffic(view.traffic, { app: id, route: key }, now),
     })),
-    trafficHistory: trafficHistoryOf(view.traffic, id, withVersionNumbers(view.versionsOf(id)), now),
+    trafficHistory: trafficHistoryOf(view.traffic, id, versions, now, view.projects.get(projectNameOf(id) ?? '')),
     events: view.eventsOf(id),
     endedTasks: view.endedTasksOf(id),
     recentAgents: view.recentAgentsOf(id),

@@ -35,9 +35,12 @@ export async function listRoutes({ permissions, query, services }: ApiRequest): 
       ? jsonReply({})
       : new ErrorReply(404, 'No stream has this lease: subscribe again');
   const { ingresses, routes } = routeFeedOf(services).report(permissions);
-  const withTraffic = (route: (typeof routes)[number]) => [
-    { ...route, traffic: summarizeTraffic(services.view.traffic, { app: route.app, route: route.key }, Date.now()) },
-  ];
+  const { view } = services;
+  const withTraffic = (route: (typeof routes)[number]) => {
+    const { app, key } = route;
+    const isFailing = view.routeIncidentsOf(app)?.has(key) && view.apps.get(app)?.spec.requestCheck !== false;
+    return [{ ...route, isFailing, traffic: summarizeTraffic(view.traffic, { app, route: key }, Date.now()) }];
+  };
   const around = { before: `{"ingresses":${JSON.stringify(ingresses)},"routes":[`, after: ']}' };
   return { status: 200, body: await toJsonArrayInTimeSlices(routes, withTraffic, around) };
 }

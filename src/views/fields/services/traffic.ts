@@ -72,7 +72,7 @@ export function formatFailureRatio(ratio: number): string {
   return ratio > 0 && ratio < 0.001 ? '<0.1%' : formatShare(ratio).replace('.0', '');
 }
 
-function formatLatency({ max, min }: LatencyRange): string {
+export function formatLatency({ max, min }: LatencyRange): string {
   const ms = max ?? min;
   return `${max === undefined ? '>' : '<'}${ms < 1000 ? `${ms}ms` : `${ms / 1000}s`}`;
 }

@@ -16,7 +16,7 @@ export function subscribeToRoutes(context: BrowserClientContext, text: string): 
       const { routes } = await withDeadline((signal) => services.routes(signal));
       return routes.map((route) => ({
         key: route.key,
-        severity: routeStateOf(route) === 'ok' ? 'normal' : 'bad',
+        severity: routeStateOf(route) === 'ok' && !route.isFailing ? 'normal' : 'bad',
         app: route.app,
         traffic: route.traffic,
         url: route.urls[0],

@@ -25,7 +25,9 @@ const COLUMNS: readonly GridColumn<RouteListRow>[] = [
     cardSlot: 'detail',
     style: 'flex',
     cell: ({ problem, ready, severity }) => (
-      <StatusLabel severity={severity}>{problem || (ready === 0 ? 'No instance is ready' : 'Served')}</StatusLabel>
+      <StatusLabel severity={severity}>
+        {problem || (ready === 0 && 'No instance is ready') || (severity === 'bad' ? 'Requests fail' : 'Served')}
+      </StatusLabel>
     ),
   },
 ];

@@ -4,7 +4,9 @@ import { appDetailsToJson, describeApp } from '../../../../src/cli/workloads/app
 import { createApprover } from '../../../../src/security/rules/create-approver.js';
 import { TrafficStore } from '../../../../src/services/core/model/traffic-store.js';
 import { summarizeTraffic, trafficHistoryOf } from '../../../../src/services/core/read/traffic-reports.js';
+import type { RouteIncident } from '../../../../src/services/diagnosis/route-incident.js';
 import type { App } from '../../../../src/services/records/apps.js';
+import type { RoutesReport } from '../../../../src/services/records/routes.js';
 import {
   LATENCY_BOUNDS_MS,
   TRAFFIC_REPORT_INTERVAL_MS,
@@ -105,6 +107,9 @@ async function startTwoTeams() {
     services.run({ ...WEB, id: app, role, routes: [route, `${route}/idle`] });
     fill(10, { app, route, failures }, services.view.traffic as TrafficStore);
   }
+  vi.spyOn(services.view, 'routeIncidentsOf').mockReturnValue(
+    new Map([['http://b.test', { since: START, outcomes: { requests: 20, failures: 15 } } as RouteIncident]]),
+  );
   return (authorization: string, path: string) => ask('GET', path, undefined, { authorization });
 }
 
@@ -123,6 +128,11 @@ it("shows a team its own counts, and none of another team's", async () => {
   const routes = /(?<=route=")[^"]+/g;
   expect(await find('a', '/metrics/prometheus', routes)).toEqual(['http://a.test']);
   expect(await find('all', '/metrics/prometheus', routes)).toEqual(['http://a.test', 'http://b.test']);
+});
+
+it('flags only the route whose failures are a problem', async () => {
+  const { routes }: RoutesReport = (await (await startTwoTeams())('all', '/mesoctl/v1/routes')).json;
+  expect(routes.filter(({ isFailing }) => isFailing).map(({ key }) => key)).toEqual(['http://b.test']);
 });
 
 it('exposes counters and a cumulative histogram', async () => {

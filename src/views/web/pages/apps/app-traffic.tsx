@@ -1,10 +1,10 @@
 /** What the ingresses have counted: the charts of an app's page, and the columns of lists. */
 
-import { formatTimeOfDay } from '../../../../base/text/format.js';
 import type { TrafficHistory, TrafficPoint } from '../../../../services/records/traffic-summary.js';
 import {
   FAILURE_RATIO,
   formatFailureRatio,
+  formatLatency,
   formatRequestRate,
   hasTraffic,
   LATENCY,
@@ -16,12 +16,14 @@ import { ChartTable } from '../../components/chart-table.js';
 import { LineChart } from '../../components/line-chart.js';
 import { Panel } from '../../components/panel.js';
 import { SegmentedControl } from '../../components/segmented-control.js';
+import { TimeOfDay } from '../../live/age.js';
 import { useQueryParam } from '../../shell/router.js';
 import type { GridColumn } from '../../table/columns.js';
 
 const PERIODS = ['5m', '30m'] as const;
 /** The scale of the failures reaches at least this ratio, so that a stray failure does not look like an outage. */
 const MIN_FAILURE_SCALE = 0.1;
+const MIN_LATENCY_SCALE_MS = 300;
 
 const COLUMNS = TRAFFIC_MEASURES.map(
   ({ heading, text }, index): GridColumn<WithTraffic> => ({
@@ -63,13 +65,14 @@ function TrafficCharts({
   const rows = points.map((traffic) => ({ at: traffic.at / 1000, traffic }));
   const marks = releases
     .filter(({ at }) => at >= (points[0]?.at ?? 0))
-    .map(({ at, kind, number }) => ({ at: at / 1000, label: `v${number} ${kind}` }));
+    .map(({ at, failure, kind, number }) => ({ at: at / 1000, failure, label: `v${number} ${kind}` }));
   const chartOf = ({ text, value }: typeof LATENCY) => ({
     marks,
     points: rows.map(({ at, traffic }) => ({ at, value: value(traffic) })),
     note: `now ${text(points.at(-1)) || 'idle'}`,
   });
-  const formatLatency = (ms: number) => LATENCY.text(points.find((point) => LATENCY.value(point) === ms)) || '-';
+  const latencyText = (max: number) =>
+    max === 0 ? '-' : formatLatency(points.find((point) => LATENCY.value(point) === max)?.p95Ms ?? { min: 0, max });
   return (
     <>
       <div className="traffic-charts">
@@ -81,11 +84,16 @@ function TrafficCharts({
           isBad={points.some(({ failureRatio }) => failureRatio)}
         />
         <LineChart name="Requests per second" {...chartOf(REQUEST_RATE)} format={formatRequestRate} />
-        <LineChart name="Latency (p95)" {...chartOf(LATENCY)} format={formatLatency} />
+        <LineChart name="Latency (p95)" {...chartOf(LATENCY)} format={latencyText} minTop={MIN_LATENCY_SCALE_MS} />
       </div>
-      {marks.length > 0 && (
-        <p className="hint">Marked: {marks.map(({ at, label }) => `${label} at ${formatTimeOfDay(at)}`).join(', ')}.</p>
-      )}
+      <ol className="chart-marks" aria-label="Releases">
+        {marks.map(({ at, failure, label }) => (
+          <li key={label}>
+            <TimeOfDay at={at} /> {label}
+            {failure && ` failed: ${failure}`}
+          </li>
+        ))}
+      </ol>
       <ChartTable<(typeof rows)[number]> caption="Traffic history" columns={COLUMNS} points={rows} />
     </>
   );
