@@ -73,3 +73,6 @@ export function isRoutableIpv4(address: number): boolean {
   const firstOctet = address >>> 24;
   return firstOctet !== 0 && firstOctet !== 127 && firstOctet < 224;
 }
+
+/** The maximum number of unanswered private ports that an agent reports. */
+export const MAX_UNANSWERED_PORTS = 100;

@@ -2,12 +2,16 @@
  * The agent's rules for private ports. They are checkpointed, so that an agent that restarts without a master keeps
  * them.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { getErrorMessage } from '../../base/error.js';
 import { isIpv4 } from '../../base/subnet.js';
 import { writeDurably } from '../../base/system/durable-file.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { PrivatePort, PrivatePortRules } from '../../wire/gen/mesoctl-scopes.js';
+import { MAX_UNANSWERED_PORTS } from '../../wire/scopes.js';
+import { type HandshakeCounts, SAMPLE_INTERVAL_MS, UnansweredPorts } from './unanswered-ports.js';
 
 const RETRY_MS = 15_000;
 
@@ -18,6 +22,7 @@ interface PrivatePortFilter {
   apply(): Promise<void>;
   /** Returns the number of dropped packets for each private host port. */
   countDroppedPackets(): Promise<ReadonlyMap<number, number>>;
+  countHandshakes(): Promise<HandshakeCounts>;
 }
 
 export class PrivatePortStore {
@@ -27,6 +32,7 @@ export class PrivatePortStore {
   /** The packet filter that enforces the rules. The bridge network sets it. */
   filter: PrivatePortFilter | undefined;
   #newest: PrivatePortRules | undefined;
+  #sampleTimer: NodeJS.Timeout | undefined;
   #updating: Promise<void> = Promise.resolve();
 
   constructor(
@@ -65,8 +71,29 @@ export class PrivatePortStore {
     return this.#updating;
   }
 
-  /** Stops retrying, and waits for the update in progress. */
+  /** Calls `onChange` with the ports of other machines that do not answer this agent's tasks, whenever they change. */
+  watchUnanswered(onChange: (ports: readonly PrivatePort[]) => void): void {
+    const unanswered = new UnansweredPorts();
+    let reported: readonly PrivatePort[] = [];
+    const sample = async () => {
+      const { guarded = [], served = [] } = this.rules;
+      const remote = guarded.filter(({ ip }) => ip !== served[0]?.ip);
+      // The counters are missing for a moment after a firewall reload, which changes nothing.
+      const counts = remote.length === 0 ? undefined : await this.filter?.countHandshakes().catch(() => undefined);
+      if (this.#sampleTimer === undefined) return;
+      this.#sampleTimer.refresh();
+      if (remote.length > 0 && counts === undefined) return;
+      const ports = counts === undefined ? [] : unanswered.sample(remote, counts).slice(0, MAX_UNANSWERED_PORTS);
+      if (!isDeepStrictEqual(ports, reported)) onChange(ports);
+      reported = ports;
+    };
+    this.#sampleTimer = setTimeout(() => void sample(), SAMPLE_INTERVAL_MS).unref();
+  }
+
+  /** Stops retrying and sampling, and waits for the update in progress. */
   close(): Promise<void> {
+    clearTimeout(this.#sampleTimer);
+    this.#sampleTimer = undefined;
     this.#newest = undefined;
     return this.#updating;
   }

@@ -6,7 +6,6 @@
  * Pending requests then fail.
  */
 
-import { KnownIngresses } from './known-ingresses.js';
 import type { Clock } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import { MesoError } from '../../base/error.js';
@@ -34,6 +33,7 @@ import { FeatureGate } from './feature-gate.js';
 import { FrameworkConnection } from './framework.js';
 import { ImageCalls, type PullEffect } from './image-calls.js';
 import { maintainJournal } from './journal-maintenance.js';
+import { KnownIngresses } from './known-ingresses.js';
 import { generateLimitReadings } from './limit-readings.js';
 import { PortClients } from './port-clients.js';
 import { Prober } from './prober.js';

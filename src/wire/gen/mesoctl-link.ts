@@ -658,12 +658,15 @@ export interface UpdateAgent {
   firewall_block?: FirewallBlock | undefined;
   /** only those near their limits */
   limit_readings?: mesoctl_problems.LimitReading[] | undefined;
+  /** guarded ports that do not answer the agent's tasks */
+  unanswered_ports?: mesoctl_scopes.PrivatePort[] | undefined;
 }
 export const UpdateAgent: MessageType<UpdateAgent> = messageType('mesoctl.link.v1.UpdateAgent', () => [
   { no: 1, name: "total_resources", label: 'repeated', kind: 'message', message: mesos.Resource },
   { no: 2, name: "full", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 3, name: "firewall_block", label: 'optional', kind: 'message', message: FirewallBlock },
   { no: 4, name: "limit_readings", label: 'repeated', kind: 'message', message: mesoctl_problems.LimitReading },
+  { no: 5, name: "unanswered_ports", label: 'repeated', kind: 'message', message: mesoctl_scopes.PrivatePort },
 ]);
 
 /** A firewall of the host that drops the traffic of containers on the bridge. */

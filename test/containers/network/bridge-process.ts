@@ -36,7 +36,19 @@ async function setPrivatePorts(rules: unknown): Promise<boolean> {
   return isApplied;
 }
 
-const verbs = { diagnose: diagnoseBridge, findWarnings: findBridgeWarnings, setScope, setPrivatePorts };
+/** Returns the numbers of attempts and of answers for a port of another machine. */
+async function countHandshakes(address: unknown) {
+  const counts = await privatePorts.filter?.countHandshakes();
+  return [counts?.attempted.get(String(address)), counts?.answered.get(String(address))];
+}
+
+const verbs = {
+  diagnose: diagnoseBridge,
+  findWarnings: findBridgeWarnings,
+  setScope,
+  setPrivatePorts,
+  countHandshakes,
+};
 
 type Verb = (...args: readonly unknown[]) => Promise<unknown>;
 

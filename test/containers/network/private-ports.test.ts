@@ -31,8 +31,8 @@ let first: BridgeAgent;
 let second: BridgeAgent;
 let db: FakeContainer;
 
-function startAgent(name: string, options: object = {}): BridgeAgent {
-  const agent = new BridgeAgent(host, { stateDir: join(directory, name), ...options });
+function startAgent(name: string, options: object = {}, on = host): BridgeAgent {
+  const agent = new BridgeAgent(on, { stateDir: join(directory, name), ...options });
   closing.push(() => agent.kill());
   return agent;
 }
@@ -119,4 +119,27 @@ step("the tasks' cgroup is filtered, and a saved ruleset loads on a host that la
   const rebooted = await FakeHost.open();
   closing.push(() => rebooted.close());
   rebooted.run('sh', ['-c', 'cat | nft -f -'], saved);
+});
+
+step("counts a member's attempts on another machine's port, and answers only once the port admits it", async () => {
+  const [near, far] = [await FakeHost.open(), await FakeHost.open()];
+  closing.push(() => Promise.all([near.close(), far.close()]));
+  near.connect(far, 'lan', '192.0.2.1/24', '192.0.2.2/24');
+  const [client, server] = [startAgent('client', {}, near), startAgent('server', {}, far)];
+  const port = { ...PORT, ip: '192.0.2.2' };
+  const counts = () => client.ask<number[]>('countHandshakes', `${port.ip}:${port.port}`);
+  await server.ask('setScope', SHOP, leadingTo(port.ip, port.port));
+  const remote = await attach(server, SHOP, port.port);
+  for (const key of [SHOP, 'other']) await client.ask('setScope', key, leadingTo(port.ip, port.port));
+  expect(await client.ask('setPrivatePorts', { guarded: [port] })).toBe(true);
+  const [member, stranger] = [await attach(client, SHOP), await attach(client, 'other')];
+  expect([isAnswered(stranger.network, VIP, 80), await counts()]).toEqual([false, [0, 0]]);
+  await until('an attempt fails', async () => !isAnswered(member.network, VIP, 80) && (await counts())[0] !== 0);
+  expect((await counts())[1]).toBe(0);
+  await server.ask('setPrivatePorts', { served: [{ ...port, admitted: ['192.0.2.1'] }] });
+  expect(() => call(member.network, VIP, 80)).toThrow('refused');
+  expect((await counts())[1]).toBe(1);
+  await remote.serve(80);
+  call(member.network, VIP, 80);
+  expect((await counts())[1]).toBeGreaterThan(1);
 });

@@ -142,6 +142,26 @@ describe('machines', () => {
   });
 });
 
+it('lists one problem for the running tasks of an agent whose private ports do not answer another agent', () => {
+  const { agent, harness } = runningPair(['a', 'b']);
+  const { advance, list } = leaderOf(harness);
+  const client = harness.agent().connect().register();
+  const [framework_id = ''] = harness.core.view.frameworks.keys();
+  const port = { framework_id, scope: { role: 'shop', name: 'shop' }, agent_id: agent.id, ip: '192.0.2.2', port: 80 };
+  const reportFor = (...ids: string[]) => {
+    client.frame({ update_agent: { unanswered_ports: ids.map((task_id) => ({ ...port, task_id })) } });
+    advance(1);
+    return list(viewerOfRole('shop')).map(({ id, severity, symptoms }) => [id, severity, symptoms?.length]);
+  };
+  expect(reportFor('a', 'b', 'unknown')).toEqual([[`agent/${agent.id}`, 'CRITICAL', 2]]);
+  expect(list(viewerOfRole('ads'))).toEqual([]);
+  expect(reportFor()).toEqual([]);
+  agent.update('a', 'TASK_KILLING');
+  expect(reportFor('a')).toEqual([]);
+  agent.disconnect();
+  expect(reportFor('b')).toEqual([]);
+});
+
 it('derives the symptoms of another framework, and forgets its failures after five minutes', () => {
   const { agent, harness } = runningPair(['a', 'b', 'c'], {}, { config: { maxAgentPingTimeouts: 100 } });
   const { advance, list } = leaderOf(harness);

@@ -80,7 +80,7 @@ describe('the store', () => {
     const directory = mkdtempSync(`${tmpdir()}/mesoctl-ports-`);
     const path = `${directory}/rules.json`;
     const store = new PrivatePortStore(path, silentLogger);
-    const filter = { requireSupport: vi.fn(), apply: vi.fn(), countDroppedPackets: vi.fn() };
+    const filter = { requireSupport: vi.fn(), apply: vi.fn(), countDroppedPackets: vi.fn(), countHandshakes: vi.fn() };
     store.filter = filter;
     vi.useFakeTimers({ toFake: ['setTimeout'] });
     onTestFinished(() => {
@@ -94,6 +94,32 @@ describe('the store', () => {
     };
     return { filter, path, reload, store };
   }
+
+  // Each letter is a sample: attempts that fail, attempts that are answered, an idle period, or an error of nft.
+  it.each([
+    ['ff', []],
+    ['fff', [[PORT]]],
+    ['afifef', [[PORT]]],
+    ['ffaff', []],
+    ['ffffa', [[PORT], []]],
+    [`fffe${'i'.repeat(29)}`, [[PORT]]],
+    [`fffe${'i'.repeat(30)}`, [[PORT], []]],
+  ])('reports the changes of an unanswered port for the samples %s', async (samples, expected) => {
+    const { filter, store } = open();
+    const reports: unknown[] = [];
+    const counter = (count: number) => new Map([[`${HOST}:80`, count]]);
+    let [attempted, answered] = [0, 0];
+    await store.update({ guarded: [PORT] });
+    store.watchUnanswered((ports) => reports.push(ports));
+    for (const letter of samples) {
+      attempted += Number('fa'.includes(letter));
+      answered += Number(letter === 'a');
+      if (letter === 'e') filter.countHandshakes.mockRejectedValueOnce(new Error('no such table'));
+      else filter.countHandshakes.mockResolvedValueOnce({ attempted: counter(attempted), answered: counter(answered) });
+      await vi.advanceTimersByTimeAsync(10_000);
+    }
+    expect(reports).toEqual(expected);
+  });
 
   it.each([
     [{ port: 0 }, false],

@@ -45,7 +45,12 @@ import { terminateBuiltInExecutor } from './executors/termination.js';
 import { cancelDrainIfUnconfirmed, drainAgent } from './lifecycle/drain.js';
 import { advanceMachineShutdown, beginMachineShutdown, finishMachineShutdown } from './lifecycle/machine-shutdown.js';
 import { recoverFromCheckpoint } from './lifecycle/recovery.js';
-import { setFirewallBlock, setLimitReadings, updateResourcePressure } from './lifecycle/resource-pressure.js';
+import {
+  setFirewallBlock,
+  setLimitReadings,
+  setUnansweredPorts,
+  updateResourcePressure,
+} from './lifecycle/resource-pressure.js';
 import { preemptRevocableExecutor, updateRevocableResources } from './lifecycle/revocable.js';
 import { AgentShutdown } from './lifecycle/shutdown.js';
 import type { AgentView } from './model/view.js';
@@ -182,6 +187,9 @@ class AgentSteps implements AgentCore {
         break;
       case 'limit-readings':
         setLimitReadings(context, event.readings);
+        break;
+      case 'unanswered-ports':
+        setUnansweredPorts(context, event.ports);
         break;
       case 'firewall-block':
         setFirewallBlock(context, event.block);

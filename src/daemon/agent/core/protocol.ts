@@ -19,6 +19,7 @@ import type * as executor from '../../../wire/gen/executor.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as link from '../../../wire/gen/mesoctl-link.js';
 import type { LimitReading } from '../../../wire/gen/mesoctl-problems.js';
+import type { PrivatePort } from '../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 
 /** The contents of the checkpoint when this process opened it. */
@@ -189,6 +190,7 @@ export type AgentEvent =
       readonly isCheckpointBlocked?: boolean | undefined;
     }
   | { readonly kind: 'limit-readings'; readonly readings: readonly LimitReading[] }
+  | { readonly kind: 'unanswered-ports'; readonly ports: readonly PrivatePort[] }
   | { readonly kind: 'firewall-block'; readonly block: link.FirewallBlock | undefined }
   /** The new total of oversubscribed (revocable) resources. */
   | { readonly kind: 'revocable-resources'; readonly resources: readonly mesos.Resource[] }

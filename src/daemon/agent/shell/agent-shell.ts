@@ -154,6 +154,7 @@ export class AgentShell {
       post: (event) => this.#driver.post(event),
     });
     this.disks = new DiskMonitor(config, core.view);
+    options.privatePorts?.watchUnanswered((ports) => this.#driver.post({ kind: 'unanswered-ports', ports }));
     this.#hostMonitor = new HostResourceMonitor({
       clock,
       directories: [config.workDir, join(config.workDir, 'runtime')],

@@ -10,6 +10,7 @@ import { findLimitProblem, LIMITS_SOURCE, listAgentReadings, readingIdOf } from 
 import { limitProblems } from './limits.js';
 import { describeMissingScheduler, findMissingMasters } from './masters.js';
 import { GRACE_SECONDS, type Observation, Onsets, recoveryEndOf } from './observation.js';
+import { listPrivatePortSymptoms } from './private-ports.js';
 
 export interface ProblemTransition {
   /** `changed` means that the cause, the severity or the set of symptoms differs. */
@@ -93,6 +94,7 @@ export class TermProblems {
     const isSilent = this.areAppsUnknown && !isMissing;
     if (isSilent && now - this.#onsets.of('silent', now) >= SOURCE_TIMEOUT_SECONDS) this.report(SCHEDULER, []);
     this.report('frameworks', listFrameworkSymptoms(observation));
+    this.report('private-ports', listPrivatePortSymptoms(observation));
     const all = [...readings, ...(hasLease || isMissing ? this.#schedulerReadings : []), ...listAgentReadings(view)];
     this.readings = [...new Map(all.map((one) => [readingIdOf(one), one])).values()];
     const found = limitProblems([

@@ -33,7 +33,7 @@ import { type BridgeAttachmentPlan, parseBridgeAttachmentPlan } from './bridge-p
 import { connectContainerToBridge, deleteVethPair } from './connect.js';
 import { diagnoseBridge } from './diagnose-bridge.js';
 import { portKey } from './nat-rules.js';
-import { countDroppedPackets, requirePrivateRuleSupport } from './private-rules.js';
+import { countDroppedPackets, countHandshakes, requirePrivateRuleSupport } from './private-rules.js';
 
 /** Allowed prefix lengths. Smaller subnets fit no container, and larger ones are not private. */
 const PREFIX_LENGTHS = { min: 8, max: 29 } as const;
@@ -74,6 +74,7 @@ class BridgeNetwork implements Network {
     privatePorts.filter = {
       requireSupport: () => this.#requirePrivateRuleSupport(),
       apply: async () => (await (privatePorts.hasGuards ? this.#open() : this.#opening))?.nat.refresh(),
+      countHandshakes: async () => countHandshakes((await this.#open()).bridge.name),
       countDroppedPackets: async () => countDroppedPackets((await this.#open()).bridge.name),
     };
   }

@@ -10,6 +10,7 @@ import { isLoopback } from '../../../net/ip.js';
 import type { PrivatePortRules } from '../../../wire/gen/mesoctl-scopes.js';
 import { runNetworkTool } from '../network-tool.js';
 import { agentScopeKey } from '../scope-store.js';
+import type { HandshakeCounts } from '../unanswered-ports.js';
 import { type BridgeAttachmentPlan, hardwareAddressFor } from './bridge-plan.js';
 import { NAME_PREFIX } from './firewall-chains.js';
 import { hostAddresses } from './scope-rules.js';
@@ -34,6 +35,9 @@ const SETS = {
   /** `guarded` lists the private ports of other machines. `members` lists the containers that may reach each port. */
   guarded: ['ip', 'ipv4_addr . inet_service'],
   members: ['ip', 'ipv4_addr . ipv4_addr . inet_service'],
+  /** The ports of `guarded`, with counters of the members' SYN packets, and of the SYN or RST packets that answer them. */
+  attempted: ['ip', 'ipv4_addr . inet_service; counter'],
+  answered: ['ip', 'ipv4_addr . inet_service; counter'],
   /** Like `guarded` and `members`, for this machine's ports, which are published on all its addresses. */
   guarded_here: ['ip', 'inet_service'],
   members_here: ['ip', 'ipv4_addr . inet_service'],
@@ -108,7 +112,7 @@ function* guardElements({ guarded = [] }: PrivatePortRules, plans: Plans, member
   ).values()) {
     const members = membersOf(agentScopeKey(framework_id, scope));
     if (!isLoopback(ip) && !local.has(ip)) {
-      yield ['guarded', ip, port];
+      for (const name of ['guarded', 'attempted', 'answered'] as const) yield [name, ip, port];
       yield* members.map(({ address }): Element => ['members', address, ip, port]);
     } else if (!owners.has(port)) {
       yield ['guarded_here', port];
@@ -190,6 +194,11 @@ function buildHostTable(bridge: string, taskCgroup: string | undefined): string 
     th dport @guarded_here fib daddr type local goto private_task
     ip daddr . th dport @guarded goto private_task
   }
+  chain private_count {
+    type filter hook forward priority -200; policy accept;
+    tcp flags & (syn | ack) == syn iifname "${bridge}" ip saddr . ip daddr . tcp dport @members ip daddr . tcp dport @attempted
+    tcp flags & (syn | rst) != 0 oifname "${bridge}" ip saddr . tcp sport @answered
+  }
   chain private_out {
     type filter hook postrouting priority 110; policy accept;
     ${skipKnown}
@@ -269,6 +278,16 @@ export async function countDroppedPackets(bridge: string): Promise<ReadonlyMap<n
   return new Map(
     Array.from(text.matchAll(/(\d+) counter packets (\d+)/g), ([, port, count]) => [Number(port), Number(count)]),
   );
+}
+
+/** Reads the attempts first, so that the answer to each of them is included. Throws LAUNCH_FAILED. */
+export async function countHandshakes(bridge: string): Promise<HandshakeCounts> {
+  const read = async (set: SetName) => {
+    const text = await runNetworkTool('nft', ['list', 'set', 'ip', bridge, set]);
+    const elements = text.matchAll(/([\d.]+) \. (\d+) counter packets (\d+)/g);
+    return new Map(Array.from(elements, ([, ip, port, count]) => [`${ip}:${port}`, Number(count)]));
+  };
+  return { attempted: await read('attempted'), answered: await read('answered') };
 }
 
 /**

@@ -3,7 +3,6 @@
  * problems have an urgency and grace periods, and can warn about healthy workloads. Pure; times are Unix ms.
  */
 
-import { findIngressProblem } from '../decisions/lost-ingresses.js';
 import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { BACKUP_SHRUNK_STATUS } from '../../../wire/backup-task.js';
@@ -25,6 +24,7 @@ import type { Verdict } from '../../records/verdict.js';
 import { dataHostPathsOf } from '../../spec/app-traits.js';
 import { serviceNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
+import { findIngressProblem } from '../decisions/lost-ingresses.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
 import { desiredInstancesOf, type FailingAgent, type OrphanedReservation, type ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';

@@ -2,8 +2,10 @@
  * Handles resource exhaustion on the host. The agent keeps its tasks, rejects new ones and notifies the master, which
  * stops offering its resources. The state is not checkpointed; the next process measures again.
  */
+
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type { LimitReading } from '../../../../wire/gen/mesoctl-problems.js';
+import type { PrivatePort } from '../../../../wire/gen/mesoctl-scopes.js';
 import type { AgentEvent } from '../protocol.js';
 import { type AgentStepContext, sendWhenDurable } from '../step/context.js';
 
@@ -60,11 +62,17 @@ export function setLimitReadings(context: AgentStepContext, readings: readonly L
   if (context.state.registered) sendWhenDurable(context, { update_agent: buildUpdateAgentMessage(context) });
 }
 
+export function setUnansweredPorts(context: AgentStepContext, ports: readonly PrivatePort[]): void {
+  context.state.unansweredPorts = ports;
+  if (context.state.registered) sendWhenDurable(context, { update_agent: buildUpdateAgentMessage(context) });
+}
+
 /** Builds the UpdateAgent message with the total resources and any exhausted host resource. */
 export function buildUpdateAgentMessage({ state }: AgentStepContext): link.UpdateAgent {
   return {
     total_resources: state.total.toWire(),
     ...(state.full === undefined ? {} : { full: state.full }),
+    ...(state.unansweredPorts && { unanswered_ports: [...state.unansweredPorts] }),
     ...(state.firewallBlock && { firewall_block: state.firewallBlock }),
     ...(state.limitReadings && { limit_readings: [...state.limitReadings] }),
   };

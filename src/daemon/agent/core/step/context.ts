@@ -5,7 +5,7 @@ import type { Timers } from '../../../../base/timers.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type { LimitReading } from '../../../../wire/gen/mesoctl-problems.js';
-import type { PrivatePortRules } from '../../../../wire/gen/mesoctl-scopes.js';
+import type { PrivatePort, PrivatePortRules } from '../../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ContainerRun } from '../model/container-run.js';
 import type { ExecutorRun } from '../model/executor-run.js';
@@ -62,6 +62,7 @@ export interface AgentState {
   drain: ActiveDrain | undefined;
   /** Describes the exhausted host resource. New tasks are rejected while it is set. */
   full: string | undefined;
+  unansweredPorts?: readonly PrivatePort[];
   firewallBlock?: link.FirewallBlock | undefined;
   limitReadings?: readonly LimitReading[];
   /** Whether the master that last registered this agent has --no-root-submissions set. */

@@ -8,12 +8,14 @@ import { validateResources } from '../../../../offers/resources/validation.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isShortOfMemory, MAX_NODE_READINGS } from '../../../../wire/monitored-limits.js';
+import { MAX_UNANSWERED_PORTS } from '../../../../wire/scopes.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { sendToAgent } from '../events/agent.js';
 import { sendStatusUpdate, sendToFramework } from '../events/framework.js';
 import { publishChange } from '../events/publish.js';
 import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import type { AgentRecord } from '../model/agent.js';
+import { privatePortKey } from '../model/private-port-table.js';
 import { rescindOffer } from '../offers/outstanding-offers.js';
 import { handleOperationUpdate } from '../operations/lifecycle.js';
 import { updateAgentTotal } from '../operations/totals.js';
@@ -184,6 +186,10 @@ function handleUpdateAgent(context: Context, agent: AgentRecord, update: link.Up
   updateAgentTotal(context, agent, Resources.of(given));
   updateResourcePressure(context, agent, update.full);
   agent.firewallBlock = update.firewall_block;
+  // The rules of the port's own agent show whether it withholds the admission of this one.
+  agent.unansweredPorts = update.unanswered_ports
+    ?.slice(0, MAX_UNANSWERED_PORTS)
+    .map((port) => context.state.privatePorts.rules.get(port.agent_id)?.served.get(privatePortKey(port)) ?? port);
   const wasShort = isShortOfMemory(agent.limitReadings);
   agent.limitReadings = update.limit_readings?.length ? update.limit_readings.slice(0, MAX_NODE_READINGS) : undefined;
   if (wasShort !== isShortOfMemory(agent.limitReadings))

@@ -91,6 +91,7 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   deactivatedSinceUnixMs: number | undefined;
   /** When the machine ran out of a resource. Undefined while it has not. */
   fullSinceUnixMs: number | undefined;
+  unansweredPorts: AgentView['unansweredPorts'];
   firewallBlock: AgentView['firewallBlock'];
   limitReadings: AgentView['limitReadings'];
   /** When this master first sent the drain request. */

@@ -40,9 +40,9 @@ export class TaskEvidence implements TaskEvidenceView {
   }
 
   onStatus(task: TaskView, status: mesos.TaskStatus, unixMs: number): void {
-    const app = status.state === 'TASK_UNREACHABLE' ? /^(.+)\.instance-/.exec(task.id)?.[1] : undefined;
+    const app = status.state === 'TASK_UNREACHABLE' ? appIdOfTask(task.id) : undefined;
     if (app !== undefined) {
-      const appKey = `${task.frameworkId}/${app.replaceAll('_', '/')}`;
+      const appKey = `${task.frameworkId}${app}`;
       this.losses.delete(appKey);
       this.losses.set(appKey, { agentId: task.agentId, at: unixMs / 1000 });
       trimOldest(this.losses, MAX_ENTRIES);
@@ -102,4 +102,10 @@ function streakKeyOf({ frameworkId, name }: Pick<TaskView, 'frameworkId' | 'name
 /** Whether the failures still count at `now`, in Unix seconds. */
 export function isRecentFailure({ at, loop }: TaskFailureGroup, now: number): boolean {
   return now < (loop?.until ?? at + FAILURE_WINDOW_SECONDS);
+}
+
+/** Returns the id of the app, if the task's id has the form of an app's instance. */
+export function appIdOfTask(taskId: string): string | undefined {
+  const name = /^(.+)\.instance-/.exec(taskId)?.[1];
+  return name && `/${name.replaceAll('_', '/')}`;
 }

@@ -11,6 +11,7 @@ import type { AgentFeatures } from '../../../../wire/agent-features.js';
 import type * as maintenance from '../../../../wire/gen/maintenance.js';
 import type { FirewallBlock } from '../../../../wire/gen/mesoctl-link.js';
 import type { LimitReading } from '../../../../wire/gen/mesoctl-problems.js';
+import type { PrivatePort } from '../../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as quota from '../../../../wire/gen/quota.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
@@ -176,6 +177,8 @@ export interface AgentView extends Revisioned {
   readonly full: string | undefined;
   readonly fullSinceUnixMs: number | undefined;
   readonly firewallBlock: FirewallBlock | undefined;
+  /** The private ports that do not answer this agent's tasks. Undefined in a filtered view. */
+  readonly unansweredPorts: readonly PrivatePort[] | undefined;
   /** The agent's readings that are near their limits. Undefined if there are none, and in a filtered view. */
   readonly limitReadings: readonly LimitReading[] | undefined;
   /** When this master first sent the drain request. */

@@ -163,6 +163,7 @@ export const filterAgent = defineFilteredView<AgentView, ViewAuthorizer>()(
   {
     info: ({ info }, authorizer) => authorizer.agentInfo(info),
     limitReadings: () => undefined,
+    unansweredPorts: () => undefined,
     held: ({ held }, authorizer) => authorizer.resources(held),
     total: ({ total }, authorizer) => authorizer.resources(total),
     tasks: (agent, authorizer) =>
