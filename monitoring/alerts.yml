@@ -147,6 +147,14 @@ groups:
         annotations:
           summary: "The app {{ $labels.app }} has no ready instance: `mesoctl why app {{ $labels.app }}` gives the cause."
 
+      - alert: MesoctlIngressLost
+        expr: max by (job, ingress) (mesoctl_services_ingress_lost) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Routes have lost their last ingress, {{ $labels.ingress }}: `mesoctl problem list` gives the cause."
+
       # An app in a crash loop alternates between these problems, so one rule covers them all.
       - alert: MesoctlAppDegraded
         expr: max by (job, app, role) (mesoctl_services_app_problem{problem=~"down|failing|degraded|restarted"}) == 1

@@ -305,6 +305,17 @@ tests:
         exp_samples:
           - { labels: '{route="failing"}', value: 1 }
 
+  - name: a lost ingress
+    interval: 1m
+    input_series:
+      - series: 'mesoctl_services_ingress_lost{job="s", instance="a", ingress="edge"}'
+        values: "1x5"
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="MesoctlIngressLost", alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="MesoctlIngressLost"}', value: 1 }
+
   - name: secrets
     interval: 1m
     input_series:

@@ -15,7 +15,7 @@ import type { LayerMetadata } from '../../src/runtime/provision/store/layer-meta
 import type { StoredDriverVolume } from '../../src/runtime/volumes/drivers/volume-drivers.js';
 import type { Caller } from '../../src/security/caller.js';
 import type { StoredRecord } from '../../src/services/core/protocol/protocol.js';
-import type { Route } from '../../src/services/records/routes.js';
+import type { KnownIngress, Route } from '../../src/services/records/routes.js';
 import type { ValuePartsRef } from '../../src/services/store/codec.js';
 import type { StoredInstance } from '../../src/services/store/stored-instance.js';
 import type { StoredRuns } from '../../src/services/store/stored-runs.js';
@@ -28,6 +28,7 @@ export interface StoredTypes {
   'services/instances': StoredInstance;
   'services/runs': StoredRuns;
   'services/parts': ValuePartsRef;
+  'services/ingresses': KnownIngress;
   'images/list': ListedImage;
   'images/uses': ImageUse;
   'images/roots': StoredImageRoot;

@@ -45,7 +45,16 @@ export class BridgeAgent {
   }
 
   async ask(
-    verb: 'recover' | 'plan' | 'attach' | 'detach' | 'diagnose' | 'findWarnings' | 'setScope' | 'setPrivatePorts',
+    verb:
+      | 'recover'
+      | 'plan'
+      | 'attach'
+      | 'detach'
+      | 'diagnose'
+      | 'findWarnings'
+      | 'setScope'
+      | 'setPrivatePorts'
+      | 'countHandshakes',
     ...args: readonly unknown[]
   ): Promise<unknown> {
     this.#lastId += 1;

@@ -127,7 +127,7 @@ step("counts a member's attempts on another machine's port, and answers only onc
   near.connect(far, 'lan', '192.0.2.1/24', '192.0.2.2/24');
   const [client, server] = [startAgent('client', {}, near), startAgent('server', {}, far)];
   const port = { ...PORT, ip: '192.0.2.2' };
-  const counts = () => client.ask<number[]>('countHandshakes', `${port.ip}:${port.port}`);
+  const counts = () => client.ask('countHandshakes', `${port.ip}:${port.port}`).then((value) => value as number[]);
   await server.ask('setScope', SHOP, leadingTo(port.ip, port.port));
   const remote = await attach(server, SHOP, port.port);
   for (const key of [SHOP, 'other']) await client.ask('setScope', key, leadingTo(port.ip, port.port));

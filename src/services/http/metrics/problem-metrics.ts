@@ -3,6 +3,7 @@
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import type { Load } from '../../../wire/gen/mesoctl-usage.js';
 import { workingSetMbOf } from '../../../wire/usage.js';
+import { findIngressProblem } from '../../core/decisions/lost-ingresses.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import type { JobsView } from '../../core/protocol/job-protocol.js';
 import { appStatusOf, compareProblems, findJobProblem, listAgentProblems } from '../../core/read/problems.js';
@@ -36,12 +37,15 @@ export async function formatProblemMetrics(
   now: number,
 ): Promise<string> {
   const apps: (Subject & { readonly wanted: number; readonly ready: number })[] = [];
+  const lostIngresses = new Set<string>();
   await forEachInTimeSlices(view.apps.values(), (app) => {
     if (app.isDeleting || !maySee(app.spec)) return;
     const { id, role } = app.spec;
     // Failing requests have their own metrics, and must not end the alert for another problem.
     const status = appStatusOf(view, app, now);
     const { ownProblem: problem = status.problem, ready } = status;
+    const { code, ingress = '' } = findIngressProblem(view, app, now) ?? {};
+    if (code === 'ingress-lost') lostIngresses.add(ingress);
     const wanted = desiredInstancesOf(view, app.spec);
     apps.push({ labels: `app=${quoted(id)},role=${quoted(role)}`, problem, wanted, ready, load: view.usage.get(id) });
   });
@@ -62,6 +66,11 @@ export async function formatProblemMetrics(
       ['kind="volume"', view.orphans().filter(maySee).length],
       ['kind="agent"', listAgentProblems(view, maySee).length],
     ]),
+    gauge(
+      'ingress_lost',
+      '1 if the ingress is disconnected, and was the last one of a route.',
+      Array.from(lostIngresses, (name) => [`ingress=${quoted(name)}`, 1]),
+    ),
     gauge('app_problem', '1 if the app has the problem named in the label.', problemSamples(listedApps)),
     gauge('job_problem', '1 if the job has the problem named in the label.', problemSamples(listedJobs)),
     gauge(

@@ -1,6 +1,8 @@
 /** The problems and the held rollouts that follow from the loss of an ingress. */
+
 import { expect, test } from 'vitest';
 import { generateSymptoms } from '../../../../src/services/core/read/symptoms.js';
+import { formatProblemMetrics } from '../../../../src/services/http/metrics/problem-metrics.js';
 import type { KnownIngress, LostIngress } from '../../../../src/services/records/routes.js';
 import { KnownIngresses } from '../../../../src/services/shell/known-ingresses.js';
 import type { TermStore } from '../../../../src/services/shell/term-store.js';
@@ -103,11 +105,15 @@ test('a held release misses its deadline, and rolls back to the same tasks', () 
   expect([world.release({ ...version('new'), release }), world.taskIds]).toEqual(['rolled-back', before]);
 });
 
-test('the hold of a stopped ingress expires, and its problem stays', () => {
+test('the hold of a stopped ingress expires, and its problem and metric stay', async () => {
   const { problemsAfter, world } = start('stopped');
   world.advance(280_000);
   expect(world.release(version('new'))).toBe('succeeded');
   expect(problemsAfter(1)).toEqual(['CRITICAL ingress edge has stopped']);
+  const { jobs, view } = world.core;
+  expect(await formatProblemMetrics(view, { jobs, maySee: () => true }, world.unixMs)).toContain(
+    'mesoctl_services_ingress_lost{ingress="edge"} 1',
+  );
 });
 
 test.each([
