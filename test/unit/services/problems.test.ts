@@ -468,6 +468,8 @@ describe('the evidence in the symptom of an app', () => {
 describe('the symptom of a job', () => {
   const backup = { run: { env: { [BACKUP_PLAN_VARIABLE]: '{}' } } };
   const ago = (state: string, ms = 0, more = {}) => ({ state, dueAt: NOW - ms, endedAt: NOW - ms, ...more });
+  const atQuota = { queued: { role: 'b', needs: { ...SIZE, count: 1 }, reason: { type: 'limit' } } };
+  const namesQuota = { reason: expect.stringContaining('quota limit of role b') };
   const overLimit = (isGang: boolean) => ({
     queued: { role: 'b', needs: { ...SIZE, count: 2, isGang }, reason: { type: 'limit', isPermanent: true } },
   });
@@ -487,6 +489,9 @@ describe('the symptom of a job', () => {
     ['skipped a run for its parent', undefined, [ago('running'), ago('skipped', 0, { blockedBy: [] })]],
     ['has made a backup', undefined, [ago('running'), ago('stopped'), ago('succeeded'), ago('failed')], backup],
     ['skipped a backup', { code: 'backup-stale' }, [ago('skipped'), ago('succeeded')], backup],
+    ['has a backup that briefly waits for quota', undefined, [ago('waiting', 299_999, atQuota)], backup],
+    ['has a backup that keeps waiting for quota', namesQuota, [ago('waiting', 300_000, atQuota)], backup],
+    ['skipped a backup for lack of quota', namesQuota, [ago('skipped'), ago('waiting', 0, atQuota)], backup],
     ['never made a backup', { since: NOW / 1000 - 9, task_id: 't' }, [ago('missed'), ago('failed', 9_000)], backup],
   ])('that %s', (_, expected, given, keys = {}) => {
     const spec = { ...jobOf(false).spec, ...keys };
@@ -511,4 +516,20 @@ test.each([
 ])('a project whose release is %s with %j has the problem %s', (state, more, code) => {
   const release = { state, plan: {}, steps: {}, failure: { code: 'crash-loop' }, endedAt: NOW - 3_599_999, ...more };
   expect(findProjectProblem([release as never], NOW)?.code).toBe(code);
+});
+
+test.each([
+  ['waiting', 'succeeded', undefined],
+  ['applying', 'succeeded', 'was not fully rolled back in release 3'],
+  ['waiting', 'failed', 'was not fully rolled back in release 2'],
+])('a rollback that fails at a step that is %s, after one that %s, is reported as: %s', (step, before, summary) => {
+  const rollback = (number: number, state: string, progress: string) =>
+    ({
+      number,
+      state,
+      plan: { action: 'rollback' },
+      failure: {},
+      steps: { db: { change: 'update', state: progress } },
+    }) as never;
+  expect(findProjectProblem([rollback(3, 'failed', step), rollback(2, before, 'applied')], NOW)?.summary).toBe(summary);
 });

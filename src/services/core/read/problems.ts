@@ -254,7 +254,7 @@ export function findJobProblem(
     spec.schedules.some(({ enabled }) => enabled) || (spec.dependencies !== undefined && !spec.suspended);
   const last = runs.find((run) => isRunFinished(run) && run.state !== 'skipped');
   const summary = last && FAILED_RUNS[last.state];
-  const ofBackup = isBackupJob(spec) ? diagnoseBackup(runs) : undefined;
+  const ofBackup = isBackupJob(spec) ? diagnoseBackup(runs, jobs.queue) : undefined;
   if (ofBackup !== undefined) return toProblem('job', spec.id, ofBackup);
   if (last !== undefined && summary !== undefined) {
     const since = last.endedAt ?? last.dueAt;
@@ -271,7 +271,9 @@ export function findJobProblem(
   for (const run of live) {
     const since = run.notBefore ?? run.dueAt;
     const queued = now - since >= GRACE_MS.unplacedProblem ? jobs.queue.find(run.id) : undefined;
-    if (queued === undefined || !canNeverStart(queued)) continue;
+    // Services do not finish, so a backup would wait forever for a quota that they fill.
+    const isStarved = queued?.reason.type === 'limit' && isBackupJob(spec) && now - since >= GRACE_MS.stalled;
+    if (queued === undefined || !(isStarved || canNeverStart(queued))) continue;
     const details = { cause: `it ${describeWaitReason(queued)}`, since };
     return toProblem('job', spec.id, { code: 'unplaced', summary: 'has a run that cannot start', ...details });
   }
@@ -287,7 +289,7 @@ export function findJobProblem(
 }
 
 /** Reports a stale backup if a run has failed or was skipped since the last successful one, or if that found a collapse. */
-function diagnoseBackup(runs: readonly Run[]): Diagnosis | undefined {
+function diagnoseBackup(runs: readonly Run[], queue: JobsView['queue']): Diagnosis | undefined {
   const ended = runs.filter((run) => isRunFinished(run) && run.state !== 'stopped');
   const success = ended.findIndex(({ state }) => state === 'succeeded');
   const [last, ...earlier] = success < 0 ? ended : ended.slice(0, success);
@@ -299,7 +301,9 @@ function diagnoseBackup(runs: readonly Run[]): Diagnosis | undefined {
   }
   const { dueAt, endedAt = dueAt } = earlier.at(-1) ?? last;
   const summary = `${FAILED_RUNS[last.state] ?? 'skipped a run'}, so its backup is stale`;
-  return { code: 'backup-stale', summary, cause: last.message, since: endedAt };
+  const [queued] = last.state === 'skipped' ? runs.flatMap(({ id }) => queue.find(id) ?? []) : [];
+  const cause = queued === undefined ? last.message : `an earlier run ${describeWaitReason(queued)}`;
+  return { code: 'backup-stale', summary, cause, since: endedAt };
 }
 
 export function toOrphanProblem({
@@ -341,13 +345,17 @@ export function toAgentProblem({ agentId, host, message: cause, since }: Failing
  * last hour. App problems do not cover this: every service may be healthy, but on versions that were never released
  * together.
  */
-export function findProjectProblem([latest]: Project, now: number): ServiceProblem | undefined {
+export function findProjectProblem([latest, previous, ...older]: Project, now: number): ServiceProblem | undefined {
   const { endedAt = 0, failure, number, plan, project, rollbackFailure, state, steps } = latest;
   if (state === 'rolled-back' && failure?.code !== 'cancelled' && now - endedAt < GRACE_MS.recentOutcome) {
     const summary = `was rolled back, because release ${number} failed`;
     return toProblem('project', project, { code: 'rolled-back', summary, cause: failure?.reason, since: endedAt });
   }
   if (state !== 'failed') return undefined;
+  // A rollback that has changed nothing leaves the project as the previous release did.
+  const changes = Object.values(steps).filter((step) => step.change !== 'none' && step.state !== 'kept');
+  if (plan.action === 'rollback' && changes.length > 0 && changes.every((step) => step.state === 'waiting'))
+    return previous && findProjectProblem([previous, ...older], now);
   const kept = Object.entries(steps).flatMap(([id, { keptBecause }]) =>
     keptBecause === undefined ? [] : `${serviceNameOf(id)} was not rolled back: ${keptBecause}.`,
   );
