@@ -79,10 +79,13 @@ interface FailedApp extends Pick<AppReport, 'deployments' | 'lastFailure' | 'spe
 }
 
 /** Whether the app uses the masters' image store and last failed because an image was unavailable. */
-export function lacksClusterImage({ instances, lastFailure, spec }: FailedApp): boolean {
-  return (
-    usesClusterImage(spec) &&
-    instances.some(({ failures }) => failures?.code === 'image-unavailable' && failures.taskId === lastFailure?.taskId)
+export function lacksClusterImage(app: FailedApp): boolean {
+  return usesClusterImage(app.spec) && lacksImage(app);
+}
+
+function lacksImage({ instances, lastFailure }: FailedApp): boolean {
+  return instances.some(
+    ({ failures }) => failures?.code === 'image-unavailable' && failures.taskId === lastFailure?.taskId,
   );
 }
 
@@ -99,6 +102,7 @@ export function adviseOnFailure(app: FailedApp): Advice {
     return { text: 'Check its logs for the cause.', commands: [sh`mesoctl app logs ${name} --previous`] };
   const { cause, host } = lastFailure;
   const text = suggestFailureRemedy(cause, { ...spec, host });
+  if (lacksImage(app)) return { text: `${text} If the registry has deleted the pinned digest, deploy with --pull.` };
   if (cause === 'launch') return { text };
   if (cause !== 'memory-limit' && cause !== 'disk-limit') return { text, commands: [sh`mesoctl agent show ${host}`] };
   const key = cause === 'memory-limit' ? 'mem' : 'disk';
@@ -108,11 +112,12 @@ export function adviseOnFailure(app: FailedApp): Advice {
   return { text, commands: [`${sh`mesoctl app set ${name}`} --${key} ${2 * spec[key]}${force}`] };
 }
 
-export function adviseOnCheck({ healthChecks, id }: AppSpec): Advice {
+export function adviseOnCheck({ autoscale, healthChecks, id }: AppSpec): Advice {
   const text = healthChecks.some(({ protocol }) => protocol === 'COMMAND')
     ? 'Check its logs for the cause.'
     : 'Verify that the app listens on the checked port and address, then read its logs.';
-  return { text, commands: [sh`mesoctl app logs ${id.slice(1)}`] };
+  const overload = autoscale ? 'If it is overloaded, raise "min" or "max" of its instances. Otherwise: ' : '';
+  return { text: overload + text, commands: [sh`mesoctl app logs ${id.slice(1)}`] };
 }
 
 /** Advises on a lost agent, including what happens to its instances if it does not return. */

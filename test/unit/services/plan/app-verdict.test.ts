@@ -76,6 +76,11 @@ describe('the verdict of an app', () => {
     expect(judge([all, wait(), { wanted: 3 }])).toMatchObject({ code: 'unplaced', subject: { task: TASK } });
   });
 
+  it.each(['image-unavailable', 'launch-failed'] as const)('names --pull only for a missing image: %s', (code) => {
+    const { advice } = judge([instances(streak(3, code)), failure({ cause: 'launch' })]);
+    expect(advice?.includes('--pull')).toBe(code === 'image-unavailable');
+  });
+
   const first = { isFirstVersion: true };
   const noImage = { ...instances(streak(3, 'image-unavailable')), ...failure() };
   const stored = spec({ container: { volumes: [], docker: { image: 'cluster.internal/web:1' } } as never });
