@@ -6,7 +6,7 @@ export default class ImagePrune extends BaseCommand {
   static override summary = 'Remove unused images from one agent or all agents.';
   static override description = [
     'Removed images are pulled again when a task needs them. Agents prune automatically when their disk fills up',
-    '(--image-gc-config).',
+    '(--image-gc-config). An agent keeps the image of an app that has volumes there or is waiting to restart.',
   ].join('\n');
   static override examples = [
     'mesoctl image prune',
@@ -26,9 +26,9 @@ export default class ImagePrune extends BaseCommand {
       exclusive: ['agent', 'keep'],
     }),
     'keep-earlier': Flags.integer({
-      summary: 'keep only N earlier images of each app or job for rollbacks',
+      summary: 'keep only N earlier images of each app or job, and none of deleted apps',
       helpValue: 'N',
-      min: 1,
+      min: 0,
       dependsOn: ['cluster'],
     }),
     keep: Flags.string({

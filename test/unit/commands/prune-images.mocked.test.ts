@@ -48,6 +48,19 @@ it('keeps the current image of each app, and its newest earlier ones', async () 
   expect(await prune(uses, { 'keep-earlier': 2 })).toEqual([1, 2, 5, 6]);
 });
 
+it.each([
+  [undefined, [1, 2, 3]],
+  [3, [1, 2]],
+  [0, [2]],
+])('with --keep-earlier %s, keeps %j of an earlier, a needed and a deleted version', async (count, kept) => {
+  const uses: ClusterImageUse[] = [
+    use('/a', 1),
+    { ...use('/b', 2), isNeeded: true },
+    { ...use('/c', 3), isDeleted: true },
+  ];
+  expect(await prune(uses, { 'keep-earlier': count })).toEqual(kept);
+});
+
 it('prunes without a scheduler only if none has stored anything', async () => {
   await expect(prune(undefined)).rejects.toThrow('is not running');
   expect(await prune(undefined, {}, 'other')).toEqual([]);

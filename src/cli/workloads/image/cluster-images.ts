@@ -27,6 +27,7 @@ import { type ImageListFlags, printImageRows } from './list-images.js';
 
 type Session = ClusterSession<OperatorClient>;
 type Flags = ImageListFlags & SessionFlags;
+type DeleteFlags = Flags & { readonly force: boolean };
 type Use = ClusterImageUse & ClusterImageName;
 
 interface Row {
@@ -62,35 +63,50 @@ export async function pruneClusterImages(
   session: Session,
 ): Promise<void> {
   const count = flags['keep-earlier'];
-  const { images = [] } = count === undefined ? {} : await callImageStore({ type: 'LIST_IMAGES' }, session);
+  const { images = [] } = await callImageStore({ type: 'LIST_IMAGES' }, session);
   const uses = await fetchUses(flags, session);
   const expired = findExpiredUses(rowsOf(images, uses), count);
-  const deleted = await prune(
-    {},
-    uses?.filter((use) => !expired.has(use)),
-    session,
-  );
+  const kept = uses?.filter((use) => !expired.has(use));
+  const deleted = await prune({}, kept, session);
   session.console.printMessage(
     deleted.length === 0 ? 'Nothing to remove.' : `Removed ${formatCountWithNoun(deleted.length, 'image')}:`,
   );
   await print(rowsOf(deleted), flags, session);
+  const tagged = rowsOf(images, kept).filter(
+    (row) => row.image.tags?.length && !row.image.tasks && row.uses.length === 0,
+  );
+  if (tagged.length > 0)
+    session.console.printMessage(
+      `Kept ${formatCountWithNoun(tagged.length, 'unused image')} with a tag. Find tags with "mesoctl image list --cluster", and remove them with "mesoctl image delete NAME...".`,
+    );
 }
 
 /**
  * Returns the uses of earlier images that exceed `--keep-earlier`: all but the newest `count` per app or job and
- * repository. Returns none if `count` is undefined. `rows` must be newest first within each repository.
+ * repository, and all of deleted apps. Returns none if `count` is undefined.
+ * `rows` must be newest first within each repository.
  */
 function findExpiredUses(rows: readonly Row[], count: number | undefined): ReadonlySet<Use> {
+  if (count === undefined) return new Set();
   const earlier = rows.flatMap(({ uses }) => uses.filter(({ isCurrent }) => !isCurrent));
   const histories = groupBy(earlier, ({ id, repository }) => `${id} ${repository}`);
-  return new Set([...histories.values()].flatMap((uses) => uses.slice(count ?? uses.length)));
+  const surplus = [...histories.values()].flatMap((uses) => uses.filter(({ isDeleted }, i) => isDeleted || i >= count));
+  return new Set(surplus.filter(({ isNeeded }) => !isNeeded));
+}
+
+/** Deletes the images in order, and stops at the first that cannot be deleted. */
+export async function deleteClusterImages(names: readonly string[], flags: DeleteFlags, session: Session) {
+  for (const name of names) parseImageArgument(name);
+  const deleted: ClusterImage[] = [];
+  for (const name of new Set(names)) deleted.push(...(await deleteClusterImage(name, flags, session)));
+  if (flags.json) await print(rowsOf(deleted), flags, session);
 }
 
 /**
  * Deletes an image by digest, or removes a tag and then the image if it is unused and has no other tag. Throws REFUSED
  * if an app or job depends on `name`. `--force` ignores all uses by apps and jobs.
  */
-export async function deleteClusterImage(name: string, flags: Flags & { readonly force: boolean }, session: Session) {
+async function deleteClusterImage(name: string, flags: DeleteFlags, session: Session) {
   const { digest, tag = 'latest' } = parseImageArgument(name);
   const image = await findClusterImage(name, session);
   const uses = flags.force ? [] : await fetchUses(flags, session);
@@ -111,7 +127,7 @@ export async function deleteClusterImage(name: string, flags: Flags & { readonly
       ? `Deleted ${name}.`
       : `Untagged ${name}. The image remains, because it is used or has another tag.`,
   );
-  if (flags.json) await print(rowsOf(deleted), flags, session);
+  return deleted;
 }
 
 export function parseImageArgument(name: string): ClusterImageName {

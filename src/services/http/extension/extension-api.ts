@@ -5,8 +5,10 @@ import { parseSecretName } from '../../../security/secrets/secret-rules.js';
 import { isClusterImage } from '../../../wire/cluster-images.js';
 import type { ClusterImageUse, SecretUse, WorkloadNeeds } from '../../api/reports.js';
 import { appSecretStatuses, jobSecretStatuses } from '../../core/read/secret-reports.js';
+import { findLastHealthyVersion } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
 import { isRunFinished, type Job } from '../../records/jobs.js';
+import { isReleaseActive, type Release } from '../../records/projects.js';
 import { absoluteId } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { type ImageDigests, imagesOf, pinnedName } from '../../spec/image-digests.js';
@@ -140,27 +142,37 @@ async function listNeeds({ permissions, services: { jobs, view } }: ApiRequest):
  */
 async function listImageUses({ permissions, services: { jobs, view } }: ApiRequest): Promise<Reply> {
   const uses = new Map<string, ClusterImageUse>();
-  const add = ({ imageDigests, spec }: Definition, isCurrent: boolean) => {
+  const add = ({ imageDigests, spec }: Definition, marks: Partial<ClusterImageUse> = {}) => {
     const workload = 'run' in spec ? spec.run : spec;
     for (const { name } of imagesOf(workload)) {
       const image = pinnedName(imageDigests, name);
       if (isClusterImage(name) && permissions.maySee(workload))
-        uses.set(`${spec.id} ${image}`, { image, id: spec.id, isCurrent });
+        uses.set(`${spec.id} ${image}`, { image, id: spec.id, isCurrent: false, ...marks });
     }
   };
   const runs = [...jobs.jobs.keys()].flatMap((id) => jobs.runsOf(id));
   const current = [...view.apps.values(), ...jobs.jobs.values(), ...runs.filter((run) => !isRunFinished(run))];
+  const releases = [...view.projects.values()].flat();
+  const servicesOf = ({ plan }: Release) =>
+    [...Object.values(plan.spec.services), ...Object.values(plan.before ?? {})].filter((service) => service !== null);
+  const deleted = [...view.archive.values()].flatMap(({ versions }) => versions);
   const earlier: readonly Definition[] = [
     ...[...view.apps.keys()].flatMap((id) => view.versionsOf(id)),
-    ...[...view.archive.values()].flatMap(({ versions }) => versions),
     ...runs,
-    ...[...view.projects.values()]
-      .flat()
-      .flatMap(({ plan }) => [...Object.values(plan.spec.services), ...Object.values(plan.before ?? {})])
-      .filter((service) => service !== null),
+    ...releases.flatMap(servicesOf),
   ];
-  await forEachInTimeSlices(earlier, (definition) => add(definition, false));
-  await forEachInTimeSlices(current, (definition) => add(definition, true));
+  // A later use replaces an earlier one of the same image, so the strongest comes last.
+  await forEachInTimeSlices(deleted, (definition) => add(definition, { isDeleted: true }));
+  await forEachInTimeSlices(earlier, (definition) => add(definition));
+  await forEachInTimeSlices([...view.apps.keys()], (id) => {
+    const versions = view.versionsOf(id);
+    const configIds = new Set(Array.from(view.instancesOf(id).values(), ({ configId }) => configId));
+    const fallback = findLastHealthyVersion(versions);
+    for (const app of versions)
+      if (app === fallback || configIds.has(app.lastConfigChangeAt)) add(app, { isNeeded: true });
+  });
+  for (const service of releases.filter(isReleaseActive).flatMap(servicesOf)) add(service, { isNeeded: true });
+  await forEachInTimeSlices(current, (definition) => add(definition, { isCurrent: true }));
   return jsonReply({ uses: [...uses.values()] });
 }
 

@@ -42,6 +42,23 @@ async function start() {
 }
 
 describe('an app', () => {
+  it('needs its earlier pushed image until an update has succeeded', async () => {
+    const { apply, converge, deploy, port, put } = await start();
+    const [first, second] = [A, B].map((digest) => ({ ...WEB, image: `cluster.internal/web@${digest}` }));
+    const findUses = async () =>
+      (await port.ask('GET', '/mesoctl/v1/image-uses', undefined, { authorization: 'ops' })).json;
+    const earlier = (marks: object) => ({
+      uses: expect.arrayContaining([{ id: '/web', image: first?.image, isCurrent: false, ...marks }]),
+    });
+    await deploy({ ...first });
+    await apply([{ ...second }]);
+    expect(await findUses()).toEqual(earlier({ isNeeded: true }));
+    converge();
+    expect(await findUses()).toEqual(earlier({}));
+    await put('/v2/apps/web', {}, 'DELETE');
+    expect(await findUses()).toEqual(earlier({ isDeleted: true }));
+  });
+
   it.each([found(A), DOWN, REFUSED])('warns of a lost digest only if the registry refuses it: %j', async (answer) => {
     const { deploy, plan, resolve } = await start();
     await deploy(WEB);
