@@ -10,7 +10,7 @@ const CAPACITY = 5;
 const HTTP = { http: '/', interval: '5s', timeout: '3s', grace: '2m' };
 
 /** What a task does at an age in seconds, regardless of its requests. */
-type Behaviour = (age: number) => { cpus: number; fails?: boolean; crashes?: boolean } | undefined;
+type Behaviour = (age: number, taskNumber: number) => { cpus: number; fails?: boolean; crashes?: boolean } | undefined;
 
 async function deploy({ health = HTTP as object, isProject = false, stopSeconds = 1 }, behave?: Behaviour) {
   const launching = (task: Task) => {
@@ -43,7 +43,7 @@ async function deploy({ health = HTTP as object, isProject = false, stopSeconds 
       const queued = (backlogs.get(task) ?? 0) + (backends.includes(task) ? rate / backends.length : 0);
       const isBehind = queued > 3 * CAPACITY;
       backlogs.set(task, isBehind ? queued : Math.max(0, queued - CAPACITY));
-      const own = behave?.(ageOf(task));
+      const own = behave?.(ageOf(task), [...backlogs.keys()].indexOf(task));
       task.cpus = own?.cpus ?? Math.min(1, queued / CAPACITY);
       task.flapsUntilMs = isBehind || own?.fails ? Number.POSITIVE_INFINITY : 0;
       if (own?.crashes) cluster.crash(task);
@@ -98,4 +98,12 @@ describe.each([{}, { health: { cmd: 'true' } }, { stopSeconds: 20 }, { isProject
 test('an overloaded app grows although its replacements start slowly', async () => {
   const run = await deploy({}, (age) => (age < 90 ? { cpus: 0.1, fails: true } : undefined));
   expect(run(600, 30).count).toBeGreaterThan(30 / CAPACITY);
+});
+
+test.each([
+  [true, 3],
+  [false, 2],
+])('beside a killed instance, a young one counts only if it has failed a check: %s', async (falters, count) => {
+  const run = await deploy({}, (age, task) => ({ cpus: 1, fails: age > 20 && (task === 0 || (falters && age < 24)) }));
+  expect(run(45, 0).count).toBe(count);
 });

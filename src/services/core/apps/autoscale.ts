@@ -130,11 +130,19 @@ function isYoung({ task }: Instance, nowMs: number): boolean {
 function listOverloadedCpus({ app, instances, killUsage }: AppEntry, { cpu }: Autoscale, nowMs: number): number[] {
   if (killUsage.isEmpty) return [];
   const current = [...instances.values()].filter(({ configId }) => configId === app.lastConfigChangeAt);
-  const predecessors = current
-    .filter((one) => isYoung(one, nowMs) || isInSlowStart(one, nowMs))
-    .flatMap(({ failures }) => (failures?.code === 'unhealthy' ? failures.taskId : []));
+  const unmeasured = current.filter((one) => isYoung(one, nowMs) || isInSlowStart(one, nowMs));
+  const predecessors = unmeasured.flatMap(({ failures }) => (failures?.code === 'unhealthy' ? failures.taskId : []));
   killUsage.retainOnly([...predecessors, ...current.map((one) => taskIdOf(one))]);
-  return predecessors.map((id) => killUsage.cpusOf(id)).filter((cpus) => cpus > cpu * app.spec.cpus);
+  const killed = predecessors.map((id) => killUsage.cpusOf(id)).filter((cpus) => cpus > cpu * app.spec.cpus);
+  if (killed.length === 0) return [];
+  // Other young instances fail checks too, but recover in between or are spared by the guard against mass kills.
+  const faltering = unmeasured.filter((one) => one.failures === undefined && hasFailedSincePassing(one));
+  const lowest = killed.reduce((a, b) => Math.min(a, b));
+  return [...killed, ...faltering.map(() => lowest)];
+}
+
+function hasFailedSincePassing({ health }: Instance): boolean {
+  return health.some(({ firstSuccessAt, lastFailureAt = 0 }) => lastFailureAt > (firstSuccessAt ?? lastFailureAt));
 }
 
 function withOverloaded(reported: Load | undefined, overloaded: readonly number[], { cpus }: AppSpec): Load {
