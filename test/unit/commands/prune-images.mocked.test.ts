@@ -2,7 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { findServicesSession } from '../../../src/cli/shared/sessions/services-session.js';
-import { pruneClusterImages } from '../../../src/cli/workloads/image/cluster-images.js';
+import { deleteClusterImages, pruneClusterImages } from '../../../src/cli/workloads/image/cluster-images.js';
 import { handleImageCall } from '../../../src/daemon/master/http/extension/image-calls.js';
 import type { ClusterImageUse } from '../../../src/services/api/reports.js';
 import type { Call } from '../../../src/wire/gen/mesoctl-api.js';
@@ -64,4 +64,21 @@ it.each([
 it('prunes without a scheduler only if none has stored anything', async () => {
   await expect(prune(undefined)).rejects.toThrow('is not running');
   expect(await prune(undefined, {}, 'other')).toEqual([]);
+});
+
+it('names unused tags, and deletes several once all their names are valid', async () => {
+  vi.mocked(findServicesSession).mockResolvedValue(undefined);
+  const images = [1, 2].map((build) => ({ repository: 'web', digest: digestOf(build), tags: [`v${build}`] }));
+  const deleted: string[] = [];
+  const callExtension = async ({ prune_images, type }: Call) => {
+    if (prune_images?.name) deleted.push(prune_images.name);
+    return { images: type === 'LIST_IMAGES' ? images : [] };
+  };
+  const printMessage = vi.fn();
+  const session = { client: { callExtension }, console: { printMessage }, timeoutMs: 60_000 } as never;
+  await pruneClusterImages({} as never, session);
+  expect(printMessage).toHaveBeenLastCalledWith(expect.stringContaining('Kept 2 unused images'));
+  await expect(deleteClusterImages(['web:v1', 'not valid'], {} as never, session)).rejects.toThrow();
+  await deleteClusterImages(['web:v1', 'web:v2'], {} as never, session);
+  expect(deleted).toEqual(['web:v1', 'web:v2']);
 });
