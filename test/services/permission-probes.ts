@@ -414,6 +414,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['GET /mesoctl/v1/histories/APP'],
   ['GET /mesoctl/v1/problems'],
   ['GET /mesoctl/v1/routes'],
+  ['POST /mesoctl/v1/routes/reports', () => ({ ingress: 'probe', samples: [] })],
   ['DELETE /mesoctl/v1/ingresses/NAME'],
   ['GET /mesoctl/v1/secret-uses'],
   ['GET /mesoctl/v1/image-uses'],
