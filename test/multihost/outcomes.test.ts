@@ -1,0 +1,136 @@
+/** Releases and problems are judged by what visitors get through the real Traefik, at ten requests a second. */
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { execa } from 'execa';
+import { afterAll, beforeAll, expect } from 'vitest';
+import { CLIENTS } from '../failover/network.js';
+import { createSteps } from '../harness/steps.js';
+import { AGENTS, MultihostCluster, type User } from './cluster.js';
+import { sendHttps } from './https.js';
+import { IngressRun } from './ingress.js';
+
+/** Its health check always passes. Other requests need the database, and get the status in `STATUS`. */
+const SERVER = `import http.server, os, socket, socketserver
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        try:
+            if self.path != '/health': socket.create_connection((os.environ['DB'], 5432), 5).close()
+            self.send_response(200 if self.path == '/health' else int(os.environ['STATUS']))
+        except OSError:
+            self.send_response(500)
+        self.end_headers()
+socketserver.ThreadingTCPServer(('', int(os.environ['PORT_HTTP'])), Handler).serve_forever()`;
+const ROUTE = 'http://shop.test';
+const cluster = new MultihostCluster({ masters: 1 });
+const database = createServer((socket) => socket.destroy());
+const step = createSteps();
+/** The visitors' statuses, in the order of their responses. */
+const statuses: number[] = [];
+let visitors: NodeJS.Timeout | undefined;
+
+function deploy(status: number, more: object = {}) {
+  const web = {
+    ...{ args: ['/usr/bin/python3', '-c', SERVER], env: { DB: cluster.network.ipOf(CLIENTS), STATUS: `${status}` } },
+    ...{ instances: 2, cpus: 0.1, mem: '64M', unique: 'hostname', ports: { http: 0 }, routes: [ROUTE] },
+    health: { http: '/health', interval: '1s', timeout: '30s' },
+    ...more,
+  };
+  writeFileSync(cluster.path('shop.json'), JSON.stringify({ kind: 'project', name: 'shop', services: { web } }));
+  return cluster.run('ann', ['project', 'deploy', '-f', cluster.path('shop.json'), '--timeout', '2m']);
+}
+
+async function untilVisitorsAreServed(): Promise<void> {
+  await cluster.until(
+    '100 requests in a row succeed',
+    () => statuses.slice(-100).filter((one) => one === 200).length === 100,
+  );
+}
+
+/** Waits until failures have begun and ended, and returns the statuses from the first failure to the last. */
+async function waitOutFailures(): Promise<readonly number[]> {
+  await cluster.until('a request fails', () => statuses.includes(500));
+  await untilVisitorsAreServed();
+  return statuses.slice(statuses.indexOf(500), statuses.lastIndexOf(500) + 1);
+}
+
+beforeAll(async () => {
+  database.listen(5432);
+  // The harness shortens the stability period, so restore its default.
+  await cluster.start([], ['--stability-period', '10secs']);
+  const token = await cluster.output('admin', 'user', 'create', 'edge', '--level', 'ingress', '--renewable');
+  await cluster.logIn('edge', token.trim());
+  const env = { MESOCTL_CA_FILE: cluster.caFile, MESOCTL_TOKEN_FILE: cluster.path('edge', 'token') };
+  const flags = ['--master', cluster.site.addresses, '--work-dir', cluster.path('ingress'), '--judge-releases'];
+  await new IngressRun(flags, env).shows('stderr', 'received the route table');
+  const visit = async () => statuses.push((await sendHttps(ROUTE, {}).catch(() => ({ status: 0 }))).status);
+  const first = await deploy(200);
+  expect(first.status, first.stderr).toBe(0);
+  visitors = setInterval(visit, 100);
+  await untilVisitorsAreServed();
+}, 300_000);
+
+afterAll(async () => {
+  clearInterval(visitors);
+  database.close();
+  await cluster.stop();
+});
+
+step('rolls back a release that passes its health check and fails requests', async () => {
+  const { status, stderr, stdout } = await deploy(500);
+  expect(stdout + stderr).toMatch(/\d+ of \d+ requests failed/);
+  expect(stdout + stderr).toMatch(/rolled back/);
+  expect(status).not.toBe(0);
+  const outage = await waitOutFailures();
+  return `requests failed for about ${outage.length / 10} s`;
+});
+
+step("fails only the canary's share of the requests, and removes the canary", async () => {
+  statuses.length = 0;
+  await deploy(500, { rollout: { canary: 1 } });
+  const outage = await waitOutFailures();
+  // The canary is one of three backends.
+  expect(outage.filter((status) => status !== 200).length / outage.length).toBeLessThan(0.45);
+});
+
+step('names the instance that cannot reach its database, and its agent', async () => {
+  const [cutOff, other] = await cluster.until('the canary has stopped', async () => {
+    const { json } = await cluster.request('ann', cluster.urlOf('m1', 'services', '/v2/apps/shop/web/tasks'));
+    const { tasks } = json<{ tasks: { id: string; host: string }[] }>();
+    return tasks.length === 2 && tasks;
+  });
+  const agent = AGENTS.find((name) => [name, cluster.network.ipOf(name)].includes(cutOff?.host ?? '')) ?? '';
+  const rule = `ip saddr ${cluster.network.ipOf(agent)} tcp dport 5432 reject with tcp reset`;
+  // This file has a network namespace of its own.
+  await execa('nft', [`table ip database { chain input { type filter hook input priority 0; ${rule}; }; }`]);
+  statuses.length = 0;
+  await cluster.until('the problem names only that instance', async () => {
+    const { text } = await cluster.request('ann', cluster.urlOf('m1', 'services', '/mesoctl/v1/problems'));
+    return text.includes(`${cutOff?.id} on ${cutOff?.host}`) && !text.includes(`${other?.id}`);
+  });
+  await cluster.until('the problem list names the agent', async () =>
+    (await cluster.run('ann', ['problem', 'list', '--json'])).stdout.includes(
+      `requests to ${ROUTE} on ${cutOff?.host}`,
+    ),
+  );
+  return `the problem appeared after about ${statuses.length / 10} s`;
+});
+
+step("hides a team's counts from another team, and ignores that team's reports", async () => {
+  const metricsOf = async (user: User) =>
+    (await cluster.request(user, cluster.urlOf('m1', 'services', '/metrics/prometheus'))).text;
+  const url = cluster.urlOf('m1', 'services', '/mesoctl/v1/routes/reports');
+  for (const [user, requests] of [
+    ['bob', 5e8],
+    ['ann', 2e8],
+  ] as const) {
+    const samples = [{ app: '/shop/web', route: ROUTE, requests, failures: 0, latency: [0, 0, 0, 0, 0, 0, 0] }];
+    expect((await cluster.request(user, url, { method: 'POST', body: { ingress: user, samples } })).status).toBe(200);
+  }
+  await cluster.until("only ann's report is counted", async () =>
+    /shop\.test.*\} 2\d{8}$/m.test(await metricsOf('ann')),
+  );
+  expect(await metricsOf('bob')).not.toContain('shop');
+  expect(JSON.stringify(cluster.auditRecords())).not.toContain('routes/reports');
+  const restart = cluster.urlOf('m1', 'services', '/v2/apps/shop/web/restart');
+  expect((await cluster.request('edge', restart, { method: 'POST', body: {} })).status).toBe(403);
+});
