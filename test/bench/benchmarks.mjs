@@ -25,6 +25,7 @@ export const BENCHMARKS = {
   'queue-plan': { summary: 'The scheduler with a long queue' },
   'raft-commits': { summary: 'Durable commits of three Raft members' },
   'raft-durability': { summary: 'A check under strace that those commits are synced' },
+  'request-counts': { summary: 'The cost of counting requests, in the ingress and the scheduler' },
   reregistration: {
     summary: 'Agents that re-register with a new leader',
     nodeFlags: ['--max-semi-space-size=64', LARGE_HEAP],
