@@ -75,7 +75,7 @@ test.each(MOVES)('moves a route to %s, and back in a rollback', (_, before, afte
   expect(follow()).toEqual(['web', 'front']);
   expect(world.summary).toMatchObject({ modified: false, release: { state: 'succeeded' } });
   world.run(10);
-  world.request({ action: 'rollback' });
+  world.request({ action: 'rollback', acceptsDataRisk: false });
   expect(follow().join()).toMatch(/^(front,)?web$/);
   expect(world.summary).toMatchObject({ modified: false, release: { number: 3, state: 'succeeded' } });
 });
