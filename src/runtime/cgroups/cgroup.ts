@@ -62,7 +62,14 @@ export class Cgroup {
    * cgroup does not exist.
    */
   async pids(): Promise<readonly number[]> {
-    const own = this.find('cgroup.procs').then(
+    const own = this.ownPids();
+    const below = (await this.children()).map((name) => this.child(name).pids());
+    return (await Promise.all([own, ...below])).flat();
+  }
+
+  /** Like `pids`, without the descendants. */
+  ownPids(): Promise<readonly number[]> {
+    return this.find('cgroup.procs').then(
       (text) => parsePids(text ?? ''),
       (error) => {
         // A threaded cgroup cannot list processes; its parent lists them.
@@ -70,8 +77,6 @@ export class Cgroup {
         throw error;
       },
     );
-    const below = (await this.children()).map((name) => this.child(name).pids());
-    return (await Promise.all([own, ...below])).flat();
   }
 
   async children(): Promise<readonly string[]> {

@@ -74,9 +74,9 @@ export class CgroupRoot {
     return new CgroupRoot(root, hierarchy.mount, supervisors, shared);
   }
 
-  /** Lists the supervisors in both of their possible cgroups. A pid may be listed twice. */
+  /** Lists the supervisors in both of their possible cgroups, but not those of further agents. A pid may be listed twice. */
   async supervisorPids(): Promise<readonly number[]> {
-    return [...(await this.supervisors.pids()), ...(await this.cgroup.child(SUPERVISORS).pids())];
+    return [...(await this.supervisors.ownPids()), ...(await this.cgroup.child(SUPERVISORS).pids())];
   }
 
   container(containerId: string): Cgroup {

@@ -273,6 +273,15 @@ describe('a cgroup, in a temp directory', () => {
     expect(await findAncestorWithProcesses(hierarchy, root)).toBeUndefined();
   });
 
+  it('lists its supervisors of this and earlier releases, but not those of a further agent', async () => {
+    for (const [index, name] of ['mesos-supervisors', 'mesos/supervisors', 'mesos-supervisors/agent-2'].entries()) {
+      mkdirSync(join(dir, name), { recursive: true });
+      file(`${name}/cgroup.procs`, `${index + 1}\n`);
+    }
+    const root = await CgroupRoot.open({ mount: dir, controllers: [] }, 'mesos', []);
+    expect(await root.supervisorPids()).toEqual([1, 2]);
+  });
+
   it('says which flags help when a controller cannot be turned on', async () => {
     await expect(CgroupRoot.open({ mount: dir, controllers: ['cpu'] }, 'mesos', ['cpu'])).rejects.toMatchObject({
       code: 'ISOLATION_MISSING',
