@@ -1,4 +1,8 @@
-import { expect, test } from 'vitest';
+import { spawn } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { MemoryGuard } from '../../../src/daemon/agent/usage/memory-guard.js';
 import { oomScore } from '../../../src/runtime/cgroups/oom-score.js';
@@ -9,7 +13,7 @@ import { CoreHarness } from './core-harness.js';
 
 const mem = (value: number) => [{ name: 'mem', type: 'SCALAR' as const, scalar: { value } }];
 
-function setUp() {
+function setUp(cgroup = '/nonexistent') {
   const agent = new CoreHarness({});
   const { frameworks } = agent.core.view;
   const host = { totalMb: 4000, availableMb: 100 };
@@ -22,7 +26,7 @@ function setUp() {
     view: { frameworks, agentInfo: { hostname: 'a1', resources: mem(1000) } },
     gauges: {
       readHostMemory: () => host,
-      readHeldMemory: (_pid, id) => ({ cgroup: '/nonexistent', memMb: used.get(id) ?? 0 }),
+      readHeldMemory: (_pid, id) => ({ cgroup, memMb: used.get(id) ?? 0 }),
     },
     containerizer: { destroy: async (id) => void evicted.push(id) },
   });
@@ -70,6 +74,23 @@ test('the warning names the task furthest above its reservation, and ends when i
   start('resized', 400, 400);
   guard.check();
   expect(guard.readLevel()).toEqual([]);
+});
+
+test('a task loses its OOM score when its reservation is resized to its limit', async () => {
+  const [cgroup, child] = [mkdtempSync(join(tmpdir(), 'mesoctl-guard-')), spawn('cat')];
+  onTestFinished(() => void child.kill());
+  onTestFinished(() => rmSync(cgroup, { recursive: true }));
+  writeFileSync(join(cgroup, 'cgroup.procs'), `${child.pid}\n`);
+  const { guard, start } = setUp(cgroup);
+  const resources = mem(100);
+  start('db', 300, 100, { resources, limits: { mem: { value: 400 } } });
+  const checkScore = () => {
+    guard.check();
+    return Number(readFileSync(`/proc/${child.pid}/oom_score_adj`, 'utf8'));
+  };
+  await expect.poll(checkScore, { timeout: 30_000 }).toBeGreaterThanOrEqual(750);
+  resources.push(...mem(300));
+  await expect.poll(checkScore, { timeout: 30_000 }).toBe(0);
 });
 
 test.each([10, 260, 500, 900])(

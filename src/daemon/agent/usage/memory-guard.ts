@@ -53,6 +53,8 @@ export class MemoryGuard {
   /** The latest measurements, with the highest excess first. */
   #measured: readonly Candidate[] = [];
   #restUntilMs = 0;
+  /** The containers whose scores are being written. A newer score waits, so that the older one cannot replace it. */
+  readonly #writing = new Set<string>();
 
   constructor(private readonly options: MemoryGuardOptions) {}
 
@@ -64,17 +66,21 @@ export class MemoryGuard {
     const startMs = clock.now().monotonicMs;
     if (!isShort && startMs < this.#restUntilMs) return;
     this.#measured = this.#measureAll().sort((a, b) => b.excessMb - a.excessMb);
-    const candidates = this.#measured.filter((one) => one.isBurstable || one.isExpendable);
     this.#restUntilMs = startMs + Math.min(MAX_REST_MS, REST_FACTOR * (clock.now().monotonicMs - startMs));
-    if (isShort) this.#evictOne(candidates);
+    if (isShort) this.#evictOne(this.#measured.filter((one) => one.isBurstable || one.isExpendable));
     const before = this.#scores;
     this.#scores = new Map();
-    for (const candidate of candidates) {
+    for (const candidate of this.#measured) {
       const { cgroup, containerId, excessMb, task } = candidate;
       if (task.info.container?.docker?.parameters?.some(({ key }) => key === 'oom-score-adj')) continue;
-      const score = oomScore(candidate, excessMb > 0);
+      const applied = before.get(containerId) ?? 0;
+      const score = this.#writing.has(containerId) ? applied : oomScore(candidate, excessMb > 0);
       this.#scores.set(containerId, score);
-      if (score !== before.get(containerId)) writeScores(cgroup, score).catch(() => this.#scores.delete(containerId));
+      if (score === applied) continue;
+      this.#writing.add(containerId);
+      void writeScores(cgroup, score)
+        .catch(() => this.#scores.set(containerId, applied))
+        .finally(() => this.#writing.delete(containerId));
     }
   }
 
