@@ -25,6 +25,8 @@ const REST_FACTOR = 49;
 const MEASURE_TIMEOUT_MS = 600_000;
 /** The fraction of the disk by which the warning precedes the deletion of sandboxes and images. */
 const WARNING_MARGIN = 0.05;
+/** A larger headroom asks for early deletion, and does not mean that the disk is nearly full. */
+const MAX_HEADROOM = 0.25;
 /** A consumer of less than this fraction of the used space is not the cause, so it is not named. */
 const MIN_CONSUMER_SHARE = 0.05;
 
@@ -56,7 +58,7 @@ export class DiskMonitor {
   /** Reads the disks now, and adds the last measurements of the volumes. Never rejects. */
   async read(): Promise<Reading[]> {
     const { diskWarning, gcDiskHeadroom, imageGc, workDir } = this.config;
-    const collectsAt = 1 - Math.max(gcDiskHeadroom, imageGc.headroom);
+    const collectsAt = 1 - Math.max(0, ...[gcDiskHeadroom, imageGc.headroom].filter((one) => one <= MAX_HEADROOM));
     const warnAt = diskWarning ?? Math.min(MONITORED_LIMITS['agent-disk'].warnAt, collectsAt - WARNING_MARGIN);
     const roots = findVolumeDisks(this.view.total.toWire()).map((disk) => diskRootDirectory(workDir, disk));
     const disks = (await Promise.all(roots.map((root) => readDiskLimits('agent', root, warnAt)))).flat();
