@@ -247,3 +247,26 @@ test('an archive may have several images, compressed layers, and links for repea
     failure(/not found in the archive, which contains docker/),
   );
 });
+
+test('a spare image is evicted once the disk is almost full, and a required one is not', async () => {
+  const store = join(scratch, 'store');
+  mkdirSync(store);
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=16m', 'images', store]);
+  try {
+    const needs = new Map<string, 'required' | 'spare'>();
+    const images = await open({ diskHeadroom: 0.1, findNeeds: () => needs });
+    for (const name of ['required', 'spare'] as const) {
+      save(name, { layers: [tar([{ path: name }])] });
+      needs.set((await images.pull({ name, cached: true }, never)).digest, name);
+    }
+    const listAfterUsing = async (mb: number) => {
+      writeFileSync(join(store, 'filler'), Buffer.alloc(mb * 2 ** 20));
+      await images.freeDiskSpace();
+      return (await images.list()).flatMap(({ names }) => names).sort();
+    };
+    expect(await listAfterUsing(15)).toEqual(['required', 'spare']);
+    expect(await listAfterUsing(15.75)).toEqual(['required']);
+  } finally {
+    execFileSync('umount', ['--lazy', store]);
+  }
+});

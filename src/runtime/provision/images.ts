@@ -7,7 +7,7 @@ import type { MasterRoute } from './registry/master-transport.js';
 
 /**
  * The need for an image that no container uses. A `required` image is never removed. A `spare` one is removed only on
- * request, or for a pull that would otherwise fail.
+ * request, when the disk is almost full, or for a pull that would otherwise fail.
  */
 export type ImageNeed = 'required' | 'spare';
 

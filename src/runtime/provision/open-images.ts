@@ -27,6 +27,13 @@ import { LayerStore } from './store/layer-store.js';
 import { isStoreEntryName, Trash } from './store/trash.js';
 import { asSystemImage, isDirectoryImageName, readDirectoryAsImage } from './system-image.js';
 
+/** Below this fraction of free space or inodes, running tasks need the disk more than spare images do. */
+const MIN_FREE_FRACTION = 0.02;
+
+function isAlmostFull({ bytes, inodes = bytes }: DiskSpace): boolean {
+  return [bytes, inodes].some(({ free, total }) => free < MIN_FREE_FRACTION * total);
+}
+
 interface Selection {
   readonly excludedNames?: readonly string[];
   readonly includesSpare?: boolean;
@@ -178,7 +185,9 @@ class LocalImages implements ImageProvisioner {
   }
 
   async freeDiskSpace(): Promise<void> {
-    await this.#removeUntil(({ usedFraction }) => usedFraction + this.#options.diskHeadroom <= 1);
+    const hasHeadroom = ({ usedFraction }: DiskSpace) => usedFraction + this.#options.diskHeadroom <= 1;
+    await this.#removeUntil(hasHeadroom);
+    await this.#removeUntil((space) => hasHeadroom(space) || !isAlmostFull(space), { includesSpare: true });
   }
 
   /**
