@@ -70,7 +70,7 @@ function findCgroups({ cluster }: LeakCheckTarget): readonly string[] {
   const roots = namesIn(mount).filter((name) => name.startsWith(basename(cluster.scratchDir)));
   return roots.flatMap((root) =>
     directoriesIn(join(mount, root))
-      .filter((name) => name !== 'supervisors')
+      .filter((name) => !/^(supervisors|limit-\d+)$/.test(name))
       .map((name) => join(mount, root, name)),
   );
 }

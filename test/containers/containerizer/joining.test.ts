@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { totalMemoryLimitMb } from '../../../src/runtime/cgroups/total-memory-limit.js';
 import type { ContainerProcess } from '../../../src/runtime/containerizer.js';
 import { ACCOUNTING, Agent, findProcesses, NAMESPACES, until } from './fixture.js';
 
@@ -89,7 +90,7 @@ describe.each(VARIANTS)('a container with $name', ({ cgroupMount, isolation }) =
 
 it.each([
   [32, '0'],
-  [64, '1000'],
+  [64, String(1000 - Math.ceil((1000 * 32) / totalMemoryLimitMb()))],
 ])("a team's task with 32 MB and a limit of %i, and its exec process, have the OOM score %s", async (memMb, score) => {
   const agent = await Agent.open();
   onTestFinished(() => agent.dispose());
