@@ -79,13 +79,12 @@ function markReleases(
     const [before, ...older] = versions.slice(index + 1);
     const at = Date.parse(app.version);
     if (at < from || before === undefined || before.lastConfigChangeAt === app.lastConfigChangeAt) return [];
-    const { id } = app.spec;
-    const failed = releases.find(
-      ({ failure, steps }) => failure?.serviceId === id && steps[id]?.configId === app.version,
-    );
-    const mark = { at, number: app.number, failure: (failed ?? app).failure?.reason };
+    const { number, spec } = app;
     // An automatic rollback restores a configuration. A manual one may create a new one with the same tasks.
-    if (app.lastConfigChangeAt < before.lastConfigChangeAt) return [{ ...mark, kind: 'rollback' }];
+    if (app.lastConfigChangeAt < before.lastConfigChangeAt) return [{ at, number, kind: 'rollback' }];
+    const release = releases.find(({ endedAt = at, plan }) => plan.createdAt <= at && at <= endedAt);
+    const { failure } = release?.failure?.serviceId === spec.id ? release : app;
+    const mark = { at, number, failure: failure?.reason };
     if (haveSameTasks(before, app)) return [{ ...mark, kind: 'restart' }];
     const isRollback = older.some((one) => one.isUnproven !== true && haveSameTasks(one, app));
     return [{ ...mark, kind: isRollback ? 'rollback' : 'release' }];
