@@ -272,7 +272,8 @@ export const SYSTEM_TIERS = [
   {
     name: 'web',
     summary: 'every page of the web UI in a real browser',
-    needs: ['root', 'iproute2', 'chromium-headless-shell', 'nginx'],
+    needs: ['root', 'iproute2', 'chromium-headless-shell', 'nginx', 'micromamba'],
+    conda: { traefik: 3 },
     hasLongForm: true,
     // Chromium aborts its requests with ERR_NETWORK_CHANGED whenever another test adds an interface to its namespace.
     hasPrivateNetwork: true,
