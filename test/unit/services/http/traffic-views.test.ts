@@ -70,7 +70,7 @@ it('marks releases, restarts and both kinds of rollback, but no scaling', () => 
     ['good', 7],
   ] as const;
   const versions = steps.map(([cmd, config], index) => ({
-    ...({ spec: { cmd }, isUnproven: cmd === 'bad' } as App),
+    ...({ spec: { id: '/a', cmd }, isUnproven: cmd === 'bad' } as App),
     number: index + 1,
     version: time(index + 1),
     lastConfigChangeAt: time(config),
