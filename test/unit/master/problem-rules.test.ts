@@ -63,16 +63,21 @@ describe('an agent', () => {
     titlesOf(evaluateAfter(seconds, viewOf(fields), (observation) => diagnose(observation, [])));
   const agents = mapOf({ N1: agentOf('N1', { connected: false }) });
 
+  it("has its machine's name as the subject's name", () => {
+    const view = viewOf({ agents: mapOf({ n1: agentOf('n1', { connected: false, machineName: 'box' }) }) });
+    expect(evaluateAfter(15, view, (observation) => diagnose(observation, []))[0]?.subject.name).toBe('box');
+  });
+
   it.each([
     [{}, 15, ''],
     [{ full: 'disk' }, 14, ''],
     [{ full: 'disk' }, 15, 'CRITICAL agent n1 is full'],
-    [{ full: 'disk', machineName: 'box' }, 15, 'CRITICAL agent n1 is full'],
+    [{ full: 'disk', machineName: 'box' }, 15, 'CRITICAL agent n1 is full (machine box)'],
     [{ full: 'disk', deactivation: {} }, 15, ''],
     [{ firewallBlock }, 15, 'CRITICAL a firewall blocks the containers on n1'],
     [{ connected: false }, 3_599, 'CRITICAL agent n1 is disconnected'],
     [{ connected: false }, 3_600, 'WARNING agent n1 is disconnected'],
-    [{ connected: false, machineName: 'box' }, 15, 'CRITICAL agent n1 is disconnected'],
+    [{ connected: false, machineName: 'box' }, 15, 'CRITICAL agent n1 is disconnected (machine box)'],
   ])('with %j is listed after %i s as %j', (fields, seconds, expected) => {
     expect(list(seconds, { agents: mapOf({ n1: agentOf('n1', fields) }) })).toBe(expected);
   });

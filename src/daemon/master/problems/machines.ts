@@ -22,6 +22,7 @@ export interface MachineCauses {
 interface LostAgent {
   readonly id: string;
   readonly name: string;
+  readonly machineName: string | undefined;
   readonly since: number;
   readonly state: keyof typeof LOSS_REASONS;
   readonly isOverdue: boolean;
@@ -52,7 +53,13 @@ export function findMachineCauses(observation: Observation): MachineCauses {
   };
   const lost: LostAgent[] = [];
   const inMaintenance = listHostsInMaintenance(observation);
-  const addLost = (id: string, state: LostAgent['state'], at: number, dueAt: number, known?: Pick<AgentView, 'info'>) => {
+  const addLost = (
+    id: string,
+    state: LostAgent['state'],
+    at: number,
+    dueAt: number,
+    known?: Pick<AgentView, 'info'> & { machineName?: string | undefined },
+  ) => {
     const deactivation = view.deactivatedAgents.get(id);
     if (deactivation?.drain?.state === 'DRAINED' || inMaintenance.has(known?.info.hostname.toLowerCase() ?? '')) {
       causes.planned.add(id);
@@ -61,7 +68,8 @@ export function findMachineCauses(observation: Observation): MachineCauses {
     const earlier = before.get(`machine/${id}`);
     const name = agentNameOf(id, known?.info ?? { hostname: earlier?.subject.name });
     const since = onsets.of(id, earlier?.since ?? at);
-    lost.push({ id, name, since, state, isOverdue: now >= dueAt && deactivation === undefined });
+    const machineName = known?.machineName ?? earlier?.subject.name;
+    lost.push({ id, name, machineName, since, state, isOverdue: now >= dueAt && deactivation === undefined });
   };
   for (const agent of view.agents.values()) {
     const at = agent.connectionSinceUnixMs / 1000;
@@ -114,13 +122,21 @@ function findMassLoss({ before, now, onsets }: Observation, lost: readonly LostA
   return together;
 }
 
-function describeLoss({ id, name, since, state }: LostAgent, now: number): Problem {
+/** Returns a problem's subject and title. If the agent advertises an address, both also give its machine's own name. */
+function identify({ id, name, machineName = name }: Pick<LostAgent, 'id' | 'machineName' | 'name'>, title: string) {
+  return {
+    subject: { kind: 'agent', id, name: machineName },
+    title: machineName === name ? title : `${title} (machine ${machineName})`,
+  };
+}
+
+function describeLoss(agent: LostAgent, now: number): Problem {
+  const { id, name, since, state } = agent;
   return {
     id: `machine/${id}`,
     cause: 'MACHINE',
-    subject: { kind: 'agent', id, name },
+    ...identify(agent, `agent ${name} is ${state}`),
     severity: now - since < URGENT_SECONDS ? 'CRITICAL' : 'WARNING',
-    title: `agent ${name} is ${state}`,
     since,
     reason: LOSS_REASONS[state],
     advice: {
@@ -150,13 +166,13 @@ function describeMassLoss(agents: readonly LostAgent[], now: number): Problem {
 }
 
 function addImpaired({ now, onsets }: Observation, agent: AgentView, causes: MachineCauses): void {
-  const { firewallBlock, full, id } = agent;
+  const { firewallBlock, full, id, machineName } = agent;
   const name = agentNameOf(id, agent.info);
   const add = (kind: 'blocked' | 'full', fields: Pick<Problem, 'cause' | 'reason' | 'title'>, text: string) => {
     const problem: Problem = {
       ...fields,
       id: `${kind}/${id}`,
-      subject: { kind: 'agent', id, name },
+      ...identify({ id, machineName, name }, fields.title),
       severity: 'CRITICAL',
       since: onsets.of(`${kind}/${id}`, now),
       advice: { text, commands: [sh`mesoctl agent show ${name}`] },
