@@ -73,14 +73,15 @@ test('--since finds a renamed service for its own team only', async () => {
   expect(await run('ann', 'app logs shop/we --since 1h')).toMatchObject({ status: 3, stdout: '' });
 });
 
-test("why shows a job's own failure, and gives up on an agent that does not respond", async () => {
+test("why shows a job's failure, and gives up on an agent that does not respond", async () => {
   await run('ann', 'job run report --', CRASH);
-  await run('ann', 'job run report -- echo other');
   await expectOutput('ann', 'why job report').toMatch(LAST_LINES);
   const pid = cluster.daemons.agents[0]?.pid ?? expect.unreachable();
   process.kill(pid, 'SIGSTOP');
   const why = await run('ann', 'why job report').finally(() => process.kill(pid, 'SIGCONT'));
   expect(why).toMatchObject({ status: 0, stdout: expect.stringMatching(/^report failed.*no response within 3/s) });
+  await run('ann', 'job run report -- echo other');
+  expect((await run('ann', 'why job report -o name')).stdout).toBe('succeeded\n');
   await run('ann', 'job delete report');
   expect((await run('ann', 'job logs report --since 1h')).stdout).toMatch(/\| 30\n.*\| other\n$/);
 });

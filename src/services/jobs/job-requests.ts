@@ -352,6 +352,8 @@ function prepareRun(
   const overLimit = host.runLimits.findExceeded(own, account);
   if (overLimit !== undefined) return refuse(422, `cannot start job "${spec.id}": ${overLimit}`);
   const isAsIs = definition === undefined && args === undefined && env === undefined && settings === undefined;
+  // A job that is only started by hand is a name for its runs, so a corrected command must clear its failure.
+  const isAutomatic = stored.schedules.length > 0 || stored.dependencies !== undefined || host.isInProject(stored);
   const created = newRun({
     id: manualRunId(spec.id, now, random),
     spec: isAsIs && rest === undefined ? spec : { ...spec, run: own },
@@ -363,7 +365,7 @@ function prepareRun(
           variables: Object.keys(env ?? {}),
           settings,
           hasDefinition: definition && true,
-          ...(commandLineOf(own) !== commandLineOf(stored.run) && { hasOtherCommand: true }),
+          ...(isAutomatic && commandLineOf(own) !== commandLineOf(stored.run) && { hasOtherCommand: true }),
         },
     account,
     ...(isAttached === true ? { isAttached } : {}),

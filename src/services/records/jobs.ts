@@ -67,7 +67,7 @@ export interface Run {
         readonly variables: readonly string[];
         readonly settings?: RunSettings | undefined;
         readonly hasDefinition?: true | undefined;
-        /** True if the command differs from the job's. Releases before 0.4.0 do not record it. */
+        /** True if the command differs from the one that a schedule, dependency or release runs. Unset before 0.4.0. */
         readonly hasOtherCommand?: true | undefined;
       }
     | undefined;

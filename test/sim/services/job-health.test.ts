@@ -3,16 +3,18 @@ import { expect, it } from 'vitest';
 import { jobFactsOf } from '../../../src/services/core/read/job-facts.js';
 import { generateSymptoms } from '../../../src/services/core/read/symptoms.js';
 import { judgeJob } from '../../../src/services/diagnosis/run-verdict.js';
-import { JobSimulation, jobSpec } from './job-simulation.js';
+import type { JobSpec } from '../../../src/services/spec/job-spec.js';
+import { COMPOSE_PROJECT_LABEL } from '../../../src/services/spec/project-spec.js';
+import { JobSimulation, jobSpec, schedule } from './job-simulation.js';
 
-const specOf = (cmd: string) => jobSpec([], { cmd });
+const specOf = (cmd: string) => jobSpec([schedule('0 0 29 2 *')], { cmd });
 
-function start() {
+function start(fields: Partial<JobSpec> = {}) {
   const world = new JobSimulation();
-  const spec = specOf('make report');
+  const spec = { ...specOf('make report'), ...fields };
   world.answerTo({ type: 'put-job', spec });
   const run = (state: 'TASK_FAILED' | 'TASK_FINISHED', overrides = {}) => {
-    world.answerTo({ type: 'run-job', jobId: 'report', ...overrides });
+    world.answerTo({ type: 'run-job', jobId: spec.id, ...overrides });
     world.advance(1_000);
     world.begin();
     world.finish(state);
@@ -36,6 +38,16 @@ it.each([
   run('TASK_FAILED');
   run('TASK_FINISHED', overrides);
   expect(health()).toBe(counts ? 'ok -' : 'failed run-failed');
+});
+
+it.each([
+  ['is only started by hand', 'ok', {}],
+  ['belongs to a project', 'failed', { [COMPOSE_PROJECT_LABEL]: 'shop' }],
+])('after another command succeeds, a failed job that %s is %s', (_, state, labels) => {
+  const { run, verdict } = start({ id: 'shop.report', schedules: [], labels });
+  run('TASK_FAILED');
+  run('TASK_FINISHED', { args: ['corrected'] });
+  expect(verdict().state).toBe(state);
 });
 
 it('keeps a failed run, and advises its log, when runs of other commands fill the history', () => {

@@ -14,7 +14,7 @@ import type { ResourceProfile } from '../../placement/resource-profile.js';
 import type { InstancePlacement } from '../../records/instances.js';
 import type { OfferRejectionCount, QueuedRun, TaskSize, WaitReason } from '../../records/queues.js';
 import type { TaskTemplate } from '../../spec/app-spec.js';
-import type { RunSpec } from '../../spec/job-spec.js';
+import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import type { RunLimitTable } from '../model/run-limits.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
 import type { JobChange, JobChangeResult, JobEvent, JobRecord, JobRecordId, JobsView } from './job-protocol.js';
@@ -40,6 +40,7 @@ export interface JobSchedulerContext {
   watchSecrets(): void;
   /** Returns a refusal if the id is within a project of another role. */
   findOtherOwner(id: string, role: string): string | undefined;
+  isInProject(spec: JobSpec): boolean;
   put(record: JobRecord): void;
   remove(name: JobRecordId): void;
   /** Queues a KILL, which is retried until the task terminates. */

@@ -40,6 +40,7 @@ import type { ServicesEvent, StoreOrigin } from '../protocol/protocol.js';
 import type { AppEntry, InstanceListener } from '../state/app-entry.js';
 import { isBackupJob } from '../state/backup-jobs.js';
 import { ALL_WORK, type FailedLaunch } from '../state/launch-failures.js';
+import { findOwningProject } from '../state/projects.js';
 import { ServicesState } from '../state/services-state.js';
 import { IncrementalWork } from './incremental-work.js';
 import { KillTracker } from './kills.js';
@@ -432,6 +433,7 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     findVolumeObstacle: (run) => context.volumes.findRunObstacle(context, run),
     watchSecrets: () => context.watchSecrets(),
     findOtherOwner: (id, role) => context.state.findOtherOwner(id, role),
+    isInProject: (spec) => findOwningProject(context.state, spec) !== undefined,
     put(record) {
       context.outbox.put(record);
       if (record.kind === 'job')
