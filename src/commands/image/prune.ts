@@ -26,11 +26,12 @@ export default class ImagePrune extends BaseCommand {
       exclusive: ['agent', 'keep'],
     }),
     'keep-earlier': Flags.integer({
-      summary: 'keep only N earlier images of each app or job, and none of deleted apps',
+      summary: 'keep only N earlier images of each app or job for rollbacks',
       helpValue: 'N',
       min: 0,
       dependsOn: ['cluster'],
     }),
+    deleted: Flags.boolean({ summary: 'keep no images for deleted apps and projects', dependsOn: ['cluster'] }),
     keep: Flags.string({
       summary: 'full name of an image to keep',
       helpValue: 'IMAGE',

@@ -49,16 +49,17 @@ it('keeps the current image of each app, and its newest earlier ones', async () 
 });
 
 it.each([
-  [undefined, [1, 2, 3]],
-  [3, [1, 2]],
-  [0, [2]],
-])('with --keep-earlier %s, keeps %j of an earlier, a needed and a deleted version', async (count, kept) => {
+  [{}, [1, 2, 3]],
+  [{ 'keep-earlier': 3 }, [1, 2, 3]],
+  [{ deleted: true }, [1, 2]],
+  [{ 'keep-earlier': 0 }, [2]],
+])('with %j, keeps %j of an earlier, a needed and a deleted version', async (flags, kept) => {
   const uses: ClusterImageUse[] = [
     use('/a', 1),
     { ...use('/b', 2), isNeeded: true },
     { ...use('/c', 3), isDeleted: true },
   ];
-  expect(await prune(uses, { 'keep-earlier': count })).toEqual(kept);
+  expect(await prune(uses, flags)).toEqual(kept);
 });
 
 it('prunes without a scheduler only if none has stored anything', async () => {

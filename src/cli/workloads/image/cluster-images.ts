@@ -28,6 +28,7 @@ import { type ImageListFlags, printImageRows } from './list-images.js';
 type Session = ClusterSession<OperatorClient>;
 type Flags = ImageListFlags & SessionFlags;
 type DeleteFlags = Flags & { readonly force: boolean };
+type PruneFlags = Flags & { readonly 'keep-earlier'?: number | undefined; readonly deleted?: boolean | undefined };
 type Use = ClusterImageUse & ClusterImageName;
 
 interface Row {
@@ -58,14 +59,10 @@ export async function listClusterImages(flags: Flags, session: Session): Promise
   await print(rowsOf(images, uses), flags, session);
 }
 
-export async function pruneClusterImages(
-  flags: Flags & { readonly 'keep-earlier'?: number | undefined },
-  session: Session,
-): Promise<void> {
-  const count = flags['keep-earlier'];
+export async function pruneClusterImages(flags: PruneFlags, session: Session): Promise<void> {
   const { images = [] } = await callImageStore({ type: 'LIST_IMAGES' }, session);
   const uses = await fetchUses(flags, session);
-  const expired = findExpiredUses(rowsOf(images, uses), count);
+  const expired = findExpiredUses(rowsOf(images, uses), flags);
   const kept = uses?.filter((use) => !expired.has(use));
   const deleted = await prune({}, kept, session);
   session.console.printMessage(
@@ -83,14 +80,15 @@ export async function pruneClusterImages(
 
 /**
  * Returns the uses of earlier images that exceed `--keep-earlier`: all but the newest `count` per app or job and
- * repository, and all of deleted apps. Returns none if `count` is undefined.
- * `rows` must be newest first within each repository.
+ * repository, and with `--deleted` all of deleted apps. `rows` must be newest first within each repository.
  */
-function findExpiredUses(rows: readonly Row[], count: number | undefined): ReadonlySet<Use> {
-  if (count === undefined) return new Set();
+function findExpiredUses(rows: readonly Row[], flags: PruneFlags): ReadonlySet<Use> {
+  const count = flags['keep-earlier'] ?? Number.POSITIVE_INFINITY;
   const earlier = rows.flatMap(({ uses }) => uses.filter(({ isCurrent }) => !isCurrent));
   const histories = groupBy(earlier, ({ id, repository }) => `${id} ${repository}`);
-  const surplus = [...histories.values()].flatMap((uses) => uses.filter(({ isDeleted }, i) => isDeleted || i >= count));
+  const surplus = [...histories.values()].flatMap((uses) =>
+    uses.filter(({ isDeleted }, i) => (isDeleted && flags.deleted) || i >= count),
+  );
   return new Set(surplus.filter(({ isNeeded }) => !isNeeded));
 }
 
