@@ -21,7 +21,7 @@ const COLUMNS: readonly Column<RouteRow>[] = [
   textColumn('ready', 1, ({ backends }) => String(backends.length), { align: 'right' }),
   textColumn('served_by', 2, ({ servedBy }) => servedBy.join(',') || '-'),
   ...TRAFFIC_MEASURES.map(({ heading, key, text }) =>
-    textColumn<RouteRow>(key, 3, ({ traffic }) => text(traffic), {
+    textColumn<RouteRow>(key, 3, ({ traffic }) => text(traffic) || '-', {
       heading: heading.toUpperCase(),
       align: 'right',
       width: 5,

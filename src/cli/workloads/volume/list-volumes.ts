@@ -2,6 +2,7 @@
 
 import { MesoError } from '../../../base/error.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
+import { removeListenerLimit } from '../../../base/system/shared-signal.js';
 import { formatBytes, formatMegabytes, formatPercent, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { sharedVolumeIn } from '../../../services/records/reservations.js';
@@ -67,7 +68,8 @@ export function listVolumes(
 }
 
 async function withUsedBytes(rows: readonly VolumeRow[], catalog: VolumeCatalog): Promise<readonly VolumeRow[]> {
-  const [signal, permits] = [AbortSignal.timeout(USAGE_TIMEOUT_MS), new Semaphore(CONCURRENT_AGENTS)];
+  const signal = removeListenerLimit(AbortSignal.timeout(USAGE_TIMEOUT_MS));
+  const permits = new Semaphore(CONCURRENT_AGENTS);
   const used = new Map<string, number | undefined>();
   const query = async (agentId: string) => {
     const agent = await AgentVolumes.find(agentId, catalog);
