@@ -95,6 +95,6 @@ export async function fetchUsagePoints(
   }));
 }
 
-function toUsagePayload({ cpus, memMb, diskMb }: ContainerUsage): TaskUsagePayload {
-  return { note: '', cpus: cpus ?? null, memMb: memMb ?? null, diskMb: diskMb ?? null };
+function toUsagePayload({ cpus, memMb, workingSetMb, diskMb }: ContainerUsage): TaskUsagePayload {
+  return { note: '', cpus: cpus ?? null, memMb: workingSetMb ?? memMb ?? null, diskMb: diskMb ?? null };
 }
