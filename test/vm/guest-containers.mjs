@@ -43,6 +43,7 @@ export function specOf(dir, command, options = {}) {
     user: options.user,
     within: options.within,
     root: options.root,
+    docker: options.docker,
     volumes: options.volumes,
     containerInfo: options.linux && { type: 'MESOS', linux_info: options.linux },
   };

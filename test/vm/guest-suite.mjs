@@ -7,6 +7,7 @@ import { addDaemonCases } from './daemon-cases.mjs';
 import { addDevicesCases } from './devices-cases.mjs';
 import { addDiskCases } from './disk-cases.mjs';
 import { addDockerCases } from './docker-cases.mjs';
+import { addExhaustionCases, addExhaustionDaemonCases } from './exhaustion-cases.mjs';
 import { GuestCluster, GuestMaster } from './guest-cluster.mjs';
 import { addLimitsCases } from './limits-cases.mjs';
 import { addLxcCases } from './lxc-cases.mjs';
@@ -21,6 +22,7 @@ runner.addTeardown(addContainerizerCases(runner));
 runner.addTeardown(addPrivilegesCases(runner));
 runner.addTeardown(addUserNamespaceCases(runner));
 runner.addTeardown(addLimitsCases(runner));
+runner.addTeardown(addExhaustionCases(runner));
 runner.addTeardown(addDiskCases(runner));
 runner.addTeardown(addResizeCases(runner));
 
@@ -34,6 +36,7 @@ const closeDocker = addDockerCases(runner, cluster);
 runner.addTeardown(() => cluster.close());
 runner.addTeardown(closeDocker);
 
+runner.addTeardown(addExhaustionDaemonCases(runner, master));
 runner.addTeardown(addOversubscriptionCases(runner, master));
 runner.addTeardown(() => master.close());
 

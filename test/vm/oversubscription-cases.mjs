@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { get } from '../harness/api.mjs';
 import * as checks from './guest-checks.mjs';
 import { GuestCluster } from './guest-cluster.mjs';
@@ -74,7 +74,8 @@ export function addOversubscriptionCases(runner, master) {
     const heldMb = () => checks.counter(borrower.cgroup, 'memory.stat', 'shmem') / MIB;
     await until('the revocable task has allocated its memory', () => heldMb() >= 200, guest.slow());
     // The regular task now allocates almost all free memory.
-    writeFileSync(order, String(Math.floor((freeMb() - 50) / 2)));
+    const [limitMb, usedMb] = ['memory.max', 'memory.current'].map((file) => checks.read(dirname(cgroup), file) / MIB);
+    writeFileSync(order, String(Math.floor((Math.min(freeMb(), limitMb - usedMb) - 50) / 2)));
     const end = await guest.endOf(borrower);
     checkEqual(end.state, 'TASK_GONE', `state (${end.message})`);
     checkEqual(end.reason, 'REASON_CONTAINER_PREEMPTED', 'reason');

@@ -1,6 +1,8 @@
 /** The TypeScript modules that the cases in the guest import. guest.test.ts bundles them. */
 export { systemClock } from '../../src/base/system/clock.js';
 export { createLogger } from '../../src/base/system/logger.js';
+export { Cgroup } from '../../src/runtime/cgroups/cgroup.js';
+export { applyTotalMemoryLimit } from '../../src/runtime/cgroups/total-memory-limit.js';
 export { ProjectQuotas } from '../../src/runtime/disk/project-quotas.js';
 export { diagnose } from '../../src/runtime/doctor/diagnose.js';
 export { readTaskLimits } from '../../src/runtime/fingerprint/machine.js';
