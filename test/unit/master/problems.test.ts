@@ -437,6 +437,14 @@ it('resolves and reopens nothing in a new leader until the sources have reported
   expect(list()).toMatchObject([{ since: old.list()[0]?.since, impact: '1 app' }]);
 });
 
+it('keeps a problem of failing requests until a new scheduler has had time to count them', () => {
+  const { advance, report } = leaderOf();
+  report(down('a'), down('b', { code: 'requests-failing' }));
+  advance(1_000);
+  report();
+  expect([advance(31), advance(88), advance(2)]).toEqual([['resolved a'], [], ['resolved b']]);
+});
+
 it('lists a missing scheduler first, and keeps its last symptoms', () => {
   const { advance, groups, harness, report, term } = leaderOf();
   const scheduler = harness.scheduler({ name: 'marathon', id: BUILT_IN, failover_timeout: 1e6 });

@@ -32,6 +32,9 @@ const SCHEDULER = 'scheduler';
  * scheduler does.
  */
 const SOURCE_TIMEOUT_SECONDS = 900;
+/** The symptoms that a new scheduler finds only after the ingresses have reconnected and reported enough requests. */
+const RECOUNTED_CODES: ReadonlySet<Symptom['code']> = new Set(['requests-failing', 'requests-degraded']);
+const RECOUNT_SECONDS = 120;
 
 export class TermProblems {
   open: ReadonlyMap<string, Problem> = new Map();
@@ -140,10 +143,12 @@ export class TermProblems {
    */
   #holdEndOf(problem: Problem, view: MasterView): number {
     const recoveryEnd = recoveryEndOf(view);
+    const needsCounts = problem.symptoms?.some(({ code }) => RECOUNTED_CODES.has(code));
+    const holdSeconds = needsCounts ? RECOUNT_SECONDS : 2 * GRACE_SECONDS;
     const ends = sourcesOf(problem).map((source) => {
       const hasReported = this.#sources.has(source);
       if (source !== SCHEDULER) return hasReported ? 0 : recoveryEnd + SOURCE_TIMEOUT_SECONDS;
-      return hasReported ? (this.#scheduler?.since ?? 0) + 2 * GRACE_SECONDS : Number.POSITIVE_INFINITY;
+      return hasReported ? (this.#scheduler?.since ?? 0) + holdSeconds : Number.POSITIVE_INFINITY;
     });
     return Math.max(recoveryEnd, ...ends);
   }
