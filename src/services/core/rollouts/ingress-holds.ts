@@ -1,4 +1,4 @@
-/** Keeps rollouts from stopping the instances to which a disconnected ingress still sends requests. */
+/** Keeps rollouts and drains from stopping the instances to which a disconnected ingress still sends requests. */
 
 import type { Instance } from '../../records/instances.js';
 import type { KnownIngress, LostIngress } from '../../records/routes.js';
@@ -27,9 +27,10 @@ export function findIngressHold(
   instance: Instance,
 ): IngressLoss | undefined {
   if (instance.phase !== 'running' || !instance.isReady) return undefined;
+  // The phase begins again when a task returns from being unreachable, but its address stays the same.
+  const runningSince = Math.min(instance.phaseSince, instance.task?.startedAt ?? instance.phaseSince);
   return findAppLosses(state, app, now.unixMs).find(
-    ({ holdsUntil, ingress: { loss } }) =>
-      now.unixMs < holdsUntil && instance.phaseSince <= loss.at && forcedAt < loss.at,
+    ({ holdsUntil, ingress: { loss } }) => now.unixMs < holdsUntil && runningSince <= loss.at && forcedAt < loss.at,
   );
 }
 
@@ -38,7 +39,7 @@ export function withoutHeldStops(context: ServicesContext, appEntry: AppEntry, s
   const { changed, now, state, timers } = context;
   const { id } = appEntry.app.spec;
   const holds = stops.map(({ instance, why }) =>
-    why === 'rollout' ? findIngressHold(context, appEntry, instance) : undefined,
+    why === 'rollout' || why === 'maintenance' ? findIngressHold(context, appEntry, instance) : undefined,
   );
   const [before, hold] = [state.ingressHolds.get(id), holds.find(Boolean)];
   if (before?.ingress !== hold?.ingress) appEntry.revision++;

@@ -1,5 +1,6 @@
 /** The routes with which `agent drain` moves the instances of apps off an agent and follows their progress. */
 
+import { describeIngressHold } from '../../api/messages/ingress-loss.js';
 import type { EvacuatedTask, EvacuationReport } from '../../api/reports.js';
 import type { Permissions } from '../../auth/permissions.js';
 import { drainSecondsOf } from '../../core/decisions/draining.js';
@@ -40,7 +41,7 @@ function* appTasksOn(view: ServicesView, permissions: Permissions, agentId: stri
   for (const { instances } of appsOnAgent(view, agentId, [app])) {
     const id = permissions.maySee(app.spec) ? app.spec.id : undefined;
     const reason = findStayReason(view, { app, instances }, agentId, now);
-    const cause = id === undefined || reason !== undefined ? undefined : describeMissingInstances(view, app, now);
+    const cause = id === undefined || reason !== undefined ? undefined : describeDelay(view, app, now);
     for (const instance of instances) {
       if (instance.phase === 'unreachable' || instance.phase === 'replaced') continue;
       if (instance.phase === 'stopping') yield { id, state: 'stopping', killInMs: killTimeOf(app, instance) - now };
@@ -48,6 +49,11 @@ function* appTasksOn(view: ServicesView, permissions: Permissions, agentId: stri
       else yield instance.isEvacuating === true ? { id, state: 'moving', cause } : { id, state: 'movable' };
     }
   }
+}
+
+function describeDelay(view: ServicesView, app: App, now: number): string | undefined {
+  const hold = view.ingressHolds.get(app.spec.id);
+  return hold === undefined ? describeMissingInstances(view, app, now) : describeIngressHold(hold.ingress).cause;
 }
 
 function killTimeOf({ spec }: App, { phaseSince }: Instance): number {

@@ -98,6 +98,31 @@ test.each(CHANGES.flatMap(([name, ...rest]) => ['reconnection', 'force'].map((en
   },
 );
 
+test('a drain keeps the instance that the ingress knows until it reconnects', () => {
+  const { ingresses, world } = start('rejected');
+  const [known] = world.taskIds;
+  world.addAgent('a2');
+  world.tellOf('a1', { isDraining: true });
+  world.ask({ type: 'evacuate', agentId: 'a1', action: 'move' });
+  world.run(20);
+  expect(world.taskIds).toEqual([known, expect.any(String)]);
+  ingresses.markConnected(EDGE);
+  world.run(10);
+  expect(world.taskIds).not.toContain(known);
+});
+
+test('an update keeps an instance that has been unreachable since the loss', () => {
+  const { world } = start('silent', [EDGE], { unreachableStrategy: 'disabled' });
+  const [known = ''] = world.taskIds;
+  for (const state of ['TASK_UNREACHABLE', 'TASK_RUNNING'] as const) {
+    world.cluster.update(known, state);
+    world.advance(500);
+  }
+  world.deploy(version('new'));
+  world.run(20);
+  expect(world.taskIds).toContain(known);
+});
+
 test('a held release misses its deadline, and rolls back to the same tasks', () => {
   const { world } = start('rejected');
   const before = world.taskIds;
