@@ -27,26 +27,31 @@ const SLICE = { buckets: 2, requests: 4 };
 const CRITICAL_RATE = { enter: 0.4, leave: 0.2 };
 const RECOVERY_MS = 30_000;
 
-/** Returns the route's incident after the latest buckets, which are ordered oldest first. */
+/**
+ * Returns the route's incident after the latest buckets, which are ordered oldest first. No failures are tolerated while
+ * an instance is broken, because its share of a large app's requests is below the tolerated rate.
+ */
 export function reviewIncident(
   open: RouteIncident | undefined,
   series: readonly Bucket[],
+  hasBrokenInstance: boolean,
   now: number,
 ): RouteIncident | undefined {
   const rest = [...series];
   const slices = Array.from({ length: SLICES }, () =>
     rest.splice(rest.length - takeLatest(rest, SLICE.requests, SLICE.buckets).length),
   );
-  const isFailing = (buckets: readonly Bucket[]) => failureRateOf(sumOutcomes(buckets)) > TOLERATED_RATE;
+  const tolerated = hasBrokenInstance ? 0 : TOLERATED_RATE;
+  const isFailing = (buckets: readonly Bucket[]) => failureRateOf(sumOutcomes(buckets)) > tolerated;
   // The oldest slice is left out, because the failures may have begun within it.
   const outcomes = sumOutcomes(slices.slice(0, -1).flat());
   const rate = failureRateOf(outcomes);
-  if (slices.every(isFailing) && clearlyExceeds(outcomes, 0)) {
+  if (slices.every(isFailing) && (hasBrokenInstance || clearlyExceeds(outcomes, 0))) {
     const onset = series.slice(rest.length).find((bucket) => isFailing([bucket]));
     const isCritical = rate >= (open?.isCritical ? CRITICAL_RATE.leave : CRITICAL_RATE.enter);
     return { since: open?.since ?? onset?.at ?? now, seenAt: now, outcomes, isCritical };
   }
   if (open === undefined) return undefined;
-  if (rate > TOLERATED_RATE) return { ...open, seenAt: now, outcomes };
+  if (rate > tolerated) return { ...open, seenAt: now, outcomes };
   return Math.abs(now - open.seenAt) < RECOVERY_MS ? open : undefined;
 }
