@@ -64,7 +64,9 @@ export class VersionComparison {
     this.requests += own.requests;
     this.#baseline = sumOutcomes([this.#baseline, old]);
     const added = own.requests + old.requests > 0 ? [{ ...own, old, atMs: nowMs }] : [];
-    const samples = [...this.#samples.filter(({ atMs }) => nowMs - atMs < WINDOW_MS), ...added].slice(-MAX_SAMPLES);
+    // The evidence of a failure does not expire, because a quiet period would otherwise clear the version.
+    const retained = this.#samples.filter(({ atMs }) => this.failure !== undefined || nowMs - atMs < WINDOW_MS);
+    const samples = [...retained, ...added].slice(-MAX_SAMPLES);
     this.#samples = samples;
     const expected = this.#expectedRate();
     const total = sumOutcomes(samples);

@@ -155,7 +155,8 @@ function checkStall(context: ServicesContext, appId: string, progressAt: number)
   return leftMs <= 0;
 }
 
-function isFailing({ launchBackoff }: AppEntry, { reason, state, to }: Rollout): boolean {
+function isFailing({ launchBackoff, requestFailure }: AppEntry, { reason, state, to }: Rollout): boolean {
+  if (requestFailure !== undefined) return true;
   const { failures, unhealthy } = launchBackoff.attemptsOf(to);
   return (state === 'paused' && reason !== undefined) || failures + unhealthy >= LOOP_FAILURES;
 }

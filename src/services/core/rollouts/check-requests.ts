@@ -28,7 +28,8 @@ export function checkRequests(context: ServicesContext, appEntry: AppEntry): voi
   appEntry.requestCheck = check;
   if (check !== undefined) updateCheck(context, app, check);
   if (check?.comparison.failure !== failure) appEntry.revision++;
-  if (isInDoubt(context, check)) context.reconcileLater(appEntry, REVIEW_INTERVAL_MS);
+  // A suspicion expires with time, but only a report can end a known failure.
+  if (failure === undefined && isInDoubt(context, check)) context.reconcileLater(appEntry, REVIEW_INTERVAL_MS);
 }
 
 /** Reads the latest counts. Failures do not count against a version while one of its dependencies is failing. */
@@ -80,13 +81,14 @@ export function awaitCanaryRequests(context: ServicesContext, appEntry: AppEntry
 function selectCheck({ now, state }: ServicesContext, appEntry: AppEntry): RequestCheck | undefined {
   const { app, older, requestCheck: check, rollout } = appEntry;
   const { lastConfigChangeAt: to, spec } = app;
-  if (app.isUnproven !== true || spec.requestCheck === false || !state.traffic.has(spec.id)) return undefined;
+  if (app.isUnproven !== true || spec.requestCheck === false) return undefined;
   if (app.isDeleting || spec.instances === 0 || spec.routes === undefined) return undefined;
   if (rollout?.state === 'returning' || rollout?.state === 'returned') return undefined;
   const release = findReleaseOf(state, app);
   const step = release?.steps[spec.id]?.state;
   if (release?.plan.action === 'rollback' || step === 'restoring' || step === 'restored') return undefined;
   if (check?.change.to === to) return check;
+  if (!state.traffic.has(spec.id)) return undefined;
   const previous = findLastHealthyVersion(older);
   if (previous === undefined || isRollback(appEntry, previous)) return undefined;
   // A restart of a version that has failed is no fix, so it is compared with the time before that version.

@@ -31,8 +31,11 @@ export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEn
   // The period of a superseded configuration continues while its instances still serve, for example during a failing
   // update.
   let period = isObserved && before !== undefined && isUninterrupted(appEntry, before) ? before : undefined;
+  // A failed version has no period, because a secret update would wait for its end, and may be the fix.
+  const hasFailed = appEntry.requestFailure !== undefined;
+  if (hasFailed && period?.configId === app.lastConfigChangeAt) period = undefined;
   const needsProof = app.isUnproven === true && !isBeingReleased(context.state, app);
-  if (isObserved && isAllReady && needsProof && period?.configId !== app.lastConfigChangeAt)
+  if (isObserved && isAllReady && needsProof && !hasFailed && period?.configId !== app.lastConfigChangeAt)
     period = beginPeriod(context, appEntry);
   const isOver =
     period !== undefined &&

@@ -10,7 +10,8 @@ import type { AppSpec, RolloutSpec } from '../../../../src/services/spec/app-spe
 import { routesOf } from '../../../../src/services/spec/network/routes.js';
 import type { ServiceSpec } from '../../../../src/services/spec/project-spec.js';
 import { explainAppState } from '../../../../src/views/explain/explain-app.js';
-import { app, ProjectSimulation, shop } from './project-simulation.js';
+import { ROLE } from '../reserving-cluster.js';
+import { app, job, ProjectSimulation, shop } from './project-simulation.js';
 
 const WEB = '/shop/web';
 const ROUTED: Partial<AppSpec> = {
@@ -138,6 +139,16 @@ describe('a release that fails requests', () => {
     expect(site.summary.release.verdict.message).toContain('shop/web fails since shop/db changed');
   });
 
+  test('is not rolled back past an irreversible migration, and stays unhealthy', () => {
+    const site = serving();
+    const migration = { ...job('migrate', 'exit 1'), isIrreversible: true } as const;
+    const bad = app('web', 'serve bad', { migrate: 'succeeded' }, ROUTED);
+    expect(site.release(shop([bad, migration, app('db', 'serve db')]))).toBe('failed');
+    site.run(30);
+    expect([site.steps.web, site.status.verdict.code]).toEqual(['kept', 'unhealthy']);
+    expect(site.commands).not.toContain('serve v1');
+  });
+
   test('fails again when it is repeated with on_failure: none, and accepts its fix', () => {
     const site = serving();
     const spec = project(web('bad'));
@@ -227,6 +238,29 @@ describe('a good release', () => {
 });
 
 describe('an app whose update fails requests', () => {
+  test.for([0, 1])('gets a corrected secret at once, with %i canaries', (canary) => {
+    const site = serving();
+    site.secrets.set('password', 'wrong');
+    site.secrets.setRoles('password', [ROLE]);
+    const secret = { env: { PASSWORD: { secret: 'it' } }, secrets: { it: { source: 'password' } } };
+    site.change(web('bad', { ...secret, ...rollout({ onFailure: 'none', canary, autoPromote: true }) }));
+    site.run(40);
+    expect(site.status.verdict.code).toBe('unhealthy');
+    site.secrets.set('password', 'right');
+    site.run(2);
+    expect(site.core.view.apps.get(WEB)?.secretVersions).toEqual({ password: 2 });
+  });
+
+  test.for([0, 1])('is neither proven nor promoted by an hour without requests, with %i canaries', (canary) => {
+    const site = serving();
+    site.change(web('bad', rollout({ onFailure: 'none', canary, autoPromote: true })));
+    site.run(40);
+    const { taskIds } = site;
+    site.advance(3_600_000);
+    site.run(4);
+    expect([site.status.verdict.code, site.taskIds]).toEqual(['unhealthy', taskIds]);
+  });
+
   test('is rolled back although min_healthy exceeds the stability period and the ingress is late', () => {
     const site = serving();
     site.change(web('bad', rollout({ minHealthySeconds: 12 })));
@@ -272,6 +306,21 @@ describe('the problem of failing requests', () => {
     site.brokenInstance = undefined;
     site.run(70);
     expect(site.severities).toEqual([undefined, 'CRITICAL', undefined]);
+  });
+
+  test('warns of one broken instance among 25, but not of its burst', () => {
+    const site = serving({ instances: 25, mem: 32 });
+    const { instance } = assertPresent(backendsOf(site.core.view, WEB)[24], 'the last backend');
+    const reasons = [15, 55].map((seconds) => {
+      site.brokenInstance = instance.id;
+      site.run(seconds);
+      const reason = site.symptom?.reason;
+      site.brokenInstance = undefined;
+      site.run(60);
+      return reason;
+    });
+    expect(reasons).toEqual([undefined, expect.stringContaining(`failing instances: ${taskIdOf(instance)} on`)]);
+    expect(site.severities).toEqual([undefined, 'WARNING', undefined]);
   });
 
   test('appears in why app and why route', async () => {
