@@ -18,6 +18,8 @@ export function findRouteCertificates(
   const byHost = new Map([...entriesOf('files', files).reverse(), ...entriesOf('acme', acme)]);
   const byPattern = new Map(
     [...byHost]
+      // ACME orders nothing for a wildcard route, and its storage keeps the expired certificates of deleted routes.
+      .filter(([, { source }]) => source === 'files')
       .sort(([, a], [, b]) => b.expiresAt - a.expiresAt)
       .flatMap(([host, found]) => ['*', wildcardOf(host) ?? host].map((pattern) => [pattern, found] as const)),
   );

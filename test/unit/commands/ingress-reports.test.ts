@@ -78,7 +78,7 @@ test.each([
   ['b.shop.test', 30],
   ['*.shop.test', 20],
   ['acme.test', 10],
-  ['*', 10],
+  ['*', 20],
   ['other.test', undefined],
 ])('the certificate of the route %s expires at %s', (host, expected) => {
   const until = (expiresMs: number, ...hosts: string[]) => ({ hosts, issuedMs: 0, expiresMs });
