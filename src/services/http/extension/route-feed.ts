@@ -10,6 +10,7 @@ import { systemClock } from '../../../base/system/clock.js';
 import { pause } from '../../../base/system/pause.js';
 import { unmapIpv4 } from '../../../net/ip.js';
 import { rightsKey } from '../../../security/caller.js';
+import { isBoundTo } from '../../../security/rules/shares.js';
 import type { Permissions } from '../../auth/permissions.js';
 import { findRouteLosses } from '../../core/decisions/lost-ingresses.js';
 import { evaluateServing } from '../../core/read/route-serving.js';
@@ -135,8 +136,11 @@ class RouteFeed {
     subscriber.knownId ??= createHash('sha256')
       .update(JSON.stringify([fields, address, rightsKey(caller)]))
       .digest('hex');
-    const received = seesAll ? undefined : new Set(Array.from(subscriber.sent.values(), ({ role }) => role));
-    const roles = received && [...received].sort().slice(0, MAX_RECORDED_ROLES);
+    // An account that may only view another team must not hold that team's rollouts, or hide the loss of its ingress.
+    const isUnbound = caller.roles === undefined;
+    const isOwn = (role: string) => isUnbound || isBoundTo(caller.roles, role);
+    const received = seesAll && isUnbound ? undefined : Array.from(subscriber.sent.values(), ({ role }) => role);
+    const roles = received && [...new Set(received)].filter(isOwn).sort().slice(0, MAX_RECORDED_ROLES);
     this.#services.ingresses?.markConnected({ ...fields, id: subscriber.knownId, roles });
   }
 

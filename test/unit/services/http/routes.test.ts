@@ -136,6 +136,30 @@ it('shows a role-bound account only its own routes and their ingresses', async (
   await reader?.cancel();
 });
 
+it.each([
+  [{}, undefined],
+  [{ roles: ['a'] }, ['a']],
+  [{ roles: ['a'], viewRoles: ['b'] }, ['a']],
+  [{ roles: ['a'], viewRoles: ['%'] }, ['a']],
+])('remembers the ingress of the account %j for the roles %j, and notices that it stops', async (rights, roles) => {
+  const { address, services } = await startPort({
+    accessControl: {
+      approver: createApprover({ hasAccounts: true }),
+      authenticate: () => ({ proof: 'token', principal: 'ann', level: 'operate', ...rights }),
+    },
+  });
+  const ingresses = { markConnected: vi.fn(), markLost: vi.fn() };
+  Object.assign(services, { ingresses });
+  for (const role of ['a', 'b']) services.run(app(`/${role}`, [`http://${role}.test`], { role }));
+  const ingress = { name: 'edge', listen: [], certificates: [] };
+  const { next, stop } = follow({ lookUpAddress: async () => address, ingress });
+  await next();
+  stop.abort();
+  await next();
+  await vi.waitFor(() => expect(ingresses.markLost).toHaveBeenCalledWith(expect.any(String), 'stopped'), WAIT);
+  expect(ingresses.markConnected.mock.calls).toMatchObject([[{ name: 'edge', roles }]]);
+});
+
 it('refuses an invalid announcement, and lets the client give up', async () => {
   const { address, ask } = await startPort();
   for (const text of ['edge', 'null', '{"name":"a\\u001b"}', '{"name":"a","httpPort":70000}'])
