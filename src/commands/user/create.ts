@@ -17,7 +17,7 @@ export default class UserCreate extends BaseCommand {
   ].join('\n');
   static override examples = [
     'mesoctl user create ann --level operate --run-as www',
-    'mesoctl user create marathon --level framework --role web --driver >marathon.token',
+    'mesoctl user create marathon --level framework --role web --driver --renewable >marathon.token',
     'sudo mesoctl user create adm --level admin            create the first user, on a master',
   ];
   static override helpExtras = {

@@ -16,7 +16,10 @@ const STREAMS: readonly (readonly [Caller, PendingExchange['purpose']])[] = [
   [ann, { kind: 'watch-stream' }],
   [{ ...ann, principal: 'vic' }, { kind: 'operator-stream' }],
   [{ ...ann, proof: 'ticket' }, { kind: 'watch-stream' }],
-  [ann, { kind: 'scheduler-stream', headers: {} }],
+  [
+    { ...ann, credential: 't1' },
+    { kind: 'scheduler-stream', headers: {} },
+  ],
 ];
 
 it('revocation closes operator and watch streams, but not scheduler or ticket streams', async () => {
@@ -48,5 +51,6 @@ it('revocation closes operator and watch streams, but not scheduler or ticket st
   streams.closeRevoked(({ principal }) => principal !== 'ann');
   await until('two streams are closed', () => streams.size === STREAMS.length - 2);
   expect(closed).toEqual(['operator 0', 'watch 1']);
+  expect(streams.listTokenIds(), "an idle scheduler's token is in use").toEqual(['t1']);
   await expect(answers[0]?.text()).rejects.toThrow();
 });

@@ -131,6 +131,10 @@ export class DriverAuthentication {
     return identity;
   }
 
+  listTokenIds(): string[] {
+    return [...this.#senders.values()].flatMap(({ caller }) => caller.credential ?? []);
+  }
+
   /** Deletes the identity of a driver that has no session. */
   forget(pid: string): void {
     this.#senders.delete(pid);

@@ -47,8 +47,8 @@ class OpenStream implements StreamObserver {
   constructor(
     readonly connectionId: ConnectionId,
     readonly format: MessageFormat,
-    /** The caller of an operator or extension stream. Undefined for a scheduler stream. */
-    readonly reader: Caller | undefined,
+    readonly caller: Caller,
+    readonly forScheduler: boolean,
     private readonly open: Map<ConnectionId, OpenStream>,
     private readonly reports: StreamReports,
   ) {}
@@ -100,8 +100,8 @@ export class EventStreams {
   open(connectionId: ConnectionId, { exchange, format, purpose }: PendingExchange): void {
     assert(purpose.kind !== 'call', 'only a subscription can open an event stream');
     const forScheduler = purpose.kind === 'scheduler-stream';
-    const reader = forScheduler ? undefined : exchange.caller;
-    const stream = new OpenStream(connectionId, format, reader, this.#open, this.#reports[purpose.kind]);
+    const reports = this.#reports[purpose.kind];
+    const stream = new OpenStream(connectionId, format, exchange.caller, forScheduler, this.#open, reports);
     this.#open.set(connectionId, stream);
     stream.writer = exchange.openStream({
       contentType: CONTENT_TYPE_OF[format],
@@ -173,8 +173,12 @@ export class EventStreams {
    * are exempt because they outlive the ticket.
    */
   closeRevoked(isValid: (reader: Caller) => boolean): void {
-    for (const { reader, writer } of [...this.#open.values()])
-      if (reader !== undefined && reader.proof !== 'ticket' && !isValid(reader)) writer?.destroy();
+    for (const { caller, forScheduler, writer } of [...this.#open.values()])
+      if (!forScheduler && caller.proof !== 'ticket' && !isValid(caller)) writer?.destroy();
+  }
+
+  listTokenIds(): string[] {
+    return [...this.#open.values()].flatMap(({ caller }) => caller.credential ?? []);
   }
 
   /** Closes a stream after flushing its queue. The core requested this, so it is not notified. */

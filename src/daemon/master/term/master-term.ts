@@ -197,6 +197,11 @@ export class MasterTerm {
     this.links.close();
   }
 
+  /** Returns the tokens of the open streams and the registered drivers. An idle framework may send no call for months. */
+  listTokenIds(): string[] {
+    return [...this.streams.listTokenIds(), ...(this.#options.drivers?.authentication.listTokenIds() ?? [])];
+  }
+
   leader(): LeaderState {
     if (this.#closing !== undefined) return { kind: 'no-leader' };
     if (this.#clusterId === undefined) return this.#options.leaderElsewhere();

@@ -6,7 +6,6 @@ import { createHostGuard } from '../../../http/auth/host-guard.js';
 import { HttpServer } from '../../../http/server.js';
 import type { Endpoint } from '../../../net/address.js';
 import { isWildcard, loopbackForWildcard } from '../../../net/ip.js';
-import type { Caller } from '../../../security/caller.js';
 import { buildListenerTlsSettings, createDriverDialer } from '../../auth/nodes/operator-tls.js';
 import { LibprocessTransport } from '../../libprocess/transport.js';
 import { allowedHostHeaderNames } from '../../lifecycle/own-address.js';
@@ -103,14 +102,15 @@ export function serveWebUi(
       records: handlerContext.registry.records,
     });
   if (access !== undefined) {
-    const isValid = (reader: Caller) => {
-      // An open stream keeps its token in use.
-      secured?.accounts.uses.note(reader.credential ?? '', systemClock.now().unixMs / 1000);
-      return access.isStillValid(reader);
-    };
+    // An open stream keeps its token in use.
+    const noteUse = (id = '') => secured?.accounts.uses.note(id, systemClock.now().unixMs / 1000);
     const revalidate = () => {
-      shell.term.streams.closeRevoked(isValid);
-      handlerContext.store.closeRevokedWatches(isValid);
+      for (const id of shell.term.listTokenIds()) noteUse(id);
+      shell.term.streams.closeRevoked((reader) => access.isStillValid(reader));
+      handlerContext.store.closeRevokedWatches((reader) => {
+        noteUse(reader.credential);
+        return access.isStillValid(reader);
+      });
     };
     lifecycle.defer('stream revalidation', startRevalidation(access, revalidate));
   }

@@ -77,6 +77,7 @@ export class Term {
         identify: (_, then) => then(this.who),
         restore: () => this.who,
         senderOf: () => ANONYMOUS_CALLER,
+        listTokenIds: () => [],
         forget: () => undefined,
         close: () => undefined,
       },
