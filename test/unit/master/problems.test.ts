@@ -445,6 +445,15 @@ it('keeps a problem of failing requests until a new scheduler has had time to co
   expect([advance(31), advance(88), advance(2)]).toEqual([['resolved a'], [], ['resolved b']]);
 });
 
+it("keeps the problem of a route's certificate until the ingress has had time to report to a new scheduler", () => {
+  const { advance, report, term } = leaderOf();
+  const limits = { readings: [{ kind: 'route-certificate', expires_at: 0 }] };
+  term.applyReport({ lease_token: 1, reset: true, limits }, 0);
+  expect(advance(1_000)).toEqual(['opened limit/route-certificate']);
+  report();
+  expect([advance(119), advance(2)]).toEqual([[], ['resolved limit/route-certificate']]);
+});
+
 it('lists a missing scheduler first, and keeps its last symptoms', () => {
   const { advance, groups, harness, report, term } = leaderOf();
   const scheduler = harness.scheduler({ name: 'marathon', id: BUILT_IN, failover_timeout: 1e6 });

@@ -7,7 +7,7 @@ import { findMonitoredLimit, judgeReading } from '../../../wire/monitored-limits
 import type { MasterView } from '../core/model/view.js';
 import type { Observation } from './observation.js';
 
-/** The `source` of these problems' symptoms. */
+/** The `source` of the symptoms of the masters' and agents' readings. */
 export const LIMITS_SOURCE = 'limits';
 const CLUSTER: Problem['subject'] = { kind: 'cluster', id: 'cluster' };
 
@@ -30,6 +30,7 @@ export function readingIdOf({ item, kind, role, subject }: LimitReading): string
 export function findLimitProblem(
   { before, now }: Pick<Observation, 'before' | 'now'>,
   reading: LimitReading,
+  source = LIMITS_SOURCE,
 ): Problem | undefined {
   const id = readingIdOf(reading);
   const [row, severity] = [findMonitoredLimit(reading), judgeReading(reading, now, before.has(id))];
@@ -42,7 +43,7 @@ export function findLimitProblem(
       ? [row.title(names), `${format(used)} of ${format(limit)} in use (${formatPercent(used, limit)})`]
       : [`${row.title(names)} ${expires_at > now ? 'expires soon' : 'has expired'}`, describeExpiry(expires_at)];
   const common = { id, subject, severity, title, since: before.get(id)?.since ?? now };
-  const own: Symptom = { ...common, code: `limit-${kind}`, source: LIMITS_SOURCE, role };
+  const own: Symptom = { ...common, code: `limit-${kind}`, source, role };
   const consumer = largest && {
     ...own,
     subject: largest.subject,

@@ -32,8 +32,12 @@ const SCHEDULER = 'scheduler';
  * scheduler does.
  */
 const SOURCE_TIMEOUT_SECONDS = 900;
-/** The symptoms that a new scheduler finds only after the ingresses have reconnected and reported enough requests. */
-const RECOUNTED_CODES: ReadonlySet<Symptom['code']> = new Set(['requests-failing', 'requests-degraded']);
+/** The symptoms that a new scheduler finds only after the ingresses have reconnected and reported for a while. */
+const RECOUNTED_CODES: ReadonlySet<Symptom['code']> = new Set([
+  'requests-failing',
+  'requests-degraded',
+  'limit-route-certificate',
+]);
 const RECOUNT_SECONDS = 120;
 
 export class TermProblems {
@@ -98,10 +102,12 @@ export class TermProblems {
     if (isSilent && now - this.#onsets.of('silent', now) >= SOURCE_TIMEOUT_SECONDS) this.report(SCHEDULER, []);
     this.report('frameworks', listFrameworkSymptoms(observation));
     this.report('private-ports', listPrivatePortSymptoms(observation));
-    const all = [...readings, ...(hasLease || isMissing ? this.#schedulerReadings : []), ...listAgentReadings(view)];
+    const ofScheduler = new Set(hasLease || isMissing ? this.#schedulerReadings : []);
+    const sourceOf = (reading: LimitReading) => (ofScheduler.has(reading) ? SCHEDULER : LIMITS_SOURCE);
+    const all = [...readings, ...ofScheduler, ...listAgentReadings(view)];
     this.readings = [...new Map(all.map((one) => [readingIdOf(one), one])).values()];
     const found = limitProblems([
-      ...this.readings.flatMap((one) => findLimitProblem(observation, one) ?? []),
+      ...this.readings.flatMap((one) => findLimitProblem(observation, one, sourceOf(one)) ?? []),
       ...findMissingMasters(observation, members),
       ...(isMissing ? describeMissingScheduler(observation) : []),
       ...diagnose(observation, [...this.#sources.values()].flat()),
