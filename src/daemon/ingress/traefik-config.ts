@@ -146,7 +146,10 @@ class HttpConfig {
     }
     // Traefik drops a router whose middleware is missing. Its requests must not reach a less protected route.
     this.routers.set(`${name}-fallback`, { rule: ANY_REQUEST, priority: 1, parentRefs: [name], service: UNAVAILABLE });
-    const leaves = groupBy(routes, (route) => (this.#countsBy === 'route' ? route : targetOf(route)));
+    // Each router has its own instance of a middleware, so separate routers would multiply a rate limit.
+    const leaves = groupBy(routes, (route) =>
+      this.#countsBy === 'route' && route.middlewares.length === 0 ? route : targetOf(route),
+    );
     for (const sameTarget of leaves.values()) this.#addLeaf(name, sameTarget);
   }
 

@@ -55,10 +55,11 @@ test('reports increases, also of a counter that was reset and of a service that 
 });
 
 test.each([
-  [2_500, ['a.test', 'b.test']],
-  [2_501, ['a.test']],
-])('counts two routes with %i backends each as %j', (instances, expected) => {
-  const table = ['a.test', 'b.test'].map((host) => routeOf(host, instances));
+  [2_500, [], ['a.test', 'b.test']],
+  [2_501, [], ['a.test']],
+  [2_500, ['limit'], ['a.test']],
+])('counts two routes with %i backends each and the middlewares %j as %j', (instances, middlewares, expected) => {
+  const table = ['a.test', 'b.test'].map((host) => ({ ...routeOf(host, instances), middlewares }));
   const { targets } = buildTraefikConfig(table, [], parseIngressFlags(FLAGS, []), 'user');
   expect([...new Set(Array.from(targets.values(), ({ route }) => route))]).toEqual(expected);
 });
