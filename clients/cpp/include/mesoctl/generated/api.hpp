@@ -361,6 +361,8 @@ struct AppDocument {
   Box<std::variant<std::int64_t, std::string, InstancesSpec>> instances{};
   /// The addresses at which an ingress serves it. An item may be only a `url`.
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
+  /// With `false`, failed requests fail no deployment and are no problem. The default is `true`.
+  std::optional<bool> request_check{};
   /// Whether an instance restarts after it exits. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
   /// How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set.
@@ -569,6 +571,8 @@ struct PodDocument {
   Box<std::variant<std::int64_t, std::string, InstancesSpec>> instances{};
   /// The addresses at which an ingress serves it. An item may be only a `url`.
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
+  /// With `false`, failed requests fail no deployment and are no problem. The default is `true`.
+  std::optional<bool> request_check{};
   /// Whether an instance restarts after it exits. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
   /// How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set.
@@ -668,6 +672,8 @@ struct ProjectServiceSpec {
   Box<std::variant<std::int64_t, std::string, InstancesSpec>> instances{};
   /// The addresses at which an ingress serves it. An item may be only a `url`.
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
+  /// With `false`, failed requests fail no deployment and are no problem. The default is `true`.
+  std::optional<bool> request_check{};
   /// Whether an instance restarts after it exits. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
   /// How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set.

@@ -283,6 +283,8 @@ class AppDocument(TypedDict):
     """A number, `all` for one on each agent, or `{min, max, cpu}` to autoscale. Without this key, the current setting stays, and a new app has 1."""
     routes: NotRequired[list[str | RouteSpec]]
     """The addresses at which an ingress serves it. An item may be only a `url`."""
+    request_check: NotRequired[bool]
+    """With `false`, failed requests fail no deployment and are no problem. The default is `true`."""
     restart: NotRequired[Literal["always", "on-failure", "never"]]
     """Whether an instance restarts after it exits. The default is `always`."""
     rollout: NotRequired[RolloutSpec]
@@ -475,6 +477,8 @@ class PodDocument(TypedDict):
     """A number, `all` for one on each agent, or `{min, max, cpu}` to autoscale. Without this key, the current setting stays, and a new app has 1."""
     routes: NotRequired[list[str | RouteSpec]]
     """The addresses at which an ingress serves it. An item may be only a `url`."""
+    request_check: NotRequired[bool]
+    """With `false`, failed requests fail no deployment and are no problem. The default is `true`."""
     restart: NotRequired[Literal["always", "on-failure", "never"]]
     """Whether an instance restarts after it exits. The default is `always`."""
     rollout: NotRequired[RolloutSpec]
@@ -570,6 +574,8 @@ class ProjectServiceSpec(TypedDict):
     """A number, `all` for one on each agent, or `{min, max, cpu}` to autoscale. Without this key, the current setting stays, and a new app has 1."""
     routes: NotRequired[list[str | RouteSpec]]
     """The addresses at which an ingress serves it. An item may be only a `url`."""
+    request_check: NotRequired[bool]
+    """With `false`, failed requests fail no deployment and are no problem. The default is `true`."""
     restart: NotRequired[Literal["always", "on-failure", "never"]]
     """Whether an instance restarts after it exits. The default is `always`."""
     rollout: NotRequired[RolloutSpec]

@@ -670,6 +670,10 @@ public final class Types {
     public AppDocument addRoutes(String value) { appendItem("routes", value); return this; }
     /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
     public AppDocument addRoutes(RouteSpec value) { appendItem("routes", value); return this; }
+    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    public Boolean requestCheck() { return readField("request_check", BOOLEAN); }
+    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    public AppDocument requestCheck(boolean value) { set("request_check", value); return this; }
     /** Whether an instance restarts after it exits. The default is <code>always</code>. */
     public String restart() { return readField("restart", STRING); }
     /** Whether an instance restarts after it exits. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
@@ -1178,6 +1182,10 @@ public final class Types {
     public PodDocument addRoutes(String value) { appendItem("routes", value); return this; }
     /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
     public PodDocument addRoutes(RouteSpec value) { appendItem("routes", value); return this; }
+    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    public Boolean requestCheck() { return readField("request_check", BOOLEAN); }
+    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    public PodDocument requestCheck(boolean value) { set("request_check", value); return this; }
     /** Whether an instance restarts after it exits. The default is <code>always</code>. */
     public String restart() { return readField("restart", STRING); }
     /** Whether an instance restarts after it exits. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
@@ -1445,6 +1453,10 @@ public final class Types {
     public ProjectServiceSpec addRoutes(String value) { appendItem("routes", value); return this; }
     /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
     public ProjectServiceSpec addRoutes(RouteSpec value) { appendItem("routes", value); return this; }
+    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    public Boolean requestCheck() { return readField("request_check", BOOLEAN); }
+    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    public ProjectServiceSpec requestCheck(boolean value) { set("request_check", value); return this; }
     /** Whether an instance restarts after it exits. The default is <code>always</code>. */
     public String restart() { return readField("restart", STRING); }
     /** Whether an instance restarts after it exits. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
