@@ -1,6 +1,7 @@
 /** Checks whether a local port is in use by binding it briefly. */
 import { createSocket } from 'node:dgram';
-import { createServer } from 'node:net';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 
 const ALL_ADDRESSES = '0.0.0.0';
 
@@ -25,4 +26,13 @@ export function findBindError(
       server.listen({ port, host: address }, () => server.close(() => resolve(undefined)));
     }
   });
+}
+
+/** Returns a TCP port that is free now. Another program may take it before the caller does. */
+export async function findFreePort(host: string): Promise<number> {
+  const server = createServer((socket) => socket.destroy());
+  await once(server.listen(0, host), 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
 }

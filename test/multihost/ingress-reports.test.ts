@@ -59,7 +59,9 @@ async function statusesOf(url: string, count = 1): Promise<string> {
 
 /** Returns `FAILURES/REQUESTS` of all reports so far. */
 async function reported(route: string, port?: number): Promise<string> {
-  const own = reports.flatMap(({ samples }) => samples).filter((one) => one.route === route && one.backend?.port === port);
+  const own = reports
+    .flatMap(({ samples }) => samples)
+    .filter((one) => one.route === route && one.backend?.port === port);
   return (['failures', 'requests'] as const).map((key) => own.reduce((sum, one) => sum + one[key], 0)).join('/');
 }
 
@@ -141,8 +143,8 @@ step("leaves the operator's own metrics and access log as they are", async () =>
   await ingress.stop();
   const metrics = ['--metrics.prometheus.entryPoint=own', '--metrics.prometheus.buckets=0.07,60'];
   await start('--', '--accesslog', '--entryPoints.own.address=127.0.0.1:9100', ...metrics);
-  await statusesOf('http://b.test', 2);
-  await ingress.until(() => reported('http://b.test', BAD), '1/1');
+  await statusesOf('http://a.test', 2);
+  await ingress.until(() => reported('http://a.test'), '1/2');
   expect(reports.at(-1)?.judgesReleases).toBe(false);
   expect((await sendHttps('http://127.0.0.1:9100/metrics', {})).text).toMatch(/^traefik_entrypoint_.*le="0\.07"/m);
   await ingress.shows('stdout', '"GET / HTTP/1.1" 500');

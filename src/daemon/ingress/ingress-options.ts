@@ -15,5 +15,7 @@ export interface IngressOptions {
   readonly traefikArgs: readonly string[];
   /** False if the operator runs Traefik, or has turned off the metrics of its services. */
   readonly countsRequests: boolean;
+  /** Whether the operator's own metrics, logs or traces may depend on the names of Traefik's routers and services. */
+  readonly keepsServiceNames: boolean;
   readonly judgesReleases: boolean;
 }

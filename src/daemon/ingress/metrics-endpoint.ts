@@ -1,9 +1,8 @@
 /** Traefik's Prometheus endpoint for the ingress. Tasks may share the loopback interface, so it needs a password. */
 import { createHash, randomUUID } from 'node:crypto';
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
 import { MesoError } from '../../base/error.js';
 import { readBody, sendRequest } from '../../client/http-request.js';
+import { findFreePort } from '../../net/port-use.js';
 import { LATENCY_BOUNDS_MS, type TrafficSample } from '../../services/records/traffic.js';
 import { ENTRY_POINTS } from './traefik-config.js';
 import { type CountedTarget, RequestCounter } from './traefik-metrics.js';
@@ -32,10 +31,7 @@ export class MetricsEndpoint {
 
   /** Returns the flags for the next Traefik process. Each gets a new port, so that a taken one cannot keep it down. */
   async open(operatorArgs: readonly string[]): Promise<readonly string[]> {
-    const server = createServer((socket) => socket.destroy());
-    await once(server.listen(0, HOST), 'listening');
-    const { port } = server.address() as AddressInfo;
-    await once(server.close(), 'close');
+    const port = await findFreePort(HOST);
     this.#process = { port, counter: new RequestCounter() };
     const isConfigured = operatorArgs.some((arg) => /^--?metrics\.prometheus\b/i.test(arg));
     return [

@@ -31,7 +31,7 @@ const routeSchema = z.discriminatedUnion('scheme', [
 type ValidRoute = z.infer<typeof routeSchema>;
 type TcpRoute = Extract<ValidRoute, { scheme: 'tcp' }>;
 type HttpRoute = Exclude<ValidRoute, TcpRoute>;
-type ConfigOptions = Pick<IngressOptions, 'acme' | 'httpsPort' | 'listenPorts'>;
+type ConfigOptions = Pick<IngressOptions, 'keepsServiceNames' | 'acme' | 'httpsPort' | 'listenPorts'>;
 type Section = Map<string, object>;
 
 export interface HostCertificate {
@@ -85,7 +85,7 @@ export function buildTraefikConfig(
   const httpRoutes = routes.filter((route) => route.scheme !== 'tcp');
   const tcpRoutes = routes.filter((route) => route.scheme === 'tcp');
   const http = new HttpConfig(options.httpsPort, options.acme === undefined ? [] : acmeHosts(httpRoutes, certificates));
-  if (metricsUser !== undefined) http.countRequests(metricsUser, httpRoutes);
+  if (metricsUser !== undefined) http.countRequests(metricsUser, httpRoutes, options.keepsServiceNames);
   for (const peers of groupBy(httpRoutes, priorityOf).values())
     for (const group of splitIntoGroups(peers)) http.addGroup(group);
   for (const group of splitIntoGroups(routesHiddenFromAnyHost(httpRoutes))) http.addBarrier(group);
@@ -109,7 +109,8 @@ class HttpConfig {
   readonly targets = new Map<string, CountedTarget>();
   readonly #tls: object;
   readonly #nameCounts = new Map<string, number>();
-  #countsBy: 'route' | 'target' | undefined;
+  /** Counts by route or target are also split by backend. Counts by service change no router or service. */
+  #countsBy: 'route' | 'target' | 'service' | undefined;
 
   constructor(httpsPort: number, acmeHosts: readonly string[]) {
     this.middlewares.set(REDIRECT, { redirectScheme: { scheme: 'https', port: `${httpsPort}`, permanent: true } });
@@ -119,9 +120,10 @@ class HttpConfig {
   }
 
   /** Adds the metrics endpoint. Call it before the routes are added. */
-  countRequests(user: string, routes: readonly HttpRoute[]): void {
+  countRequests(user: string, routes: readonly HttpRoute[], keepsServiceNames: boolean): void {
     const pairs = routes.reduce((sum, { backends }) => sum + Math.max(1, backends.length), 0);
-    this.#countsBy = pairs <= MAX_COUNTED_PAIRS ? 'route' : 'target';
+    if (keepsServiceNames) this.#countsBy = 'service';
+    else this.#countsBy = pairs <= MAX_COUNTED_PAIRS ? 'route' : 'target';
     this.middlewares.set(METRICS, { basicAuth: { users: [user] } });
     this.middlewares.set(NO_BACKEND, {
       errors: { status: ['502'], statusRewrites: { 502: 503 }, service: UNAVAILABLE },
@@ -191,7 +193,8 @@ class HttpConfig {
   }
 
   #addLeaf(group: string, routes: Group<HttpRoute>): void {
-    const [{ app, backends, middlewares, path, stripPath }] = routes;
+    const [{ app, backends, key, middlewares, path, stripPath }] = routes;
+    const countsBackends = this.#countsBy === 'route' || this.#countsBy === 'target';
     const name = this.#uniqueName(app.slice(1, 200).replaceAll(/[^\w-]/g, '_'));
     const chain = [...middlewares];
     if (stripPath && path !== '') {
@@ -199,17 +202,15 @@ class HttpConfig {
       chain.push(name);
     }
     if (backends.length > 1) chain.push(RETRY);
-    if (backends.length === 0 && this.#countsBy !== undefined) chain.push(NO_BACKEND);
+    if (backends.length === 0 && countsBackends) chain.push(NO_BACKEND);
     this.routers.set(name, {
       rule: ruleOf(routes),
       parentRefs: [group],
       middlewares: unlessEmpty(chain),
       service: name,
     });
-    this.services.set(
-      name,
-      this.#countsBy === undefined ? loadBalancerOf(backends) : this.#addCounted(name, routes[0]),
-    );
+    this.services.set(name, countsBackends ? this.#addCounted(name, routes[0]) : loadBalancerOf(backends));
+    if (this.#countsBy === 'service') this.targets.set(name, { app, route: key });
   }
 
   /**

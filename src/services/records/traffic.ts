@@ -22,7 +22,7 @@ export interface TrafficSample extends RequestCounts {
   readonly app: string;
   /** The route's key. */
   readonly route: string;
-  /** Undefined if the route had no backend. */
+  /** Undefined if the route had no backend, or the ingress does not count by backend. */
   readonly backend?: TaskEndpoint | undefined;
 }
 

@@ -20,7 +20,9 @@ async function repair(text: string, hosts: readonly string[] = [], expiresMs = N
   const file = join(directory, 'acme.json');
   writeFileSync(file, text);
   chmodSync(file, 0o644);
-  await repairAcmeStorage(file, [{ hosts, chainPem: '', keyPem: '', issuedMs: 0, expiresMs }], NOW_MS, { warn: () => undefined });
+  await repairAcmeStorage(file, [{ hosts, chainPem: '', keyPem: '', issuedMs: 0, expiresMs }], NOW_MS, {
+    warn: () => undefined,
+  });
   return file;
 }
 

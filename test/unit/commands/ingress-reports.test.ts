@@ -65,6 +65,19 @@ test.each([
 });
 
 test.each([
+  [false, ['--metrics.prometheus'], true],
+  [false, ['--accessLog'], true],
+  [false, ['--log.level=INFO'], false],
+  [true, ['--metrics.prometheus'], false],
+])('with --judge-releases=%s and %j, keeping the released service names is %s', (judges, args, isKept) => {
+  const table = [routeOf('a.test', 2)];
+  const options = parseIngressFlags({ ...FLAGS, 'judge-releases': judges }, args);
+  const released = buildTraefikConfig(table, [], options).text;
+  const counted = [...buildTraefikConfig(table, [], options, 'user').targets.keys()];
+  expect(counted.map((name) => released.includes(name))).toEqual(isKept ? [true] : [false, false]);
+});
+
+test.each([
   [{ 'config-only': '.' }, []],
   [{}, ['--metrics.prometheus.addServicesLabels=false']],
 ])('counts nothing with %j %j, and refuses to judge releases', (flags, args) => {

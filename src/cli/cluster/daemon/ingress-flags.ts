@@ -68,6 +68,7 @@ export function parseIngressFlags(flags: IngressFlags, traefikArgs: readonly str
     configOnlyDir: readableDirectory('--config-only', flags['config-only']),
     traefikArgs,
     countsRequests: countBlocker === undefined,
+    keepsServiceNames: !judgesReleases && traefikArgs.some((arg) => /^--?(metrics|accesslog|tracing)\b/i.test(arg)),
     judgesReleases,
   };
 }
