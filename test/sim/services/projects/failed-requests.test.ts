@@ -4,7 +4,9 @@ import { explainRoute, parseRequest } from '../../../../src/cli/workloads/route/
 import { backendEndpointOf, backendsOf } from '../../../../src/services/core/decisions/backends.js';
 import { appStatusOf } from '../../../../src/services/core/read/problems.js';
 import { generateSymptoms } from '../../../../src/services/core/read/symptoms.js';
+import { trafficHistoryOf } from '../../../../src/services/core/read/traffic-reports.js';
 import { buildAppReport } from '../../../../src/services/http/extension/apps.js';
+import { withVersionNumbers } from '../../../../src/services/records/app-versions.js';
 import { taskIdOf } from '../../../../src/services/records/instances.js';
 import type { AppSpec, RolloutSpec } from '../../../../src/services/spec/app-spec.js';
 import { routesOf } from '../../../../src/services/spec/network/routes.js';
@@ -107,6 +109,17 @@ function timeRelease(site: Site, service: ServiceSpec) {
 const V1 = ['serve db', 'serve v1', 'serve v1'];
 
 describe('a release that fails requests', () => {
+  test('is marked in the history of the traffic, with its reason and its rollback', () => {
+    const site = serving();
+    site.release(project(web('bad')));
+    const { view } = site.core;
+    const versions = withVersionNumbers(view.versionsOf(WEB));
+    expect(trafficHistoryOf(view.traffic, WEB, versions, site.unixMs, view.projects.get('shop'))?.releases).toEqual([
+      { at: expect.any(Number), number: 2, kind: 'release', failure: expect.stringContaining('requests failed') },
+      { at: expect.any(Number), number: 3, kind: 'rollback' },
+    ]);
+  });
+
   test.for([
     ['start-first', {}],
     ['stop-first', STOP_FIRST],
