@@ -111,7 +111,7 @@ export const MONITORED_LIMITS = {
   },
   'shared-limit': {
     ...SHARED,
-    summary: 'Other [shared limits](shared-limits.md)',
+    summary: 'Other limits that roles share',
     format: formatCount,
     title: ({ item }) => `the cluster is near its limit of ${item}`,
     remedy: 'Delete those that are unused.',

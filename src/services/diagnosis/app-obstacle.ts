@@ -9,6 +9,7 @@ import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import { describeResize, describeRestartBlocker, describeVolumeWait } from '../api/messages/reservation-messages.js';
 import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import type { AppReport } from '../api/reports.js';
+import { GRACE_MS } from '../records/grace-periods.js';
 import { effectiveHealthChecks, type Instance, isCompleted, isQueued, taskIdOf } from '../records/instances.js';
 import type { OrphanedCopy, SharedVolumeStatus } from '../records/reservations.js';
 import type { LostIngress } from '../records/routes.js';
@@ -25,7 +26,6 @@ import {
   adviseOnResize,
 } from './app-advice.js';
 import { currentStreakOf } from './failure-streak.js';
-import { GRACE_MS } from './grace-periods.js';
 import { findMountObstacle } from './shared-volume-obstacle.js';
 
 type InstanceFacts = Instance & { readonly isAgentAway?: true | undefined };

@@ -4,12 +4,12 @@ import { sh } from '../../base/text/shell-word.js';
 import type { Symptom } from '../../wire/gen/mesoctl-problems.js';
 import { toSymptom } from '../api/messages/symptom.js';
 import { isRolloutActive } from '../records/apps.js';
+import { GRACE_MS } from '../records/grace-periods.js';
 import type { ServiceProblem } from '../records/problems.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 import { adviseOnBlocker, adviseOnFailure } from './app-advice.js';
 import { isReadyInstance } from './app-obstacle.js';
 import type { AppAssessment } from './assess-app.js';
-import { GRACE_MS } from './grace-periods.js';
 
 type Code = ServiceProblem['code'];
 

@@ -1,12 +1,12 @@
 /** Assesses an app once, so that its state, verdict, problem and symptom agree. Pure; times are Unix ms. */
 
 import { isRolloutActive } from '../records/apps.js';
+import { GRACE_MS } from '../records/grace-periods.js';
 import type { FailureStreak } from '../records/instances.js';
 import type { Verdict } from '../records/verdict.js';
 import { type AppFacts, findObstacle } from './app-obstacle.js';
 import { type ExaminedApp, judgeApp } from './app-verdict.js';
 import { currentStreakOf } from './failure-streak.js';
-import { GRACE_MS } from './grace-periods.js';
 
 export interface AppAssessment extends ExaminedApp {
   readonly verdict: Verdict;

@@ -1,7 +1,7 @@
 /** Implements `why app`. */
 
 import type { AppReport } from '../../../services/api/reports.js';
-import { GRACE_MS } from '../../../services/diagnosis/grace-periods.js';
+import { GRACE_MS } from '../../../services/records/grace-periods.js';
 import { explainApp } from '../../../views/explain/explain-app.js';
 import { findApp } from '../../../views/fields/services/app-name.js';
 import { printExplanation } from '../../shared/logs/print-explanation.js';

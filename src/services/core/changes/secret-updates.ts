@@ -5,8 +5,8 @@
 
 import { describeSecretChanges } from '../../api/messages/secret-messages.js';
 import { LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
-import { GRACE_MS } from '../../diagnosis/grace-periods.js';
 import type { App, ChangeAuthorAndMessage, Rollout } from '../../records/apps.js';
+import { GRACE_MS } from '../../records/grace-periods.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import { storeApp } from '../apps/history.js';
 import { publishEvent } from '../events/publish.js';

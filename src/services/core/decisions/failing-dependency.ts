@@ -1,7 +1,7 @@
 /** Finds the apps on which an app's requests depend, and one whose failure explains theirs. Pure; times are Unix ms. */
 
-import { GRACE_MS } from '../../diagnosis/grace-periods.js';
 import type { App } from '../../records/apps.js';
+import { GRACE_MS } from '../../records/grace-periods.js';
 import { type Instance, isCompleted } from '../../records/instances.js';
 import { isResidentApp } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';

@@ -1,8 +1,8 @@
 /** Decides what a disconnected ingress means for a route: a problem, and a hold on its instances. Pure; times are Unix ms. */
 
 import { describeIngressLoss } from '../../api/messages/ingress-loss.js';
-import { GRACE_MS } from '../../diagnosis/grace-periods.js';
 import type { App } from '../../records/apps.js';
+import { GRACE_MS } from '../../records/grace-periods.js';
 import { SEVERITIES, type ServiceProblem } from '../../records/problems.js';
 import { type KnownIngress, type LostIngress, portOf } from '../../records/routes.js';
 import { type RouteAddress, routesOf } from '../../spec/network/routes.js';

@@ -1,8 +1,8 @@
 /** Summaries of an app's instances that are cached until the app changes, so that reading an idle app scans nothing. */
 
 import { currentStreakOf } from '../../diagnosis/failure-streak.js';
-import { GRACE_MS } from '../../diagnosis/grace-periods.js';
 import type { App } from '../../records/apps.js';
+import { GRACE_MS } from '../../records/grace-periods.js';
 import type { Instance } from '../../records/instances.js';
 import { isAgentDisconnected } from '../decisions/absent-agents.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';

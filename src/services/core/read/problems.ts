@@ -12,8 +12,8 @@ import { describeSecretUpdate, describeUnavailableSecret } from '../../api/messa
 import { isLiveInstance, isReadyInstance } from '../../diagnosis/app-obstacle.js';
 import type { AppAssessment } from '../../diagnosis/assess-app.js';
 import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
-import { GRACE_MS } from '../../diagnosis/grace-periods.js';
 import { type App, isRolloutActive } from '../../records/apps.js';
+import { GRACE_MS } from '../../records/grace-periods.js';
 import { uuidOf } from '../../records/instance-id.js';
 import type { Instance } from '../../records/instances.js';
 import { isRunFinished, type Job, type Run, usesJobCommand } from '../../records/jobs.js';

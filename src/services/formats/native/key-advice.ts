@@ -111,7 +111,8 @@ export const POD_CONTAINER_REFUSALS: Refusals = {
 export const JOB_REFUSALS: Refusals = {
   ...OF_ALL_KINDS,
   'description suspended': 'this setting has no native key: move it below "metronome"',
-  'ports routes request_check aliases': 'a job has no ports, so it cannot be reached: remove this key, or use "kind: app"',
+  'ports routes request_check aliases':
+    'a job has no ports, so it cannot be reached: remove this key, or use "kind: app"',
   'health image_check': 'a job has no health check: limit its duration with "timeout"',
   backup: 'a job has no volumes of its own: set this key in the project whose volumes it mounts',
   tty: 'a job has no terminal: remove this key',
