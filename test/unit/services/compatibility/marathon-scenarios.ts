@@ -15,6 +15,7 @@ import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { routesOf } from '../../../../src/services/spec/network/routes.js';
 import { assignServicePorts, servicePortsOf } from '../../../../src/services/spec/network/service-ports.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
+import { STEADY_AFTER_SECS } from '../../../../src/wire/usage.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { ResidentSimulation } from '../../../sim/services/resident-simulation.js';
 import { ServicesSimulation } from '../../../sim/services/services-simulation.js';
@@ -156,7 +157,7 @@ export const SCENARIOS: Readonly<Record<string, (spec: AppSpec) => unknown>> = {
     return [...listBackupSubjects(view, jobs)].flatMap((subject) => planBackups(view, jobs, subject).specs);
   },
   load: (spec) => {
-    const timeline = new Timeline().deploy([spec]).run(6 + DEFAULT_STABILITY_PERIOD_MS / 1_000);
+    const timeline = new Timeline().deploy([spec]).run(6 + STEADY_AFTER_SECS);
     const load = { cpus: 2, mem_mb: 0, instances: 2, steady_instances: 2, steady_cpus: 2, steady_requested_cpus: 2 };
     timeline.world.post({ kind: 'usage', usage: new Map([[spec.id, load]]) });
     return timeline.run(2).events;
