@@ -487,6 +487,12 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['DELETE /v1/jobs/JOB'],
 ];
 
+/**
+ * These routes skip the items of other roles instead of refusing the request, and their probes name no item that exists.
+ * test/multihost/outcomes.test.ts and lost-ingress.test.ts check that a team cannot affect another through them.
+ */
+const AUTHORIZED_BY_ITEM = ['POST /mesoctl/v1/routes/reports', 'DELETE /mesoctl/v1/ingresses/NAME'];
+
 export function probesOfServices(): Probe[] {
   const probes = SERVICES.map(([name, detail]): Probe => {
     const [method = '', template = ''] = name.split(' ');
@@ -494,9 +500,10 @@ export function probesOfServices(): Probe[] {
     return {
       server: 'services',
       name,
-      damages: isChange
-        ? ((['job', 'orphan', 'project'] as const).find((kind) => template.toLowerCase().includes(kind)) ?? 'apps')
-        : undefined,
+      damages:
+        isChange && !AUTHORIZED_BY_ITEM.includes(name)
+          ? ((['job', 'orphan', 'project'] as const).find((kind) => template.toLowerCase().includes(kind)) ?? 'apps')
+          : undefined,
       request: (target) => ({
         method,
         path:
