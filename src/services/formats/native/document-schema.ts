@@ -177,7 +177,7 @@ const imageCheck = fields({
 }).refine(({ args, cmd }) => !(args && cmd), '"cmd" cannot be combined with "args": remove one of them');
 
 const download = fields({
-  url: nonEmptyText.describe('A URL, or a path on the agent.'),
+  url: nonEmptyText,
   path: key(nonEmptyText.max(1024), "The file's path in the sandbox. The default is the last part of the URL."),
   extract: key(flag, 'Unpacks an archive. `executable: true` makes the file executable instead.', true),
   executable: flag.optional(),
@@ -229,7 +229,7 @@ const containerKeys = {
   ),
   fetch: key(
     z.array(z.union([nonEmptyText, download])),
-    "Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.",
+    "Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache.",
   ),
   grace: key(duration, 'The time between the stop signal and SIGKILL. It is 30s with a persistent volume.'),
 };

@@ -125,9 +125,8 @@ struct VolumeSpec {
   static VolumeSpec from_json(const Json& json);
 };
 
-/// Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.
+/// Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache.
 struct FetchSpec {
-  /// A URL, or a path on the agent.
   std::string url{};
   /// The file's path in the sandbox. The default is the last part of the URL.
   std::optional<std::string> path{};
@@ -321,7 +320,7 @@ struct AppDocument {
   Box<std::map<std::string, FileSpec>> files{};
   /// Volumes by mount path. A value is an object, or only a `size`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.
+  /// Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// The time between the stop signal and SIGKILL. It is 30s with a persistent volume.
   std::optional<std::string> grace{};
@@ -445,7 +444,7 @@ struct JobDocument {
   Box<std::map<std::string, FileSpec>> files{};
   /// Volumes by mount path. A value is an object, or only a `size`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.
+  /// Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// The time between the stop signal and SIGKILL. It is 30s with a persistent volume.
   std::optional<std::string> grace{};
@@ -530,7 +529,7 @@ struct ContainerSpec {
   Box<std::map<std::string, FileSpec>> files{};
   /// Volumes by mount path. A value is an object, or only a `size`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.
+  /// Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// The time between the stop signal and SIGKILL. It is 30s with a persistent volume.
   std::optional<std::string> grace{};
@@ -632,7 +631,7 @@ struct ProjectServiceSpec {
   /// Read-only files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`. Binary content needs `encoding: base64`. A relative path is in the sandbox. `{directory: true}` hides the files that the image has in a directory.
   Box<std::map<std::string, FileSpec>> files{};
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache.
+  /// Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// The time between the stop signal and SIGKILL. It is 30s with a persistent volume.
   std::optional<std::string> grace{};

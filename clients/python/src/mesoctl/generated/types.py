@@ -84,9 +84,8 @@ class VolumeSpec(TypedDict):
     """Mounts the volume read-only. The default is `false`."""
 
 class FetchSpec(TypedDict):
-    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
     url: str
-    """A URL, or a path on the agent."""
     path: NotRequired[str]
     """The file's path in the sandbox. The default is the last part of the URL."""
     extract: NotRequired[bool]
@@ -244,7 +243,7 @@ class AppDocument(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Volumes by mount path. A value is an object, or only a `size`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
@@ -360,7 +359,7 @@ class JobDocument(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Volumes by mount path. A value is an object, or only a `size`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     workdir: NotRequired[str]
@@ -441,7 +440,7 @@ class ContainerSpec(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Volumes by mount path. A value is an object, or only a `size`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
@@ -535,7 +534,7 @@ class ProjectServiceSpec(TypedDict):
     """Read-only files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`. Binary content needs `encoding: base64`. A relative path is in the sandbox. `{directory: true}` hides the files that the image has in a directory."""
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
@@ -1549,7 +1548,7 @@ class RunDocument(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Volumes by mount path. A value is an object, or only a `size`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item may be only a `url`. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     workdir: NotRequired[str]

@@ -184,13 +184,11 @@ public final class Types {
     public VolumeSpec readOnly(boolean value) { set("read_only", value); return this; }
   }
 
-  /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+  /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
   public static final class FetchSpec extends JsonObject {
     public FetchSpec() { }
     public FetchSpec(ObjectNode json) { super(json); }
-    /** A URL, or a path on the agent. */
     public String url() { return readField("url", STRING); }
-    /** A URL, or a path on the agent. */
     public FetchSpec url(String value) { set("url", value); return this; }
     /** The file's path in the sandbox. The default is the last part of the URL. */
     public String path() { return readField("path", STRING); }
@@ -548,13 +546,13 @@ public final class Types {
     public AppDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
     public AppDocument putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public AppDocument fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public AppDocument addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public AppDocument addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
     public String grace() { return readField("grace", STRING); }
@@ -854,13 +852,13 @@ public final class Types {
     public JobDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
     public JobDocument putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public JobDocument fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public JobDocument addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public JobDocument addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
     public String grace() { return readField("grace", STRING); }
@@ -1064,13 +1062,13 @@ public final class Types {
     public ContainerSpec putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
     public ContainerSpec putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public ContainerSpec fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public ContainerSpec addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public ContainerSpec addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
     public String grace() { return readField("grace", STRING); }
@@ -1331,13 +1329,13 @@ public final class Types {
     public ProjectServiceSpec volumes(Map<String, ?> value) { set("volumes", value); return this; }
     public ProjectServiceSpec putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     public ProjectServiceSpec putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public ProjectServiceSpec fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public ProjectServiceSpec addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item may be only a <code>url</code>. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
     public ProjectServiceSpec addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
     public String grace() { return readField("grace", STRING); }
