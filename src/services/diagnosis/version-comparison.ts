@@ -47,7 +47,7 @@ export class VersionComparison {
   }
 
   /** Whether the version has failed, or a recent suspicion awaits its confirmation. */
-  isInDoubt(nowMs: number): boolean {
+  isSuspect(nowMs: number): boolean {
     if (this.failure !== undefined) return true;
     return this.#suspectedAtMs !== undefined && nowMs - this.#suspectedAtMs < MAX_SUSPICION_MS;
   }
@@ -70,9 +70,9 @@ export class VersionComparison {
     this.#samples = samples;
     const expected = this.#expectedRate();
     const total = sumOutcomes(samples);
-    const isSuspect =
+    const hasExcess =
       recentRateOf(samples) > expected && clearlyExceeds(total, expected, 1) && !beganToFailAlone(samples, expected);
-    if (!isSuspect) {
+    if (!hasExcess) {
       this.#suspectedAtMs = undefined;
       this.failure = undefined;
       return;

@@ -16,7 +16,7 @@ import { reserveScopeNames } from '../apps/scope-tracker.js';
 import { imagesOfService, targetOf } from '../model/releases.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
 import { releaseFactsOf } from '../read/project-reports.js';
-import { isInDoubt } from '../rollouts/check-requests.js';
+import { isSuspect } from '../rollouts/check-requests.js';
 import { ProgressClock } from '../state/progress-clock.js';
 import { deployedServiceOf } from '../state/projects.js';
 import type { RequestCheck } from '../state/request-check.js';
@@ -221,7 +221,7 @@ export class ReleaseRunner {
   #awaitsRequests({ steps }: Release, { callerChecks }: Progress): boolean {
     const changed = Object.keys(steps).filter((id) => steps[id]?.change !== 'none' && steps[id]?.change !== 'remove');
     const checks = [...changed.map((id) => this.#context.state.appEntry(id)?.requestCheck), ...callerChecks.values()];
-    return checks.some((check) => isInDoubt(this.#context, check));
+    return checks.some((check) => isSuspect(this.#context, check));
   }
 
   #stableForMs({ plan }: Release): number {

@@ -22,20 +22,20 @@ const CANARY_TRIAL = { requests: 50, ms: 15_000 };
 export function checkRequests(context: ServicesContext, appEntry: AppEntry): void {
   const { app, requestCheck: before } = appEntry;
   const failure = before?.comparison.failure;
-  // A version that is replaced while it is in doubt must not become a rollback target.
-  if (before?.change.to !== app.lastConfigChangeAt && isInDoubt(context, before)) appEntry.stability = undefined;
+  // A version that is replaced while it is suspect must not become a rollback target.
+  if (before?.change.to !== app.lastConfigChangeAt && isSuspect(context, before)) appEntry.stability = undefined;
   const check = selectCheck(context, appEntry);
   appEntry.requestCheck = check;
   if (check !== undefined) updateCheck(context, app, check);
   if (check?.comparison.failure !== failure) appEntry.revision++;
   // A suspicion expires with time, but only a report can end a known failure.
-  if (failure === undefined && isInDoubt(context, check)) context.reconcileLater(appEntry, REVIEW_INTERVAL_MS);
+  if (failure === undefined && isSuspect(context, check)) context.reconcileLater(appEntry, REVIEW_INTERVAL_MS);
 }
 
 /** Reads the latest counts. Failures do not count against a version while one of its dependencies is failing. */
 export function updateCheck({ now, state }: ServicesContext, app: App, check: RequestCheck): void {
   check.update(now);
-  if (check.comparison.isInDoubt(now.monotonicMs) && findFailingDependency(state, app, check.change.at, now.unixMs))
+  if (check.comparison.isSuspect(now.monotonicMs) && findFailingDependency(state, app, check.change.at, now.unixMs))
     check.comparison.reset();
 }
 
@@ -53,8 +53,8 @@ export function requestFailureOf(view: ServicesView, { lastConfigChangeAt, spec 
   return { code: 'unhealthy', reason, taskId: instance && taskIdOf(instance) } as const;
 }
 
-export function isInDoubt({ now }: ServicesContext, check: RequestCheck | undefined): boolean {
-  return check?.comparison.isInDoubt(now.monotonicMs) === true;
+export function isSuspect({ now }: ServicesContext, check: RequestCheck | undefined): boolean {
+  return check?.comparison.isSuspect(now.monotonicMs) === true;
 }
 
 /** Whether the app has enough traffic that it is worth waiting for the check's opinion. */
@@ -75,7 +75,7 @@ export function awaitCanaryRequests(context: ServicesContext, appEntry: AppEntry
     monotonicMs - check.canariesReadyAtMs < CANARY_TRIAL.ms &&
     expectsRequests(context, check);
   if (needsRequests) context.reconcileLater(appEntry, REVIEW_INTERVAL_MS);
-  return needsRequests || isInDoubt(context, check);
+  return needsRequests || isSuspect(context, check);
 }
 
 function selectCheck({ now, state }: ServicesContext, appEntry: AppEntry): RequestCheck | undefined {

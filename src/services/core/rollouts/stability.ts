@@ -10,7 +10,7 @@ import { markConfigurationHealthy } from '../apps/history.js';
 import { isBeingReleased } from '../model/releases.js';
 import type { AppEntry, StabilityPeriod } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
-import { expectsRequests, isInDoubt } from './check-requests.js';
+import { expectsRequests, isSuspect } from './check-requests.js';
 
 /**
  * One in this many instances may fail once without restarting the stability period, because a large app always has some
@@ -39,7 +39,7 @@ export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEn
     period = beginPeriod(context, appEntry);
   const isOver =
     period !== undefined &&
-    !isInDoubt(context, appEntry.requestCheck) &&
+    !isSuspect(context, appEntry.requestCheck) &&
     (period.endsAtMs - context.now.monotonicMs < 1 || hasCompleted(appEntry, period));
   appEntry.stability = isOver ? undefined : period;
   if (period === undefined || !isOver) return;

@@ -27,7 +27,7 @@ function failsRelease(seed: number, { excess = 0, hasBurst = false, minPerSecond
   const comparison = new VersionComparison(sumOutcomes(before), before);
   const overlap = Math.floor(30 * random.next());
   const burst = Math.floor(5 * random.next());
-  for (let report = 0; report < overlap + 5 || comparison.isInDoubt(report * 2000); report++) {
+  for (let report = 0; report < overlap + 5 || comparison.isSuspect(report * 2000); report++) {
     const share = Math.min(1, (report + 1) / (overlap + 1));
     const rate = hasBurst && report >= burst && report < burst + 3 ? 1 : background + excess;
     comparison.observe(draw(share, rate), draw(1 - share, background), report * 2000);
