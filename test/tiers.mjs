@@ -73,6 +73,14 @@ export const SYSTEM_TIERS = [
     hasLongForm: true,
   },
   {
+    name: 'engines',
+    summary: 'Spark, Dask, Open MPI and Snakemake, as published, run on a secured cluster of two agents',
+    needs: ['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'openssl', 'python3-venv'],
+    installers: [],
+    hasLongForm: true,
+    hasPrivateNetwork: true,
+  },
+  {
     name: 'containers',
     summary: 'namespaces, images, networks, volumes and LXC',
     needs: [
@@ -340,7 +348,7 @@ export const JOBS = {
   ],
   compatibility: [
     ...['guest', 'upgrade', 'scripts', 'frameworks', 'clients', 'release', 'node', 'interop', 'drivers', 'languages'],
-    ...['tutorial', 'images', 'backups', 'docker', 'api', 'properties', 'simulation'],
+    ...['engines', 'tutorial', 'images', 'backups', 'docker', 'api', 'properties', 'simulation'],
   ],
 };
 

@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { TEST_CACHE } from './conda.js';
 
-/** $1 is the environment and $2 the requirement. The marker is written last, so an interrupted installation is repeated. */
+/** $1 is the environment and the rest are requirements. The marker is written last, so an interrupted installation is repeated. */
 const INSTALL = `[ ! -e "$1/.installed" ] || exit 0
-python3 -m venv --clear "$1"
-"$1/bin/pip" install --quiet --disable-pip-version-check "$2"
+/usr/bin/python3 -m venv --clear "$1"
+"$1/bin/pip" install --quiet --disable-pip-version-check "\${@:2}"
 touch "$1/.installed"`;
 
-/** Installs one version of a package unless it is cached, and resolves with the directory of its programs. */
-export async function installFromPypi(name: string, version: string): Promise<string> {
-  const prefix = join(TEST_CACHE, `${name}-${version}`);
+/** Installs a package and further `NAME==VERSION` pins unless they are cached, and resolves with the directory of their programs. */
+export async function installFromPypi(name: string, version: string, ...pins: readonly string[]): Promise<string> {
+  const prefix = join(TEST_CACHE, [name, version, ...pins].join('-').replaceAll('==', '-'));
   mkdirSync(TEST_CACHE, { recursive: true });
-  await execa('flock', [`${prefix}.lock`, 'sh', '-ec', INSTALL, 'sh', prefix, `${name}==${version}`]);
+  await execa('flock', [`${prefix}.lock`, 'bash', '-ec', INSTALL, 'bash', prefix, `${name}==${version}`, ...pins]);
   return join(prefix, 'bin');
 }

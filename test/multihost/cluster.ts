@@ -42,12 +42,15 @@ export type User = string;
 interface MultihostOptions {
   /** Three masters cost much more CPU time, so they are for tests of failover and forwarding. */
   readonly masters: 1 | 3;
+  /** The names of the agents. The default is AGENTS. */
+  readonly agents?: readonly string[];
   /** With this file, the daemons follow `site.setClock`. */
   readonly clockFile?: string;
 }
 
 export class MultihostCluster {
   readonly masters: readonly string[];
+  readonly agents: readonly string[];
   readonly network: Network;
   readonly site: NamespacedCluster;
   /** The master that `token create --join agent` named. */
@@ -55,9 +58,10 @@ export class MultihostCluster {
   readonly #commands = new CommandHost();
   readonly #tokens = new Map<User, string>();
 
-  constructor({ clockFile, masters }: MultihostOptions) {
+  constructor({ agents = AGENTS, clockFile, masters }: MultihostOptions) {
     this.masters = MASTERS.slice(0, masters);
-    this.network = Network.createAroundTest([...this.masters, ...AGENTS]);
+    this.agents = agents;
+    this.network = Network.createAroundTest([...this.masters, ...agents]);
     this.site = new NamespacedCluster(this.network, clockFile);
   }
 
@@ -70,7 +74,7 @@ export class MultihostCluster {
     await this.#startAgents(agentArgs);
     for (const [user, flags] of Object.entries(ACCOUNTS))
       await this.logIn(user, (await this.#asRoot('user', 'create', user, ...flags)).stdout.trim());
-    await this.until('all agents are active', async () => (await this.activeAgents()) === AGENTS.length);
+    await this.until('all agents are active', async () => (await this.activeAgents()) === this.agents.length);
     await this.scheduler();
   }
 
@@ -190,7 +194,7 @@ export class MultihostCluster {
     writeFileSync(this.path('resolv.conf'), `nameserver ${RESOLVER_IP}\n`);
     // The mount is private to this process and its children.
     execFileSync('mount', ['--bind', this.path('resolv.conf'), '/etc/resolv.conf']);
-    for (const host of [...AGENTS, CLIENTS]) {
+    for (const host of [...this.agents, CLIENTS]) {
       const [command = '', ...launcher] = this.network.launcherOf(host);
       const args = [...launcher, 'dnsmasq', '--no-daemon', `--conf-file=${this.path('dnsmasq.conf')}`];
       // `NamespacedCluster.end` kills every process that names the scratch directory.
@@ -217,7 +221,7 @@ export class MultihostCluster {
     const images = agentArgs.includes('--docker-registry') ? [] : ['--docker-registry', this.#writeImage()];
     const args = ['--token', token, ...images, ...agentArgs];
     await Promise.all(
-      AGENTS.map((name) =>
+      this.agents.map((name) =>
         this.site.startAgent(
           name,
           [...args, '--attributes', `node:${name}`, '--audit-log', this.path(`${name}.audit`)],
