@@ -21,10 +21,10 @@ export function createUserEnvironment(home: string): NodeJS.ProcessEnv {
 }
 
 /** The cluster and the programs share a new network namespace, so the programs cannot download anything. */
-export async function withDevCluster<T>(use: (run: RunProgram) => Promise<T>): Promise<T> {
+export async function withDevCluster<T>(use: (run: RunProgram) => Promise<T>, flags: string[] = []): Promise<T> {
   const home = mkdtempSync(join(tmpdir(), 'mesoctl-user-'));
   const env = { ...createUserEnvironment(home), TMPDIR: home };
-  const args = ['--net', 'sh', '-ec', 'ip link set lo up; exec mesoctl dev'];
+  const args = ['--net', 'sh', '-ec', 'ip link set lo up; exec mesoctl dev "$@"', 'sh', ...flags];
   const dev = new StartedProcess({ name: 'dev', logPath: join(home, 'dev.log'), command: 'unshare', args, env });
   try {
     await until('mesoctl dev is ready', () => dev.log().includes('/v2/apps'), { explain: () => dev.log() });
