@@ -10,7 +10,7 @@ export default class JobRun extends BaseCommand {
   static override description = [
     'Without a name, the command runs in the current directory, and its job is deleted a day after the run. A new name',
     'creates a job, which is retained until job delete. For an existing job, the command and all flags apply to this',
-    'run only. The run continues after Ctrl-C, unless it has -i or -t.',
+    'run only. The run continues after Ctrl-C, unless it has --lease, -i or -t.',
     'An array prints counts instead of output, and exits as its lowest failed index did.',
   ].join('\n');
   static override examples = [
@@ -39,6 +39,10 @@ export default class JobRun extends BaseCommand {
     ...newRunFlags,
     interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command; the run stops when you disconnect' }),
     tty: Flags.boolean({ char: 't', summary: 'allocate a terminal' }),
+    lease: Flags.string({
+      summary: 'stop the run when this command exits, or this long after it is killed: 60s',
+      helpValue: 'DURATION',
+    }),
   };
 
   async run(): Promise<void> {

@@ -1,7 +1,9 @@
 /** Schemas of the `/mesoctl/v2` routes that change things, and of errors. Clients import only the types. */
 import { z } from 'zod';
 import { EXIT_STATUS_OF_ERROR, type MesoErrorCode } from '../../base/error.js';
+import { isRejection } from '../../base/rejection.js';
 import { batchSchemas } from '../formats/metronome/batch-settings.js';
+import { LEASE } from '../formats/native/units.js';
 import { MAX_PARENTS } from '../spec/job-spec.js';
 import { stringMap } from '../spec/schemas/schema.js';
 
@@ -22,6 +24,12 @@ const ifVersionOrAbsent = name
   .nullable()
   .optional()
   .describe('Refuses the change unless each object has this version. With null, none may exist yet.');
+const lease = (effect: string) =>
+  z
+    .string()
+    .refine((text) => !isRejection(LEASE.parse(text)), 'must be a duration from 5s to 24h')
+    .optional()
+    .describe(`${effect} after this long without the action \`renew\`. From \`5s\` to \`24h\`.`);
 
 export const errorSchema = z.object({
   error: z.object({
@@ -57,6 +65,7 @@ export const applyRequestSchema = z.strictObject({
     .boolean()
     .optional()
     .describe('Accepts documents whose secrets are not usable yet. Their tasks wait for them.'),
+  lease: lease('Accepts only new jobs, and deletes each'),
 });
 
 export const planRequestSchema = applyRequestSchema.extend({
@@ -216,8 +225,8 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
     kind: z.literal('job'),
     name,
     action: z
-      .enum(['pause', 'resume', 'stop'])
-      .describe('`pause` suspends the triggers. `stop` stops the active runs.'),
+      .enum(['pause', 'resume', 'stop', 'renew'])
+      .describe('`pause` suspends the triggers. `stop` stops the active runs. `renew` restarts the lease.'),
     if_version: ifVersion,
   }),
   z.discriminatedUnion('action', [
@@ -230,7 +239,7 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
     z.strictObject({
       kind: z.literal('run'),
       name,
-      action: z.literal('renew').describe('Keeps an interactive run for another two minutes.'),
+      action: z.literal('renew').describe('Restarts the lease.'),
     }),
     z.strictObject({ kind: z.literal('run'), name, action: z.literal('retry'), ...attachment }),
   ]),
@@ -273,7 +282,8 @@ export const runRequestSchema = z.strictObject({
   interactive: z
     .enum(['stdin', 'terminal'])
     .optional()
-    .describe('What the client attaches to. The run is stopped after two minutes without the action `renew`.'),
+    .describe('What the client attaches to. The default of `lease` is then two minutes.'),
+  lease: lease('Stops the run'),
   args: z.array(z.string()).optional().describe('Replaces the command for this run.'),
   env: stringMap.optional().describe('Adds variables for this run.'),
   ...batchSchemas,
@@ -296,6 +306,7 @@ export const changeResponseSchema = changedObjectSchema
     job: z.string().optional().describe('The job of a run.'),
     release: release.optional().describe('The release of a project to wait for.'),
     new: z.boolean().optional().describe('Whether the request has created that release.'),
+    lease_seconds: z.int().optional().describe('The duration of a renewed lease, or 0 if there is none to renew.'),
     plan: project,
     warnings: warnings.optional(),
   })

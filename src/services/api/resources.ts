@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { documentSchemas } from '../formats/native/document-schema.js';
+import { END_CAUSES } from '../records/instances.js';
 import { STATE_OF_VERDICT_CODE, VERDICT_STATES, type VerdictCode } from '../records/verdict.js';
 import { strictSchemaFactory } from '../spec/schemas/schema.js';
 import { MAX_WAIT_MS, parseWaitMs, WAIT_PATTERN } from './wait-parameter.js';
@@ -79,6 +80,10 @@ const task = z
     address: text('HOST:PORT of its first port.').optional(),
     started_at: time('When it began to run.').optional(),
     ended_at: time('When it ended.').optional(),
+    cause: z
+      .enum(END_CAUSES)
+      .describe('What ended the task of a run. A drain counts as `preempted`, and a time or disk limit as `killed`.')
+      .optional(),
     exit_status: count(
       'The exit status of its command, or 128 plus the number of the signal that ended it.',
     ).optional(),

@@ -112,6 +112,7 @@ export class EarlierScheduler implements NativeClient {
   async act(request: ActionRequest, signal: AbortSignal): Promise<ChangeResponse> {
     if (request.kind === 'app') return this.#actOnApp(request, signal);
     if (request.kind === 'project') throw this.#unsupported('the request changes a project');
+    if (request.action === 'renew') throw this.#unsupported('the work is interactive or has a lease');
     const { action, kind, name } = request;
     if (kind === 'job') {
       if (action === 'stop') throw this.#unsupported('the request uses the action stop for a whole job');
@@ -122,7 +123,6 @@ export class EarlierScheduler implements NativeClient {
     const job = jobIdFromRunId(name);
     const run = `/runs/${encodeURIComponent(name)}`;
     if (request.action === 'retry') return this.#startRun(`${jobPath(job)}${run}/retry`, request, signal);
-    if (request.action === 'renew') throw this.#unsupported('the run is interactive');
     if (request.indexes !== undefined) throw this.#unsupported('the request stops single indexes');
     await this.#request({ path: `${jobPath(job, '/v1')}${run}/actions/stop`, json: {} }, signal);
     return { kind, name, job };
@@ -137,6 +137,7 @@ export class EarlierScheduler implements NativeClient {
 
   async submitRun(request: RunRequest, signal: AbortSignal): Promise<ChangeResponse> {
     if (request.interactive !== undefined) throw this.#unsupported('the run is interactive');
+    if (request.lease !== undefined) throw this.#unsupported('the run has a lease');
     if (request.keep_job === true) throw this.#unsupported("the run overrides its job's definition");
     if (request.document && !(request.document.name ?? request.document.id))
       throw this.#unsupported('the run has no name');
@@ -154,6 +155,7 @@ export class EarlierScheduler implements NativeClient {
 
   async #plan(request: PlanRequest, signal: AbortSignal): Promise<Plan> {
     const { allow_missing_secrets, documents, if_version, pending_secrets } = request;
+    if (request.lease !== undefined) throw this.#unsupported('the request has a lease');
     if (request.pull === true) throw this.#unsupported('the request uses --pull');
     const { reports } = this;
     const definitions = documents.flatMap((document) => readDocument(document, []).definitions);

@@ -66,7 +66,9 @@ type RunJob = Extract<JobChange, { readonly type: 'run-job' }>;
 type StopRun = Extract<JobChange, { readonly type: 'stop-run' }>;
 type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
 type RunRequest = RunOverrides &
-  Pick<RunJob, 'account' | 'after' | 'boundRoles' | 'isAttached'> & { readonly rest?: ArrayRest | undefined };
+  Pick<RunJob, 'account' | 'after' | 'boundRoles' | 'isAttached' | 'leaseSeconds'> & {
+    readonly rest?: ArrayRest | undefined;
+  };
 
 /** Number of waiting and blocked runs in the cluster at which requests for more are refused. */
 const WAITING_RUNS = countLimit(10_000, 'waiting runs');
@@ -84,6 +86,9 @@ export function handleJobRequest(change: JobChange, context: JobRequestContext):
       return runJob(job, change, context);
     case 'stop-run':
       return stopRun(job, change, context);
+    case 'renew-job':
+      context.table.jobLeases.renew(change.jobId, job.leaseSeconds, context.host);
+      return { type: 'done' };
     case 'renew-run':
       context.tracker.renewLease(change.runId, context.host);
       return { type: 'done' };
@@ -158,7 +163,7 @@ function whyNotUseRole({ id, run: { role } }: JobSpec, host: JobSchedulerContext
 }
 
 function putJob(
-  { account, basedOn, imageDigests, isDryRun = false, isNew = false, isTemporary, spec }: PutJob,
+  { account, basedOn, imageDigests, isDryRun = false, isNew = false, isTemporary, leaseSeconds, spec }: PutJob,
   context: JobRequestContext,
 ): JobChangeResult {
   const { dependencies, table, host, nextDue } = context;
@@ -195,7 +200,9 @@ function putJob(
   // If the request changes the container and has no digests, unpin the images that are always pulled.
   const omitsAlwaysPulled = imageDigests === undefined && !isDeepEqual(before?.spec.run.container, spec.run.container);
   const pins = selectPins(spec.run, imageDigests ?? before?.imageDigests, { omitsAlwaysPulled });
-  const job = withNextDueTime({ ...changed, imageDigests: pins }, nextDueAt, nextDue);
+  // A project that adopts a leased job owns it from then on.
+  const lease = leaseSeconds ?? (host.isInProject(spec) ? undefined : before?.leaseSeconds);
+  const job = withNextDueTime({ ...changed, imageDigests: pins, leaseSeconds: lease }, nextDueAt, nextDue);
   if (before !== undefined) host.countRole(before.spec.run.role, -1);
   host.countRole(spec.run.role, 1);
   table.putJob(job, host);
@@ -323,7 +330,18 @@ function runJob({ imageDigests, spec }: Job, request: RunRequest, context: JobRe
 /** Builds and validates a new run, without storing it. */
 function prepareRun(
   stored: JobSpec,
-  { account, after = [], args, boundRoles, env, isAttached, rest, settings, spec: definition }: RunRequest,
+  {
+    account,
+    after = [],
+    args,
+    boundRoles,
+    env,
+    isAttached,
+    leaseSeconds,
+    rest,
+    settings,
+    spec: definition,
+  }: RunRequest,
   { table, host, random }: JobRequestContext,
 ): JobChangeResult {
   const spec = definition ?? stored;
@@ -369,6 +387,7 @@ function prepareRun(
         },
     account,
     ...(isAttached === true ? { isAttached } : {}),
+    leaseSeconds,
     dueAt: now,
     startBy: now + own.maxLaunchDelaySeconds * 1000,
   });

@@ -241,6 +241,7 @@ export class JobScheduler implements JobSchedulerHooks {
       else if (job?.nextDueAt !== undefined) this.#serve(job, job.nextDueAt, host);
       else if (job?.isTemporary) this.#expire(jobId, host);
     }
+    for (const jobId of this.#table.jobLeases.takeExpired(host)) this.#deleteAbandoned(jobId, host);
     this.#tracker.runTimers(host);
     this.#dependencies.flush(host);
     this.#tracker.applyMemberLimit(host);
@@ -261,6 +262,8 @@ export class JobScheduler implements JobSchedulerHooks {
       due,
       this.#table.members.nextDeadlineMs(this.#now, this.#unsettledMs),
       this.#tracker.nextDeadlineMs(),
+      this.#tracker.leases.nextDeadlineMs(),
+      this.#table.jobLeases.nextDeadlineMs(),
       this.queue.nextDeadlineMs(),
       this.#reconcileAt,
     ].filter((time) => time !== undefined);
@@ -352,6 +355,14 @@ export class JobScheduler implements JobSchedulerHooks {
     if (this.#unsettledMs === 0 && this.#apply(change, this.#requestContext(host)).type === 'done') return;
     this.#due.cancel(this.#dueHandles.get(jobId));
     this.#dueHandles.set(jobId, this.#due.arm(host.now.unixMs + (this.#unsettledMs || TEMPORARY_JOB_MS), jobId));
+  }
+
+  /** Deletes a job whose lease has expired. While other jobs depend on it, only its runs stop, and the lease restarts. */
+  #deleteAbandoned(jobId: string, host: JobSchedulerContext): void {
+    host.push({ type: 'now', kind: 'log', level: 'info', message: 'the lease of a job expired', fields: { jobId } });
+    this.#apply({ type: 'delete-job', jobId, stopsRuns: true }, this.#requestContext(host));
+    for (const runId of [...this.#table.liveOf(jobId).keys()]) this.#tracker.stopAbandoned(runId, host);
+    this.#table.jobLeases.track(jobId, this.#table.jobs.get(jobId)?.leaseSeconds, host);
   }
 
   #expiryOf({ isTemporary, spec, version }: Job): number | undefined {

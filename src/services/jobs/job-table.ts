@@ -8,6 +8,7 @@ import type { Job, Run, RunMember } from '../records/jobs.js';
 import { isRunFinished } from '../records/jobs.js';
 import { jobIdFromRunId, splitMemberId } from '../records/run-id.js';
 import { addToHistory, removeFromHistory } from './history.js';
+import { Leases } from './leases.js';
 import { MemberTable } from './member-table.js';
 import { RunQueue } from './run-queue.js';
 import { withMemberCounts } from './stopped-indexes.js';
@@ -19,6 +20,7 @@ export class JobTable implements JobsView {
   readonly jobs = new Map<string, Job>();
   readonly queue = new RunQueue();
   readonly members = new MemberTable();
+  readonly jobLeases = new Leases();
   /** Active runs by job id, in start order. */
   readonly #live = new Map<string, Map<string, Run>>();
   readonly #ended = new Map<string, readonly Run[]>();
@@ -174,6 +176,7 @@ export class JobTable implements JobsView {
     const job = this.jobs.get(jobId);
     if (job !== undefined) publishJobChange(job, host);
     this.jobs.delete(jobId);
+    this.jobLeases.track(jobId, undefined, host);
     host.remove({ kind: 'job', id: jobId });
   }
 
@@ -181,6 +184,7 @@ export class JobTable implements JobsView {
     if (secretsNamedBy(job.spec.run).length > 0) host.watchSecrets();
     this.lastSerial = Math.max(this.lastSerial, job.serial ?? 0);
     this.jobs.set(job.spec.id, job);
+    this.jobLeases.track(job.spec.id, job.leaseSeconds, host);
   }
 
   #putHistory(jobId: string, runs: readonly Run[], host: JobSchedulerContext): void {

@@ -18,11 +18,12 @@ import type { TaskToReconcile } from '../core/protocol/protocol.js';
 import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand } from '../placement/placement.js';
 import type { InstancePlacement } from '../records/instances.js';
-import { hasWaitingTask, isRunBlocked, isRunFinished, type Run } from '../records/jobs.js';
+import { hasWaitingTask, isRunBlocked, isRunFinished, leaseSecondsOf, type Run } from '../records/jobs.js';
 import type { RunHold } from '../records/queues.js';
 import { splitMemberId, unitIdFromTaskId } from '../records/run-id.js';
-import { INTERACTIVE_LEASE_MS, UNLIMITED_WAIT_SECONDS } from '../spec/job-spec.js';
+import { UNLIMITED_WAIT_SECONDS } from '../spec/job-spec.js';
 import type { JobTable } from './job-table.js';
+import { Leases } from './leases.js';
 import { applyMemberChange, concludeRun, listStartableMembers, mustStopMembers, newMember } from './member-rules.js';
 import { endTask, isGang, mayRestart, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
@@ -43,6 +44,7 @@ export function withRunLimits(run: Run, { runLimits }: JobSchedulerContext): Run
 
 export class RunTracker {
   readonly limiter: RunLimiter;
+  readonly leases = new Leases();
   readonly #table: JobTable;
   readonly #clockSteps: ClockStepDetector | undefined;
   readonly #alarms = new Timers<string>();
@@ -53,11 +55,6 @@ export class RunTracker {
   readonly #launching = new Map<string, number>();
   /** Runs whose task is being killed because its launch timed out, with the message to record. */
   readonly #stalled = new Map<string, string>();
-  /**
-   * When the lease of each interactive run was last renewed, in monotonic ms. A scheduler that takes over renews all
-   * leases.
-   */
-  readonly #renewed = new Map<string, number>();
   /** The placements of a job's tasks, cached until one of its runs or members changes. */
   readonly #placements = new Map<string, readonly InstancePlacement[]>();
 
@@ -123,8 +120,15 @@ export class RunTracker {
     this.#advance(this.#stopEach(run, members, host), host);
   }
 
-  renewLease(runId: string, { now }: JobSchedulerContext): void {
-    if (this.#renewed.has(runId)) this.#renewed.set(runId, now.monotonicMs);
+  renewLease(runId: string, host: JobSchedulerContext): void {
+    const run = this.#table.run(runId);
+    this.leases.renew(runId, run && leaseSecondsOf(run), host);
+  }
+
+  /** Stops a run because its lease, or that of its job, has expired. */
+  stopAbandoned(runId: string, host: JobSchedulerContext): void {
+    const run = this.#table.run(runId);
+    if (run !== undefined) this.stop({ ...run, hasLeaseExpired: true }, host);
   }
 
   /**
@@ -237,6 +241,7 @@ export class RunTracker {
 
   /** Handles the runs whose timers have expired. */
   runTimers(host: JobSchedulerContext): void {
+    for (const runId of this.leases.takeExpired(host)) this.stopAbandoned(runId, host);
     for (;;) {
       const id = this.#alarms.pop(host.now.monotonicMs);
       if (id === undefined) return;
@@ -335,8 +340,7 @@ export class RunTracker {
     const { id, jobId, members, state } = run;
     this.#placements.delete(jobId);
     this.#table.queue.loads.track(run);
-    if (isRunFinished(run) || run.ending !== undefined) this.#renewed.delete(id);
-    else if (run.spec.run.interactive && !this.#renewed.has(id)) this.#renewed.set(id, host.now.monotonicMs);
+    this.leases.track(id, leaseSecondsOf(run), host);
     if (state !== 'starting' || members !== undefined) this.#launching.delete(id);
     else if (!this.#launching.has(id)) this.#launching.set(id, host.now.monotonicMs);
     if (state === 'waiting' || isRunFinished(run))
@@ -346,10 +350,6 @@ export class RunTracker {
 
   #checkDeadlines(run: Run, host: JobSchedulerContext): void {
     const now = host.now.unixMs;
-    if (this.#leaseLeftMs(run, host) < 1) {
-      this.stop({ ...run, message: 'its interactive client disconnected' }, host);
-      return;
-    }
     if (this.#unreachableLeftMs(run, host) < 1) {
       // If the agent returns, the task is unknown and is killed then.
       host.killed(run.taskId);
@@ -393,12 +393,7 @@ export class RunTracker {
     this.#handles.delete(run.id);
     if (isRunFinished(run)) return;
     const changesInMs = (nextRunDeadline(run, unixMs, this.#postponedMs(host)) ?? Number.POSITIVE_INFINITY) - unixMs;
-    const waitMs = Math.min(
-      changesInMs,
-      this.#leaseLeftMs(run, host),
-      this.#unreachableLeftMs(run, host),
-      this.#launchLeftMs(run, host),
-    );
+    const waitMs = Math.min(changesInMs, this.#unreachableLeftMs(run, host), this.#launchLeftMs(run, host));
     if (waitMs < Number.POSITIVE_INFINITY)
       this.#handles.set(run.id, this.#alarms.arm(monotonicMs + Math.max(0, waitMs), run.id));
   }
@@ -414,15 +409,6 @@ export class RunTracker {
     const mayRequeue = mayRestart(unit) && unit.spec.run.maxLaunchDelaySeconds >= UNLIMITED_WAIT_SECONDS;
     const waitMs = isGang(unit) && mayRequeue && unit.isSeen !== true ? 0 : UNREACHABLE_MS;
     return Math.max(since + waitMs - now.monotonicMs, RECONCILIATION_MS - connectedForMs);
-  }
-
-  /**
-   * Time until an interactive run's lease expires. It counts from the last renewal or from the connection to the
-   * master, whichever is later, because the client may be unable to renew without a master.
-   */
-  #leaseLeftMs({ id }: Run, { connectedForMs, now }: JobSchedulerContext): number {
-    const renewedAt = this.#renewed.get(id) ?? Number.POSITIVE_INFINITY;
-    return INTERACTIVE_LEASE_MS - Math.min(now.monotonicMs - renewedAt, connectedForMs);
   }
 
   /** Time until the launch times out. It counts from the last status update, or from the connection to the master if that is more recent. */

@@ -12,13 +12,13 @@ import { isDownloadMessage } from '../../wire/download-progress.js';
 import { isImageFailure, parseFailureCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../wire/task-notices.js';
-import { isDroppedAtLaunch } from '../../wire/task-state.js';
+import { isDroppedAtLaunch, isFailedLaunch } from '../../wire/task-state.js';
 import { parseRunUsageLabels, type RunUsage } from '../../wire/usage.js';
 import { unusedTaskNumber } from '../core/instances/restore.js';
 import { withEndedTasks } from '../core/model/ended-tasks.js';
 import { classifyTaskStatus } from '../core/model/statuses.js';
 import type { JobsView } from '../core/protocol/job-protocol.js';
-import type { InstancePlacement } from '../records/instances.js';
+import type { EndCause, InstancePlacement } from '../records/instances.js';
 import { hasWaitingTask, isRunFinished, type Run, type RunState, type TaskEnd } from '../records/jobs.js';
 import { taskNumberOf } from '../records/run-id.js';
 import { memberIndexesOf } from '../spec/array-indexes.js';
@@ -47,6 +47,7 @@ export interface NewRunOptions {
   readonly arrayCount?: number | undefined;
   readonly account?: string | undefined;
   readonly isAttached?: boolean | undefined;
+  readonly leaseSeconds?: number | undefined;
 }
 
 export function newRun({ spec, ...run }: NewRunOptions): Run {
@@ -176,6 +177,18 @@ function isInterrupted(end: TaskEnd): boolean {
   return reason === (state === 'TASK_FAILED' ? 'REASON_EXECUTOR_TERMINATED' : 'REASON_AGENT_DRAINING');
 }
 
+function endCauseOf(end: TaskEnd, { cause }: TaskResult): EndCause | undefined {
+  const { reason, state } = end;
+  if (reason === 'REASON_CONTAINER_PREEMPTED') return 'preempted';
+  if (state === 'TASK_FINISHED') return undefined;
+  if (cause === 'drain') return 'preempted';
+  if (reason === 'REASON_AGENT_RESTARTED') return 'agent-lost';
+  if (cause === 'memory-limit' || cause === 'host-memory') return 'memory';
+  if (isFailedLaunch(end) || state === 'TASK_ERROR' || state === 'TASK_DROPPED') return 'launch-failed';
+  if (hasLostAgent(end) || state === 'TASK_GONE' || state === 'TASK_LOST') return 'agent-lost';
+  return state === 'TASK_FAILED' && reason === undefined ? 'exited' : 'killed';
+}
+
 function withAgentLost(run: Run, isLost: boolean): Run {
   return isLost === (run.isAgentLost === true) ? run : { ...run, isAgentLost: isLost || undefined };
 }
@@ -200,7 +213,8 @@ export function endTask(run: Run, { isExcused, reason, state }: TaskEnd, at: num
   const taskEnd = { state, reason, isExcused };
   const isGangMember = run.index !== undefined && isGang(run);
   const isLost = hasLostAgent(taskEnd);
-  const ended = withAgentLost(isGangMember ? { ...run, ...result, taskEnd } : shallowMerge(run, result), isLost);
+  const outcome = { ...result, endCause: endCauseOf(taskEnd, result) };
+  const ended = withAgentLost(isGangMember ? { ...run, ...outcome, taskEnd } : shallowMerge(run, outcome), isLost);
   const isPreempted = reason === 'REASON_CONTAINER_PREEMPTED';
   const isSaved = ended.exitStatus === BACKUP_SHRUNK_STATUS && BACKUP_PLAN_VARIABLE in run.spec.run.env;
   if ((state === 'TASK_FINISHED' || isSaved) && !isPreempted) return finishRun(ended, 'succeeded', at);
@@ -261,8 +275,8 @@ function failAttempt(run: Run, at: number, end: TaskEnd): Run {
 function withEndedTask(run: Run, at: number, { reason, state }: TaskEnd): Run {
   // The record of an index must stay small.
   if (run.index !== undefined) return run;
-  const { earlierTasks: known = [], message, place, taskId } = run;
-  const ended = place === undefined ? [] : [{ taskId, agentId: place.agentId, state, reason, message, at }];
+  const { earlierTasks: known = [], endCause, message, place, taskId } = run;
+  const ended = place === undefined ? [] : [{ taskId, agentId: place.agentId, state, reason, endCause, message, at }];
   return { ...run, earlierTasks: withEndedTasks(known, ended) };
 }
 
@@ -280,6 +294,7 @@ function requeue(run: Run, notBefore: number, at: number): Run {
     // An index has no start deadline, because it also waits for the other indexes.
     startBy: run.index === undefined ? startBy : undefined,
     failedIndex: undefined,
+    endCause: undefined,
     isSeen: undefined,
     isAgentLost: undefined,
     isDownloading: undefined,
@@ -295,7 +310,8 @@ export function stopRun(run: Run, at: number): Run {
 
 export function finishRun(run: Run, state: RunState, at: number): Run {
   const { ending: _, isReplacing: __, notBefore: ___, startBy: ____, isDownloading: _____, ...retained } = run;
-  return shallowMerge(retained, { state, endedAt: at, containerId: undefined });
+  const finished = shallowMerge(retained, { state, endedAt: at, containerId: undefined });
+  return run.hasLeaseExpired && state === 'stopped' ? { ...finished, message: 'its lease expired' } : finished;
 }
 
 /** Adds the exit status from a late status update to a finished run. */

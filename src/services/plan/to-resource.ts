@@ -111,8 +111,8 @@ export function toInstanceTasks(
 }
 
 export function toEndedTask(task: EndedTask): TaskResource {
-  const { agentId, taskId } = task;
-  return { id: taskId, container: parseTaskId(taskId)?.container, agent_id: agentId, ...describeEnd(task) };
+  const { agentId, endCause: cause, taskId } = task;
+  return { id: taskId, container: parseTaskId(taskId)?.container, agent_id: agentId, cause, ...describeEnd(task) };
 }
 
 function describeEnd({ at, message, state }: Pick<EndedTask, 'at' | 'message' | 'state'>) {
@@ -189,7 +189,8 @@ export function toRunTasks(run: Run): readonly TaskResource[] {
 export function toMemberTask(member: Omit<RunMember, 'index'> & Pick<Run, 'index'>): TaskResource {
   const { agentId, containerId, exitStatus, host, index, isAgentLost, message, state, taskId } = member;
   const task = { id: taskId, state: STATE_OF_RUN[state], index, agent_id: agentId, host };
-  if (hasTaskEnded(task)) return { ...task, exit_status: exitStatus, message };
+  const cause = state === 'succeeded' ? 'exited' : member.endCause;
+  if (hasTaskEnded(task)) return { ...task, exit_status: exitStatus, cause, message };
   // Keep the message of a waiting member. Its earlier tasks are not stored, so nothing else explains the retry.
   if (state === 'waiting' && index !== undefined) return { ...task, message };
   return isAgentLost === true ? { ...task, state: 'unreachable' } : { ...task, container_id: containerId };

@@ -205,6 +205,8 @@ export function liveTaskIds(instance: TaskIdentity): readonly string[] {
 }
 
 export interface EndedTask {
+  /** Set only for the task of a run, since 0.4.0. */
+  readonly endCause?: EndCause | undefined;
   readonly taskId: string;
   readonly agentId: string;
   readonly state: TaskState;
@@ -215,6 +217,9 @@ export interface EndedTask {
   /** Time of termination, in Unix ms. */
   readonly at: number;
 }
+
+export const END_CAUSES = ['exited', 'memory', 'preempted', 'killed', 'agent-lost', 'launch-failed'] as const;
+export type EndCause = (typeof END_CAUSES)[number];
 
 export function findContainerStatus(
   { containers }: Pick<Instance, 'containers'>,

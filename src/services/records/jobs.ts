@@ -5,7 +5,9 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { RunUsage } from '../../wire/usage.js';
 import type { ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec, RunCondition, RunSettings } from '../spec/job-spec.js';
-import type { EndedTask, InstancePlacement } from './instances.js';
+import type { EndCause, EndedTask, InstancePlacement } from './instances.js';
+
+const INTERACTIVE_LEASE_SECONDS = 120;
 
 export type RunState =
   | 'waiting'
@@ -35,6 +37,8 @@ export interface Job {
   readonly account?: string | undefined;
   /** True if the job is deleted a day after its last run. A new definition clears it. Releases before 0.3.0 ignore it. */
   readonly isTemporary?: true | undefined;
+  /** The job is deleted after this long without a renewal. Releases before 0.4.0 ignore it. */
+  readonly leaseSeconds?: number | undefined;
 }
 
 /** Consecutive due times of a job, in Unix ms. Both ends are included. */
@@ -85,6 +89,9 @@ export interface Run {
   readonly isTriggered?: true | undefined;
   /** True if the client that started the run reads its output. The run's tasks wait for that client. */
   readonly isAttached?: boolean | undefined;
+  /** The run is stopped after this long without a renewal. Releases before 0.4.0 ignore it. */
+  readonly leaseSeconds?: number | undefined;
+  readonly hasLeaseExpired?: true | undefined;
   readonly state: RunState;
   /** Attempt number, starting at 1. */
   readonly attempt: number;
@@ -129,6 +136,8 @@ export interface Run {
   readonly endedAt?: number | undefined;
   readonly exitStatus?: number | undefined;
   readonly cause?: FailureCause | undefined;
+  /** What ended the current task. Undefined if it succeeded, and before 0.4.0. */
+  readonly endCause?: EndCause | undefined;
   /** True if the run missed its start deadline and could not have started even on an idle cluster. */
   readonly isUnschedulable?: true | undefined;
   /** True if the launch failed because of the image. */
@@ -188,6 +197,7 @@ export interface RunMember
     | 'preemptions'
     | 'exitStatus'
     | 'cause'
+    | 'endCause'
     | 'message'
     | 'isAgentLost'
     | 'isDownloading'
@@ -204,6 +214,12 @@ export interface RunTotals {
 
 export function isRunFinished({ state }: Pick<Run, 'state'>): boolean {
   return state !== 'waiting' && state !== 'starting' && state !== 'running';
+}
+
+/** Returns the duration of the run's lease. Undefined if it has none, or is stopping or finished. */
+export function leaseSecondsOf(run: Run): number | undefined {
+  if (isRunFinished(run) || run.ending !== undefined) return undefined;
+  return run.leaseSeconds ?? (run.spec.run.interactive && INTERACTIVE_LEASE_SECONDS);
 }
 
 /** Whether the run waits for other runs. It then has no place in the queue and no start deadline. */

@@ -32,6 +32,7 @@ import { EventLoop, type ShellEffect } from './event-loop.js';
 import { FeatureGate } from './feature-gate.js';
 import { FrameworkConnection } from './framework.js';
 import { ImageCalls, type PullEffect } from './image-calls.js';
+import { collectJobSecrets } from './job-secrets.js';
 import { maintainJournal } from './journal-maintenance.js';
 import { KnownIngresses } from './known-ingresses.js';
 import { generateLimitReadings } from './limit-readings.js';
@@ -210,6 +211,7 @@ export async function runSchedulingTerm(
       clients.run(signal),
       ingresses.run(signal),
       termStore.maintain(),
+      collectJobSecrets({ operator, scheduler: dispatcher, logger, signal }),
       maintainJournal(records, termStore, gate, signal),
     ]);
   } catch (error) {

@@ -111,9 +111,6 @@ export const METRONOME_WAIT_SECONDS = 3600;
  */
 export const SUBMIT_DIR_VARIABLE = 'MESOCTL_SUBMIT_DIR';
 
-/** An interactive run is stopped if its client does not renew the lease within this time. */
-export const INTERACTIVE_LEASE_MS = 120_000;
-
 /** Maximum number of parents of a job, and of conditions of a run. */
 export const MAX_PARENTS = 100;
 

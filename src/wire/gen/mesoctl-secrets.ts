@@ -11,12 +11,15 @@ export interface SecretInfo {
   version: number;
   /** the retained versions, newest first */
   versions?: SecretVersion[] | undefined;
+  /** the job with which it is deleted */
+  job?: string | undefined;
 }
 export const SecretInfo: MessageType<SecretInfo> = messageType('mesoctl.secrets.v1.SecretInfo', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
   { no: 2, name: "roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 3, name: "version", label: 'required', kind: 'scalar', scalar: 'uint32' },
   { no: 4, name: "versions", label: 'repeated', kind: 'message', message: SecretVersion },
+  { no: 5, name: "job", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface SecretVersion {
@@ -56,6 +59,11 @@ export interface SetSecret {
   if_absent?: boolean | undefined;
   /** returns the same response, but changes nothing */
   dry_run?: boolean | undefined;
+  /**
+   * Ties a new secret to this job, which must be created first: the services delete the secret once the job does not
+   * exist. A new value without `job` ends the tie. Masters before 0.4.0 ignore the field.
+   */
+  job?: string | undefined;
 }
 export const SetSecret: MessageType<SetSecret> = messageType('mesoctl.secrets.v1.SetSecret', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -64,6 +72,7 @@ export const SetSecret: MessageType<SetSecret> = messageType('mesoctl.secrets.v1
   { no: 4, name: "roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 5, name: "if_absent", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
   { no: 6, name: "dry_run", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
+  { no: 7, name: "job", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface SetSecretResult {
@@ -85,10 +94,13 @@ export interface ListSecrets {
   prefix?: string | undefined;
   /** only these names, at most 10,000; missing secrets are omitted */
   names?: string[] | undefined;
+  /** only secrets that have a `job` */
+  of_jobs?: boolean | undefined;
 }
 export const ListSecrets: MessageType<ListSecrets> = messageType('mesoctl.secrets.v1.ListSecrets', () => [
   { no: 1, name: "prefix", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 2, name: "names", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 3, name: "of_jobs", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface ReadSecret {
@@ -117,10 +129,13 @@ export interface DeleteSecret {
   name: string;
   /** only validate the call */
   dry_run?: boolean | undefined;
+  /** refuses the call unless this is the newest version; since 0.4.0 */
+  if_version?: number | undefined;
 }
 export const DeleteSecret: MessageType<DeleteSecret> = messageType('mesoctl.secrets.v1.DeleteSecret', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
   { no: 2, name: "dry_run", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
+  { no: 3, name: "if_version", label: 'optional', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 export interface SecretsUpdated {
@@ -138,10 +153,12 @@ export interface StoredSecret {
   roles?: string[] | undefined;
   /** newest first; never empty */
   versions?: StoredVersion[] | undefined;
+  job?: string | undefined;
 }
 export const StoredSecret: MessageType<StoredSecret> = messageType('mesoctl.secrets.v1.StoredSecret', () => [
   { no: 1, name: "roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 2, name: "versions", label: 'repeated', kind: 'message', message: StoredVersion },
+  { no: 3, name: "job", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface StoredVersion {

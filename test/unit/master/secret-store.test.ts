@@ -89,6 +89,30 @@ function master(...cas: CertificateAuthority[]) {
 const range = (length: number) => Array.from({ length }, (_, index) => index);
 const storedOf = (name: string) => assertPresent(SECRET_RECORDS.find(records, name), name);
 
+describe('the secrets of jobs', () => {
+  it('ties only a new secret to a job, until it gets a value without that job', async () => {
+    const { set, store } = master(OLD_CA);
+    const listTied = () => store.list({ of_jobs: true }, ANONYMOUS_CALLER);
+    await set('db', 'one');
+    expect(await set('db', 'two', { job: 'etl' })).toContain('it exists');
+    expect([await set('key', 'one', { job: 'etl' }), await set('key', 'two', { job: 'etl' })]).toEqual([1, 2]);
+    expect(await set('key', 'three', { job: 'other' })).toContain('it exists');
+    await set('key', undefined, { roles: ['web'] });
+    expect(await listTied()).toMatchObject([{ name: 'key', job: 'etl' }]);
+    await set('key', 'mine');
+    expect(await listTied()).toEqual([]);
+  });
+
+  it('deletes a secret only at the given version', async () => {
+    const { get, set, store } = master(OLD_CA);
+    for (const value of ['one', 'two']) await set('key', value);
+    await store.delete({ name: 'key', if_version: 1 }, ANONYMOUS_CALLER);
+    expect(get('key')).toBe('two');
+    await store.delete({ name: 'key', if_version: 2 }, ANONYMOUS_CALLER);
+    expect(get('key')).toContain('no secret');
+  });
+});
+
 describe('versions', () => {
   it('writes nothing for an equal value, an existing secret with if_absent, or a dry run', async () => {
     const { get, set } = master(OLD_CA);

@@ -1,12 +1,9 @@
-/** Connects the user's streams to the tasks of `job run -i` or `-t`, and keeps the run alive only as long as this command. */
-import { getErrorMessage, MesoError } from '../../../base/error.js';
-import { INTERACTIVE_LEASE_MS } from '../../../services/spec/job-spec.js';
+/** Connects the user's streams to the tasks of `job run -i` or `-t`. */
+import { MesoError } from '../../../base/error.js';
 import type { ServicesSession } from '../../shared/sessions/services-session.js';
 import type { TaskConsole } from '../launch/task-console.js';
 import { findContainer } from '../task/task-container.js';
 
-const RENEWAL_MS = INTERACTIVE_LEASE_MS / 4;
-const STOP_TIMEOUT_MS = 10_000;
 /**
  * How long to keep reading terminal output after the task exits. Without a limit, a connection to a lost agent would
  * stay open forever.
@@ -14,12 +11,9 @@ const STOP_TIMEOUT_MS = 10_000;
 const DRAIN_MS = 5_000;
 
 export class InteractiveRun {
-  readonly #renewal = setInterval(() => void this.#act('renew', RENEWAL_MS).catch(() => undefined), RENEWAL_MS);
   #connection = new AbortController();
-  #isFinished = false;
 
   constructor(
-    private readonly runId: string,
     private readonly console: TaskConsole,
     private readonly session: ServicesSession,
   ) {}
@@ -41,24 +35,10 @@ export class InteractiveRun {
   }
 
   markFinished(): void {
-    this.#isFinished = true;
     setTimeout(() => this.#connection.abort(), DRAIN_MS).unref();
   }
 
-  /** Disconnects, and stops the run unless it has finished. Never rejects. */
-  async close(): Promise<void> {
-    clearInterval(this.#renewal);
+  disconnect(): void {
     this.#connection.abort();
-    if (this.#isFinished) return;
-    this.#isFinished = true;
-    const message = await this.#act('stop', STOP_TIMEOUT_MS).then(
-      () => `stopping ${this.runId}`,
-      (error) => `cannot stop ${this.runId} now: ${getErrorMessage(error)}. The scheduler stops it within two minutes`,
-    );
-    this.session.console.printMessage(`mesoctl: ${message}`);
-  }
-
-  #act(action: 'renew' | 'stop', timeoutMs: number) {
-    return this.session.services.native.act({ kind: 'run', name: this.runId, action }, AbortSignal.timeout(timeoutMs));
   }
 }

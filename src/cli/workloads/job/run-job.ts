@@ -1,6 +1,6 @@
 /**
- * Implements `job run` and `job retry`: starts a run now and relays its output and exit status. Unless it is
- * interactive, the run continues if the client disconnects.
+ * Implements `job run` and `job retry`: starts a run now and relays its output and exit status. Unless it has
+ * a lease, the run continues if the client disconnects.
  */
 
 import { MesoError } from '../../../base/error.js';
@@ -11,6 +11,7 @@ import type { ChangeResponse, RunRequest } from '../../../services/api/changes.j
 import { canNeverStart, describeWaitReason } from '../../../services/api/messages/queue-messages.js';
 import type { JobReport, RunReport } from '../../../services/api/reports.js';
 import type { JobDocument } from '../../../services/formats/native/document-schema.js';
+import { LEASE } from '../../../services/formats/native/units.js';
 import type { Run } from '../../../services/records/jobs.js';
 import { jobIdFromRunId } from '../../../services/records/run-id.js';
 import { SUBMIT_DIR_VARIABLE } from '../../../services/spec/job-spec.js';
@@ -38,6 +39,7 @@ import { fetchJobOf } from './show-job.js';
 export interface JobRunFlags extends ServicesSessionFlags, RunOutputOptions {
   readonly detach: boolean;
   readonly json: boolean;
+  readonly lease?: string | undefined;
 }
 
 /** Runs the job, or a temporary one if `name` is undefined. Returns the exit status. `given` has the names of the task flags that the user set. */
@@ -60,10 +62,12 @@ export function runJob(
     throw new MesoError('BAD_INPUT', 'nothing to run: specify a job, or a command after --', {
       suggestions: ['mesoctl job run -- COMMAND', 'mesoctl job list'],
     });
-  const interactive = interactionOf(flags);
+  const tie = tieToCommand(flags);
   const env = { ...(flags.tty && getTerminalEnvVars()), ...envOf(input) };
   return withServicesSession(flags, async (session) => {
     const { native } = session.services;
+    if (tie.lease !== undefined && !(await send(session, (signal) => native.info(signal))).features.includes('leases'))
+      throw new MesoError('REFUSED', 'cannot use --lease: the scheduler is older than 0.4.0. Upgrade the masters');
     const resource = id === undefined ? undefined : await send(session, (signal) => native.job({ name: id }, signal));
     const stored = resource?.definition as JobDocument | undefined;
     if (id !== undefined && stored === undefined && !hasCommand)
@@ -74,7 +78,7 @@ export function runJob(
       throw invalidFlagError('--max-failures', 'applies only to an array: add --array');
     const after = await resolveRunConditions(flags, session);
     const submit = (request: RunRequest) =>
-      send(session, (signal) => native.submitRun({ ...request, after, interactive, ...attachmentOf(flags) }, signal));
+      send(session, (signal) => native.submitRun({ ...request, after, ...tie, ...attachmentOf(flags) }, signal));
     return followNewRun(session, flags, async () => {
       const args = input.words.length === 0 ? undefined : jobRunArgs(input.words);
       // Without a full document, a run request can override the job's `env` and `args` but no other task setting. A job
@@ -110,11 +114,13 @@ function buildDocument(
   return { ...(startsHere ? inCurrentDirectory(job) : job), name: job.name || undefined };
 }
 
-function interactionOf({ detach, interactive, tty }: JobRunFlags): RunRequest['interactive'] {
-  if (!interactive && !tty) return undefined;
-  if (detach)
-    throw invalidFlagError('--detach', 'cannot be used with -i or -t, whose run stops when this command exits');
-  return tty ? 'terminal' : 'stdin';
+/** Returns the keys that make a run stop when this command exits. */
+function tieToCommand({ detach, interactive, lease, tty }: JobRunFlags): Pick<RunRequest, 'interactive' | 'lease'> {
+  if (lease !== undefined) unwrapParsedFlag('--lease', LEASE.parse(lease));
+  const flag = interactive || tty ? '-i or -t' : lease && '--lease';
+  if (detach && flag)
+    throw invalidFlagError('--detach', `cannot be used with ${flag}, whose run stops when this command exits`);
+  return { lease, ...((interactive || tty) && { interactive: tty ? 'terminal' : 'stdin' }) };
 }
 
 /** Retries `target`, which is JOB/RUN, or JOB for its last run. Returns the exit status. */

@@ -8,7 +8,13 @@ import { clampTimerDelay } from '../../../base/timer-delay.js';
 import { describeWaitReason } from '../../../services/api/messages/queue-messages.js';
 import { describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
 import type { RunReport } from '../../../services/api/reports.js';
-import { isRunBlocked, isRunFinished, type Run, type RunMember } from '../../../services/records/jobs.js';
+import {
+  isRunBlocked,
+  isRunFinished,
+  leaseSecondsOf,
+  type Run,
+  type RunMember,
+} from '../../../services/records/jobs.js';
 import type { UnavailableSecret } from '../../../services/records/secrets.js';
 import { memberCountsText, memberNoun, runProgressText } from '../../../views/fields/services/job.js';
 import { replaceControlChars, truncateEnd } from '../../../views/text/width.js';
@@ -22,6 +28,7 @@ import type { ServicesSession } from '../../shared/sessions/services-session.js'
 import type { ServicesWatch } from '../../shared/sessions/services-watch.js';
 import { openTaskConsole } from '../launch/task-console.js';
 import { InteractiveRun } from './interactive-run.js';
+import { RunLease } from './run-lease.js';
 
 export interface RunOutputOptions {
   /** Receives all of the run's output, if stdout is reserved for the command's own data. */
@@ -59,6 +66,7 @@ export class RunWatch {
   readonly #target: TaskLogSink;
   readonly #waitsWithoutLimit: boolean;
   readonly #interactive: InteractiveRun | undefined;
+  readonly #lease: RunLease | undefined;
   #placementTimer: NodeJS.Timeout | undefined;
   #progress: Progress | undefined;
   #preemptions = 0;
@@ -85,7 +93,9 @@ export class RunWatch {
     const console = openTaskConsole({ interactive, tty, forcesRedraw: true }, writer, () =>
       interrupts.raise(SIGPIPE_NUMBER),
     );
-    this.#interactive = console && new InteractiveRun(run.id, console, session);
+    this.#interactive = console && new InteractiveRun(console, session);
+    const leaseSeconds = leaseSecondsOf(run);
+    this.#lease = leaseSeconds === undefined ? undefined : new RunLease(run.id, leaseSeconds, session);
     this.#target = {
       ...writer,
       write: (name, data) => writer.write(stream ?? name, data),
@@ -112,17 +122,18 @@ export class RunWatch {
         )
         .finally(() => this.#endProgress());
       this.#interactive?.markFinished();
+      this.#lease?.release();
       await Promise.all(this.#logs.values());
       // A signal or a failed write can cut the output short after the run has finished.
       const { first } = this.#interrupts;
       if (first !== undefined) return 128 + first.signal;
       return ignoresOutcome ? 0 : this.#statusOf(ended);
     } catch (error) {
-      await this.#interactive?.close();
+      await this.#close();
       const { first } = this.#interrupts;
       if (first === undefined) throw error;
       await Promise.all(this.#logs.values());
-      if (this.#interactive === undefined)
+      if (this.#lease === undefined)
         this.#target.printMessage(
           `${this.#job} continues in the background. See: ${sh`mesoctl job show ${this.#job}`}`,
         );
@@ -130,8 +141,13 @@ export class RunWatch {
     } finally {
       clearInterval(refresh);
       clearTimeout(this.#placementTimer);
-      await this.#interactive?.close();
+      await this.#close();
     }
+  }
+
+  async #close(): Promise<void> {
+    this.#interactive?.disconnect();
+    await this.#lease?.stopRun();
   }
 
   async #fetch(signal: AbortSignal): Promise<RunSnapshot> {
@@ -208,7 +224,7 @@ export class RunWatch {
       .catch((error) => {
         this.#hasLostOutput = true;
         this.#target.printMessage(`cannot read the output of ${taskId}: ${getErrorMessage(error)}`);
-        return this.#interactive?.close();
+        return this.#interactive && this.#close();
       });
     this.#logs.set(taskId, logs);
   }
@@ -257,7 +273,7 @@ export class RunWatch {
     const span = formatElapsedMs(this.#session.cluster.timeoutMs);
     const reason = queued === undefined ? '' : `: it ${describeWaitReason(queued)}`;
     const cause = secret === undefined ? reason : `: ${describeUnavailableSecret(secret)}`;
-    const outcome = this.#interactive === undefined ? 'stays queued' : 'is stopped';
+    const outcome = this.#lease === undefined ? 'stays queued' : 'is stopped';
     return new MesoError('NO_FIT', `${this.#job} was not placed within ${span}${cause}. Its run ${outcome}.`, {
       details: { job: jobId, run: id, verdict },
       suggestions: [sh`mesoctl why job ${this.#job}`, sh`mesoctl job show ${this.#job}`],

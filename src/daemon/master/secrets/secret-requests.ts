@@ -16,7 +16,7 @@ export function parseSetRequest(given: SetSecret): SetSecret | Rejection {
   return cause === undefined ? request : reject('invalid', `cannot set secret ${request.name}: ${cause}`);
 }
 
-function findSetError({ from_version, if_absent, roles = [], value }: SetSecret): string | undefined {
+function findSetError({ from_version, if_absent, job, roles = [], value }: SetSecret): string | undefined {
   const { roleBytes, valueBytes } = SECRET_LIMITS;
   if (value === undefined) {
     if (if_absent === true) return "'if_absent' requires 'value'";
@@ -26,18 +26,20 @@ function findSetError({ from_version, if_absent, roles = [], value }: SetSecret)
     if (value.length > valueBytes)
       return `the value has ${value.length} bytes, and the limit is ${valueBytes} (${valueBytes / 1024} KiB)`;
   }
+  if (job !== undefined && isRejection(parseSecretName(job))) return "'job' must be the name of a job";
   if (Buffer.byteLength(roles.join(' ')) > roleBytes)
     return `its roles exceed ${roleBytes} bytes in total. Use a pattern such as 'eng/%' for all roles below eng`;
   return roles.map(validateRolePattern).find(isRejection)?.message;
 }
 
-export function parseListRequest({ names = [], prefix }: ListSecrets): ListSecrets | Rejection {
+export function parseListRequest({ names = [], of_jobs, prefix }: ListSecrets): ListSecrets | Rejection {
   if (names.length > SECRET_LIMITS.secrets)
     return reject('invalid', `cannot list secrets: expected at most ${SECRET_LIMITS.secrets} names`);
   const parsed = names.map(parseSecretName);
   return (
     parsed.find(isRejection) ?? {
       names: parsed.filter((name) => typeof name === 'string'),
+      of_jobs,
       prefix: prefix?.replace(/^\//, ''),
     }
   );

@@ -99,7 +99,7 @@ export class SecretStore {
     this.rotation.start();
   }
 
-  async list({ names = [], prefix = '' }: secrets.ListSecrets, caller: Caller): Promise<secrets.SecretInfo[]> {
+  async list({ names = [], of_jobs, prefix = '' }: secrets.ListSecrets, caller: Caller): Promise<secrets.SecretInfo[]> {
     await this.#options.registry.readBarrier();
     const candidates = names.length > 0 ? new Set(names) : this.#records.all('secret').keys();
     return [...candidates]
@@ -107,7 +107,7 @@ export class SecretStore {
       .sort()
       .flatMap((name) => {
         const stored = this.#findVisible(name, caller);
-        return isRejection(stored) ? [] : [this.reader.describe(name, stored)];
+        return isRejection(stored) || (of_jobs && !stored.job) ? [] : [this.reader.describe(name, stored)];
       });
   }
 
@@ -129,7 +129,8 @@ export class SecretStore {
   }
 
   /** Deletes a secret, and returns its last metadata. */
-  async delete({ dry_run, name }: secrets.DeleteSecret, caller: Caller): Promise<secrets.SecretInfo | Rejection> {
+  async delete(request: secrets.DeleteSecret, caller: Caller): Promise<secrets.SecretInfo | Rejection> {
+    const { dry_run, if_version, name } = request;
     await this.#options.registry.readBarrier();
     return this.#transactions.run(() => {
       const stored = this.#findVisible(name, caller);
@@ -137,6 +138,8 @@ export class SecretStore {
       if (!this.#mayChange(caller, stored.roles))
         return reject('forbidden', `cannot delete secret ${name}: this requires permission to use all of its roles`);
       const result = this.reader.describe(name, stored);
+      if (if_version !== undefined && if_version !== result.version)
+        return reject('conflict', `cannot delete secret ${name}: its version is ${result.version}, not ${if_version}`);
       if (dry_run === true) return { changes: [], result };
       const deletion = SECRET_RECORDS.record(name, undefined);
       const { version } = result;
@@ -185,6 +188,8 @@ export class SecretStore {
     if (isRejection(roles)) return roles;
     const taken = this.#whyNotUseName(request, before, caller, projectRole);
     if (taken !== undefined) return reject('forbidden', `cannot set secret ${name}: ${taken}`);
+    if (before !== undefined && request.job !== undefined && request.job !== before.job)
+      return reject('conflict', `cannot set secret ${name} for job ${request.job}: it exists. Choose another name`);
     const value = before === undefined ? request.value : this.#changedValue(request, before);
     if (isRejection(value)) return value;
     const versions = [...(before?.versions ?? [])];
@@ -196,7 +201,8 @@ export class SecretStore {
     const pins = claims.flatMap(({ references, role }) => (secretAllowsRole(roles, role) ? references : []));
     const fitted = this.#fitIntoLimits(name, before, { roles, versions: rankVersions(name, versions, pins) }, caller);
     if (isRejection(fitted)) return fitted;
-    const after = { roles, versions: versions.filter((one) => fitted.versions?.includes(one)) };
+    const job = value === undefined ? before?.job : request.job;
+    const after = { job, roles, versions: versions.filter((one) => fitted.versions?.includes(one)) };
     const result = {
       secret: this.reader.describe(name, after, key),
       previous: before && this.reader.describe(name, before),

@@ -63,6 +63,8 @@ type JobOperation =
       readonly imageDigests?: ImageDigests | undefined;
       readonly isNew?: boolean | undefined;
       readonly isTemporary?: true | undefined;
+      /** Gives a new job a lease, which later definitions keep. */
+      readonly leaseSeconds?: number | undefined;
       /** If set, the change is rejected unless the job has this version. */
       readonly basedOn?: string | undefined;
       /** Validates the change without applying it. Parents are not looked up, because the same file may define them. */
@@ -84,10 +86,11 @@ type JobOperation =
       readonly settings?: RunSettings | undefined;
       readonly after?: readonly RequestedRunCondition[] | undefined;
       readonly isAttached?: boolean | undefined;
+      readonly leaseSeconds?: number | undefined;
     }
   /** Stops a run or, with `indexes`, only those members of an array run. */
   | { readonly type: 'stop-run'; readonly jobId: string; readonly runId: string; readonly indexes?: string | undefined }
-  /** Renews the lease of an interactive run. */
+  | { readonly type: 'renew-job'; readonly jobId: string }
   | { readonly type: 'renew-run'; readonly jobId: string; readonly runId: string }
   /** Starts a new run that repeats a finished one. */
   | {

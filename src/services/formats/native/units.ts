@@ -28,6 +28,16 @@ export const DURATION = unit(
   largestUnit({ d: 86_400, h: 3600, m: 60 }, 's'),
 );
 
+/** The duration of a lease in seconds. */
+export const LEASE = unit(
+  'a duration from 5s to 24h',
+  (text) => {
+    const seconds = DURATION.parse(text);
+    return !isRejection(seconds) && seconds >= 5 && seconds <= 86_400 ? seconds : reject('invalid', 'invalid lease');
+  },
+  DURATION.format,
+);
+
 /** A fraction from 0 to 1. */
 export const PERCENTAGE = unit(
   'a percentage from 0% to 100%',

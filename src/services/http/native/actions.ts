@@ -11,7 +11,7 @@ import { readAppOrPod } from '../../formats/marathon/read-pod.js';
 import { nameOf, requireVersion } from '../../plan/planner.js';
 import { previousReleaseOf } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
-import { isRunFinished } from '../../records/jobs.js';
+import { isRunFinished, leaseSecondsOf } from '../../records/jobs.js';
 import { jobIdOfName } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { toRollbackSpec } from '../../spec/completion/rollback-spec.js';
@@ -31,6 +31,8 @@ import { jobsChange, outcomeOfApp, requireApp, requireJob, requireProject, type 
 type Action<Kind> = Extract<ActionRequest, { readonly kind: Kind }>;
 
 export function performAction(request: ApiRequest, action: ActionRequest): Promise<Reply> {
+  // A renewal is safe to repeat. Its receipt would cost a write to the store, and displace those of real changes.
+  if (action.action === 'renew') request.onAccepted = undefined;
   return submit(request, () => {
     if (action.kind === 'app') return prepareAppAction(request, action);
     if (action.kind === 'project') return prepareProjectAction(request, action);
@@ -149,9 +151,14 @@ function rollbackTarget({ spec }: App, versions: readonly App[], wanted: string 
 
 function prepareJobAction(request: ApiRequest, { action, if_version, name }: Action<'job'>): Submission {
   const { permissions, services } = request;
-  const { spec, version } = requireJob(request, name);
+  const { leaseSeconds = 0, spec, version } = requireJob(request, name);
   const jobId = spec.id;
   requireVersion('job', jobId, version, if_version);
+  if (action === 'renew')
+    return {
+      change: jobsChange(request, [{ type: 'renew-job', jobId }]),
+      respond: (): ChangeResponse => ({ kind: 'job', name: jobId, version, lease_seconds: leaseSeconds }),
+    };
   const changes: readonly JobChange[] =
     action === 'stop'
       ? services.jobs
@@ -172,6 +179,7 @@ function prepareRunAction(request: ApiRequest, action: Action<'run'>): Submissio
   if (run === undefined || job === undefined || ![run, job].every(({ spec }) => permissions.maySee(spec.run)))
     throw notFound('run', action.name);
   const { id: runId, jobId } = run;
+  const lease_seconds = action.action === 'renew' ? (leaseSecondsOf(run) ?? 0) : undefined;
   if (action.action !== 'retry')
     return {
       change: jobsChange(request, [
@@ -179,7 +187,7 @@ function prepareRunAction(request: ApiRequest, action: Action<'run'>): Submissio
           ? { type: 'stop-run', jobId, runId, indexes: action.indexes }
           : { type: 'renew-run', jobId, runId },
       ]),
-      respond: (): ChangeResponse => ({ kind: 'run', name: runId, job: jobId }),
+      respond: (): ChangeResponse => ({ kind: 'run', name: runId, job: jobId, lease_seconds }),
     };
   const { attached, attached_ranks: attachedRanks } = action;
   const { spec } = run.given?.hasDefinition ? run : job;

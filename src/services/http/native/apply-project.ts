@@ -20,7 +20,7 @@ import type { FieldError } from '../../spec/spec-errors.js';
 import { prefixWarningPaths } from '../../spec/warnings.js';
 import type { ApiRequest } from '../api-request.js';
 import type { Reply } from '../reply.js';
-import { checkSecrets, planStateOf } from './apply.js';
+import { checkSecrets, misplacedLeaseError, planStateOf } from './apply.js';
 import { pinImages } from './pin-images.js';
 import { findVisibleProject, type Submission, submit } from './submit.js';
 
@@ -45,6 +45,7 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
     prune,
     pull = false,
   } = body;
+  if (body.lease !== undefined) throw misplacedLeaseError();
   const at = ['documents', 0];
   if (isTooLarge(document))
     throw invalidFieldsError([

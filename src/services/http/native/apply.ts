@@ -3,10 +3,12 @@ import { getErrorMessage, isUnknownCall, MesoError } from '../../../base/error.j
 import { systemClock } from '../../../base/system/clock.js';
 import type { SecretInfo } from '../../../wire/gen/mesoctl-secrets.js';
 import type { ApplyRequest, ApplyResponse, PlanRequest, PlanResponse } from '../../api/changes.js';
+import { invalidFieldsError } from '../../api/invalid-fields.js';
 import { canUpdateWithoutRestart } from '../../api/messages/describe-change.js';
 import type { AppChange } from '../../core/protocol/protocol.js';
 import { assessmentOf } from '../../core/read/app-facts.js';
 import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
+import { LEASE, wholeAmountOf } from '../../formats/native/units.js';
 import { describeObject, describePlannedObject, describeWarnings } from '../../plan/describe-plan.js';
 import type { PlannedObject, PlanState } from '../../plan/plan-state.js';
 import { type Plan, Planner } from '../../plan/planner.js';
@@ -79,6 +81,7 @@ async function prepare<Entry>(
   );
   await forEachInTimeSlices(definitions.flat(), (definition) => planner.plan(definition));
   const unpinned = planner.finish(body.if_version);
+  if (body.lease !== undefined) requireNewJobs(unpinned.objects);
   if (body.allow_missing_secrets !== true) await checkSecrets(request, unpinned, body.pending_secrets);
   const plan =
     body.skip_images === true
@@ -91,7 +94,21 @@ async function prepare<Entry>(
         });
   const entries: Entry[] = [];
   await forEachInTimeSlices(plan.objects, (planned) => entries.push(describe(planned)));
-  return { change: changeOf(request, plan, body.force === true), entries, plan };
+  return { change: changeOf(request, plan, body), entries, plan };
+}
+
+/** Refuses a lease on anything but new jobs, so that its expiry deletes only what the client has created. */
+function requireNewJobs(objects: readonly PlannedObject[]): void {
+  if (objects.some(({ kind }) => kind !== 'job')) throw misplacedLeaseError();
+  const id = objects.find(({ before }) => before !== undefined)?.spec.id;
+  if (id !== undefined)
+    throw new MesoError('REFUSED', `cannot create job ${id} with a lease: it exists. Choose another name`, {
+      details: { reason: 'exists' },
+    });
+}
+
+export function misplacedLeaseError(): MesoError {
+  return invalidFieldsError([{ at: ['lease'], why: 'this applies only to jobs: remove it' }]);
 }
 
 export function planStateOf({ permissions, services: { jobs, view } }: ApiRequest): PlanState {
@@ -145,7 +162,8 @@ export async function checkSecrets(
   );
 }
 
-function changeOf(request: ApiRequest, { objects }: Plan, force: boolean): AppsChange {
+function changeOf(request: ApiRequest, { objects }: Plan, { force = false, lease }: PlanRequest): AppsChange {
+  const leaseSeconds = wholeAmountOf(LEASE, lease);
   const { view } = request.services;
   // Forcing an unchanged document ends its wait for a lost ingress.
   const changed = objects.filter(({ change, spec }) => change !== 'none' || (force && view.ingressHolds.has(spec.id)));
@@ -166,7 +184,7 @@ function changeOf(request: ApiRequest, { objects }: Plan, force: boolean): AppsC
   });
   const jobs = changed.flatMap(({ before, imageDigests, kind, spec }) =>
     kind === 'job'
-      ? { change: { type: 'put-job', spec, imageDigests } as const, basedOn: before?.version ?? null }
+      ? { change: { type: 'put-job', spec, imageDigests, leaseSeconds } as const, basedOn: before?.version ?? null }
       : [],
   );
   return { type: 'apps', jobs, ...resolveLocks(request, apps, force) };

@@ -28,7 +28,7 @@ const CHANGE_ROUTES: readonly NativeRoute[] = [
 
 const INFO: InfoResource = {
   release: readProductVersion(),
-  features: ['apps', 'pods', 'jobs', 'runs', 'volumes', 'logs', 'events', 'pools', 'rollback-plans'],
+  features: ['apps', 'pods', 'jobs', 'runs', 'volumes', 'logs', 'events', 'pools', 'rollback-plans', 'leases'],
 };
 
 let description: Reply | undefined;

@@ -6,6 +6,7 @@ import type { ChangeResponse, RunRequest } from '../../api/changes.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
 import type { JobChange } from '../../core/protocol/job-protocol.js';
 import { readRunRequest } from '../../formats/metronome/batch-settings.js';
+import { LEASE, wholeAmountOf } from '../../formats/native/units.js';
 import { describeWarnings } from '../../plan/describe-plan.js';
 import { Planner, requireVersion } from '../../plan/planner.js';
 import { jobIdOfName } from '../../spec/app-id.js';
@@ -88,6 +89,7 @@ function runChangeOf({ id, run }: JobSpec, body: RunRequest): JobChange {
     args,
     env: body.env as Record<string, string> | undefined,
     isAttached,
+    leaseSeconds: wholeAmountOf(LEASE, body.lease),
     ...batch,
     ...(body.interactive && { settings: { ...batch.settings, interactive: body.interactive } }),
   };

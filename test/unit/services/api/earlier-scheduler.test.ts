@@ -131,6 +131,8 @@ describe('a scheduler without the native API', () => {
       ['delete', { kind: 'project', name: 'shop' }, 'deletes a project'],
       ['apply', { documents: [WEB], pull: true }, 'uses --pull'],
       ['submitRun', { document: REPORT, interactive: {} }, 'is interactive'],
+      ['apply', { documents: [REPORT], lease: '1m' }, 'has a lease'],
+      ['submitRun', { document: REPORT, lease: '1m' }, 'has a lease'],
       ['submitRun', { document: REPORT, keep_job: true }, 'overrides'],
       ['submitRun', { document: { kind: 'job', cmd: 'x' } }, 'has no name'],
     ] as const)

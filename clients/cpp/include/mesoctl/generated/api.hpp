@@ -905,6 +905,16 @@ struct TaskState {
   static constexpr auto kStopped = "stopped";
 };
 
+/// What ended the task of a run. A drain counts as `preempted`, and a time or disk limit as `killed`.
+struct TaskCause {
+  static constexpr auto kExited = "exited";
+  static constexpr auto kMemory = "memory";
+  static constexpr auto kPreempted = "preempted";
+  static constexpr auto kKilled = "killed";
+  static constexpr auto kAgentLost = "agent-lost";
+  static constexpr auto kLaunchFailed = "launch-failed";
+};
+
 /// One container of an instance or a run.
 struct Task {
   /// The id that `logs` takes. Every restart and retry has a new one.
@@ -931,6 +941,8 @@ struct Task {
   std::optional<std::string> started_at{};
   /// When it ended.
   std::optional<std::string> ended_at{};
+  /// What ended the task of a run. A drain counts as `preempted`, and a time or disk limit as `killed`. See TaskCause.
+  std::optional<std::string> cause{};
   /// The exit status of its command, or 128 plus the number of the signal that ended it.
   std::optional<std::int64_t> exit_status{};
   /// The latest status or failed check, for people.
@@ -1076,6 +1088,8 @@ struct ApplyRequest {
   std::optional<bool> no_start{};
   /// Accepts documents whose secrets are not usable yet. Their tasks wait for them.
   std::optional<bool> allow_missing_secrets{};
+  /// Accepts only new jobs, and deletes each after this long without the action `renew`. From `5s` to `24h`.
+  std::optional<std::string> lease{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ApplyRequest from_json(const Json& json);
@@ -1236,6 +1250,8 @@ struct ChangeResponse {
   std::optional<std::int64_t> release{};
   /// Whether the request has created that release.
   std::optional<bool> new_{};
+  /// The duration of a renewed lease, or 0 if there is none to renew.
+  std::optional<std::int64_t> lease_seconds{};
   Box<ProjectChange> plan{};
   /// Warnings about a part of a document, which have a path, and about the request as a whole.
   Box<std::vector<Warning>> warnings{};
@@ -1618,6 +1634,8 @@ struct PlanRequest {
   std::optional<bool> no_start{};
   /// Accepts documents whose secrets are not usable yet. Their tasks wait for them.
   std::optional<bool> allow_missing_secrets{};
+  /// Accepts only new jobs, and deletes each after this long without the action `renew`. From `5s` to `24h`.
+  std::optional<std::string> lease{};
   /// Secrets that the client will set before it applies the documents.
   Box<std::vector<PlanRequestPendingSecret>> pending_secrets{};
   /// Images that the client will push before it applies the documents.
@@ -1961,7 +1979,7 @@ struct RunPage {
   static RunPage from_json(const Json& json);
 };
 
-/// What the client attaches to. The run is stopped after two minutes without the action `renew`.
+/// What the client attaches to. The default of `lease` is then two minutes.
 struct SubmitRunRequestInteractive {
   static constexpr auto kStdin = "stdin";
   static constexpr auto kTerminal = "terminal";
@@ -1995,8 +2013,10 @@ struct SubmitRunRequest {
   Box<std::variant<std::string, std::nullptr_t>> if_version{};
   /// If the job exists, `document` applies only to this run and its retries.
   std::optional<bool> keep_job{};
-  /// What the client attaches to. The run is stopped after two minutes without the action `renew`. See SubmitRunRequestInteractive.
+  /// What the client attaches to. The default of `lease` is then two minutes. See SubmitRunRequestInteractive.
   std::optional<std::string> interactive{};
+  /// Stops the run after this long without the action `renew`. From `5s` to `24h`.
+  std::optional<std::string> lease{};
   /// Replaces the command for this run.
   Box<std::vector<std::string>> args{};
   /// Adds variables for this run.

@@ -720,6 +720,9 @@ Document: TypeAlias = AppDocument | PodDocument | JobDocument
 TaskState: TypeAlias = Literal["waiting", "starting", "running", "unreachable", "stopping", "succeeded", "failed", "stopped"]
 """A task has ended in the last three states."""
 
+TaskCause: TypeAlias = Literal["exited", "memory", "preempted", "killed", "agent-lost", "launch-failed"]
+"""What ended the task of a run. A drain counts as `preempted`, and a time or disk limit as `killed`."""
+
 class Task(TypedDict):
     """One container of an instance or a run."""
     id: str
@@ -746,6 +749,8 @@ class Task(TypedDict):
     """When it began to run."""
     ended_at: NotRequired[str]
     """When it ended."""
+    cause: NotRequired[TaskCause]
+    """What ended the task of a run. A drain counts as `preempted`, and a time or disk limit as `killed`."""
     exit_status: NotRequired[int]
     """The exit status of its command, or 128 plus the number of the signal that ended it."""
     message: NotRequired[str]
@@ -858,6 +863,8 @@ class ApplyRequest(TypedDict):
     """Creates a project's volumes and definitions, and starts nothing."""
     allow_missing_secrets: NotRequired[bool]
     """Accepts documents whose secrets are not usable yet. Their tasks wait for them."""
+    lease: NotRequired[str]
+    """Accepts only new jobs, and deletes each after this long without the action `renew`. From `5s` to `24h`."""
 
 ServiceChangeKind: TypeAlias = Literal["app", "job"]
 """Pods count as apps."""
@@ -960,6 +967,8 @@ class ChangeResponse(TypedDict):
     """The release of a project to wait for."""
     new: NotRequired[bool]
     """Whether the request has created that release."""
+    lease_seconds: NotRequired[int]
+    """The duration of a renewed lease, or 0 if there is none to renew."""
     plan: NotRequired[ProjectChange]
     warnings: NotRequired[list[Warning]]
     """Warnings about a part of a document, which have a path, and about the request as a whole."""
@@ -1188,6 +1197,8 @@ class PlanRequest(TypedDict):
     """Creates a project's volumes and definitions, and starts nothing."""
     allow_missing_secrets: NotRequired[bool]
     """Accepts documents whose secrets are not usable yet. Their tasks wait for them."""
+    lease: NotRequired[str]
+    """Accepts only new jobs, and deletes each after this long without the action `renew`. From `5s` to `24h`."""
     pending_secrets: NotRequired[list[PlanRequestPendingSecret]]
     """Secrets that the client will set before it applies the documents."""
     pending_images: NotRequired[list[PlanRequestPendingImage]]
@@ -1421,7 +1432,7 @@ class RunPage(TypedDict):
     """The `after` of the next page. Absent on the last page. A page may be short although more follow."""
 
 SubmitRunRequestInteractive: TypeAlias = Literal["stdin", "terminal"]
-"""What the client attaches to. The run is stopped after two minutes without the action `renew`."""
+"""What the client attaches to. The default of `lease` is then two minutes."""
 
 SubmitRunRequestAfterOn: TypeAlias = Literal["success", "failure", "any"]
 """The default is `success`."""
@@ -1444,7 +1455,9 @@ class SubmitRunRequest(TypedDict):
     keep_job: NotRequired[bool]
     """If the job exists, `document` applies only to this run and its retries."""
     interactive: NotRequired[SubmitRunRequestInteractive]
-    """What the client attaches to. The run is stopped after two minutes without the action `renew`."""
+    """What the client attaches to. The default of `lease` is then two minutes."""
+    lease: NotRequired[str]
+    """Stops the run after this long without the action `renew`. From `5s` to `24h`."""
     args: NotRequired[list[str]]
     """Replaces the command for this run."""
     env: NotRequired[Mapping[str, str]]
@@ -1618,6 +1631,8 @@ class ApplyOptions(TypedDict):
     """Creates a project's volumes and definitions, and starts nothing."""
     allow_missing_secrets: NotRequired[bool]
     """Accepts documents whose secrets are not usable yet. Their tasks wait for them."""
+    lease: NotRequired[str]
+    """Accepts only new jobs, and deletes each after this long without the action `renew`. From `5s` to `24h`."""
 
 class RunOptions(TypedDict):
     """Fields of `SubmitRunRequest`, all optional."""
@@ -1626,7 +1641,9 @@ class RunOptions(TypedDict):
     keep_job: NotRequired[bool]
     """If the job exists, `document` applies only to this run and its retries."""
     interactive: NotRequired[SubmitRunRequestInteractive]
-    """What the client attaches to. The run is stopped after two minutes without the action `renew`."""
+    """What the client attaches to. The default of `lease` is then two minutes."""
+    lease: NotRequired[str]
+    """Stops the run after this long without the action `renew`. From `5s` to `24h`."""
     args: NotRequired[list[str]]
     """Replaces the command for this run."""
     env: NotRequired[Mapping[str, str]]

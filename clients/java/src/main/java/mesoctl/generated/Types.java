@@ -1787,6 +1787,14 @@ public final class Types {
     @Override public String text() { return text; }
   }
 
+  /** What ended the task of a run. A drain counts as <code>preempted</code>, and a time or disk limit as <code>killed</code>. */
+  public enum TaskCause implements JsonEnum {
+    EXITED("exited"), MEMORY("memory"), PREEMPTED("preempted"), KILLED("killed"), AGENT_LOST("agent-lost"), LAUNCH_FAILED("launch-failed"), UNRECOGNIZED(null);
+    private final String text;
+    TaskCause(String text) { this.text = text; }
+    @Override public String text() { return text; }
+  }
+
   /** One container of an instance or a run. */
   public static final class Task extends JsonObject {
     public Task() { }
@@ -1816,6 +1824,9 @@ public final class Types {
     public String startedAt() { return readField("started_at", STRING); }
     /** When it ended. */
     public String endedAt() { return readField("ended_at", STRING); }
+    /** What ended the task of a run. A drain counts as <code>preempted</code>, and a time or disk limit as <code>killed</code>. */
+    public TaskCause cause() { return readField("cause", enumOf(TaskCause.UNRECOGNIZED)); }
+    public String causeAsString() { return readField("cause", STRING); }
     /** The exit status of its command, or 128 plus the number of the signal that ended it. */
     public Long exitStatus() { return readField("exit_status", LONG); }
     /** The latest status or failed check, for people. */
@@ -1986,6 +1997,10 @@ public final class Types {
     public Boolean allowMissingSecrets() { return readField("allow_missing_secrets", BOOLEAN); }
     /** Accepts documents whose secrets are not usable yet. Their tasks wait for them. */
     public ApplyRequest allowMissingSecrets(boolean value) { set("allow_missing_secrets", value); return this; }
+    /** Accepts only new jobs, and deletes each after this long without the action <code>renew</code>. From <code>5s</code> to <code>24h</code>. */
+    public String lease() { return readField("lease", STRING); }
+    /** Accepts only new jobs, and deletes each after this long without the action <code>renew</code>. From <code>5s</code> to <code>24h</code>. */
+    public ApplyRequest lease(String value) { set("lease", value); return this; }
   }
 
   /** Pods count as apps. */
@@ -2142,6 +2157,8 @@ public final class Types {
     public Long release() { return readField("release", LONG); }
     /** Whether the request has created that release. */
     public Boolean isNew() { return readField("new", BOOLEAN); }
+    /** The duration of a renewed lease, or 0 if there is none to renew. */
+    public Long leaseSeconds() { return readField("lease_seconds", LONG); }
     public ProjectChange plan() { return readField("plan", objectOf(ProjectChange::new)); }
     /** Warnings about a part of a document, which have a path, and about the request as a whole. */
     public List<Warning> warnings() { return readField("warnings", listOf(objectOf(Warning::new))); }
@@ -2521,6 +2538,10 @@ public final class Types {
     public Boolean allowMissingSecrets() { return readField("allow_missing_secrets", BOOLEAN); }
     /** Accepts documents whose secrets are not usable yet. Their tasks wait for them. */
     public PlanRequest allowMissingSecrets(boolean value) { set("allow_missing_secrets", value); return this; }
+    /** Accepts only new jobs, and deletes each after this long without the action <code>renew</code>. From <code>5s</code> to <code>24h</code>. */
+    public String lease() { return readField("lease", STRING); }
+    /** Accepts only new jobs, and deletes each after this long without the action <code>renew</code>. From <code>5s</code> to <code>24h</code>. */
+    public PlanRequest lease(String value) { set("lease", value); return this; }
     /** Secrets that the client will set before it applies the documents. */
     public List<PlanRequestPendingSecret> pendingSecrets() { return readField("pending_secrets", listOf(objectOf(PlanRequestPendingSecret::new))); }
     /** Secrets that the client will set before it applies the documents. */
@@ -2858,7 +2879,7 @@ public final class Types {
     public String next() { return readField("next", STRING); }
   }
 
-  /** What the client attaches to. The run is stopped after two minutes without the action <code>renew</code>. */
+  /** What the client attaches to. The default of <code>lease</code> is then two minutes. */
   public enum SubmitRunRequestInteractive implements JsonEnum {
     STDIN("stdin"), TERMINAL("terminal"), UNRECOGNIZED(null);
     private final String text;
@@ -2912,11 +2933,15 @@ public final class Types {
     public Boolean keepJob() { return readField("keep_job", BOOLEAN); }
     /** If the job exists, <code>document</code> applies only to this run and its retries. */
     public SubmitRunRequest keepJob(boolean value) { set("keep_job", value); return this; }
-    /** What the client attaches to. The run is stopped after two minutes without the action <code>renew</code>. */
+    /** What the client attaches to. The default of <code>lease</code> is then two minutes. */
     public SubmitRunRequestInteractive interactive() { return readField("interactive", enumOf(SubmitRunRequestInteractive.UNRECOGNIZED)); }
     public String interactiveAsString() { return readField("interactive", STRING); }
-    /** What the client attaches to. The run is stopped after two minutes without the action <code>renew</code>. */
+    /** What the client attaches to. The default of <code>lease</code> is then two minutes. */
     public SubmitRunRequest interactive(SubmitRunRequestInteractive value) { set("interactive", value); return this; }
+    /** Stops the run after this long without the action <code>renew</code>. From <code>5s</code> to <code>24h</code>. */
+    public String lease() { return readField("lease", STRING); }
+    /** Stops the run after this long without the action <code>renew</code>. From <code>5s</code> to <code>24h</code>. */
+    public SubmitRunRequest lease(String value) { set("lease", value); return this; }
     /** Replaces the command for this run. */
     public List<String> args() { return readField("args", listOf(STRING)); }
     /** Replaces the command for this run. */
