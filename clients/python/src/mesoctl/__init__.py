@@ -28,6 +28,7 @@ from .events import (
     Update,
 )
 from .generated import VERSION
+from .lease import Lease
 from .offers import Allocation, RemainingResources, command_task
 from .pool import Pool
 from .scheduler import Scheduler
@@ -44,6 +45,7 @@ __all__ = [
     "Failure",
     "InvalidError",
     "InverseOffer",
+    "Lease",
     "MesoctlError",
     "Message",
     "NotFoundError",

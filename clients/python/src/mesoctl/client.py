@@ -14,8 +14,9 @@ from warnings import warn
 
 from . import mesos, types
 from .connection import Connection, format_wait, unsupported
-from .errors import InvalidError, NotFoundError, UnavailableError, VerdictError, WaitTimeoutError
+from .errors import InvalidError, MesoctlError, NotFoundError, UnavailableError, VerdictError, WaitTimeoutError
 from .generated.api import Api
+from .lease import Lease
 from .pool import Pool
 from .scheduler import Scheduler
 from .settings import StrPath, resolve_settings
@@ -70,7 +71,7 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """Close the idle connections. Schedulers and pools are closed separately."""
+        """Close the idle connections. Schedulers, pools and leases are closed separately."""
         self._connection.transport.close()
 
     def call(self, call: Mapping[str, Any]) -> dict[str, Any]:
@@ -115,6 +116,16 @@ class Client:
     def get_run(self, run_id: str) -> "Run":
         """Return the handle of an existing run, without sending a request."""
         return Run(self._connection, run_id)
+
+    def keep_alive(
+        self, kind: Literal["job", "run"], name: str, *, on_lost: Callable[[MesoctlError], object] | None = None
+    ) -> Lease:
+        """Renew a job or run that was submitted with `lease=`: now, and then on a thread that outlasts any outage.
+
+        That thread calls `on_lost` once if the job is deleted, the run ends, or the account is refused for a whole
+        lease. The default logs a warning.
+        """
+        return Lease(self._connection, kind, name, on_lost)
 
     def log(self, task: str, stream: LogStream = "stdout", *, offset: int = 0, follow: bool = False) -> Iterator[bytes]:
         """Yield a task's output so far or, with `follow`, until the task has terminated."""
@@ -216,7 +227,7 @@ class Change:
 
 
 class Run:
-    """One execution of a job. It continues if this process exits."""
+    """One execution of a job. It continues if this process exits, unless it has a lease."""
 
     def __init__(self, connection: Connection, run_id: str) -> None:
         self._connection = connection

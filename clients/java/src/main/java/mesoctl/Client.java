@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import mesoctl.generated.Api;
@@ -138,6 +139,19 @@ public final class Client implements AutoCloseable {
     /** Returns the handle of an existing run, without sending a request. */
     public RunHandle getRun(String id) {
         return new RunHandle(services, id);
+    }
+
+    /**
+     * Renews a job that was applied with a lease: now, and then on a thread that outlasts any outage. That thread calls
+     * {@code onLost} once if the job is deleted, or the account is refused for a whole lease.
+     */
+    public Lease keepJobAlive(String name, Consumer<MesoctlException> onLost) {
+        return new Lease(services, PerformActionRequestKind.JOB, name, onLost);
+    }
+
+    /** Renews a run as {@link #keepJobAlive} renews a job. The lease is also lost when the run ends. */
+    public Lease keepRunAlive(String id, Consumer<MesoctlException> onLost) {
+        return new Lease(services, PerformActionRequestKind.RUN, id, onLost);
     }
 
     /** Follows a task's stdout from its start until the task terminates. */

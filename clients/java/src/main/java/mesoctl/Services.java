@@ -9,6 +9,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import mesoctl.generated.Api;
 import mesoctl.generated.Types.Verdict;
 import mesoctl.generated.Types.VerdictState;
@@ -43,18 +44,21 @@ final class Services extends Api {
         Verdict read(Api api, Duration wait);
     }
 
-    /** Waits until a verdict is not pending. Outages count against the deadline instead of the client's timeout. */
-    Verdict await(VerdictReader reader, Deadline deadline) {
-        var api = new Api() {
+    /** Returns the routes with another deadline for each request. */
+    Api until(Supplier<Deadline> deadline) {
+        return new Api() {
             @Override
             protected HttpResponse<byte[]> send(Request request) {
-                // The margin lets the last response arrive.
-                var margin = Deadline.min(timeout, LOOKUP_TIMEOUT);
-                return sendUntil(
-                        request,
-                        Deadline.after(deadline.remaining(Deadline.FOREVER).plus(margin)));
+                return sendUntil(request, deadline.get());
             }
         };
+    }
+
+    /** Waits until a verdict is not pending. Outages count against the deadline instead of the client's timeout. */
+    Verdict await(VerdictReader reader, Deadline deadline) {
+        // The margin lets the last response arrive.
+        var margin = Deadline.min(timeout, LOOKUP_TIMEOUT);
+        var api = until(() -> Deadline.after(margin.plus(deadline.remaining(Deadline.FOREVER))));
         while (true) {
             var verdict = reader.read(api, deadline.remaining(LONG_POLL));
             if (verdict.state() == VerdictState.FAILED) throw new MesoctlException.Failed(verdict);
