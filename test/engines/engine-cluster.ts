@@ -42,7 +42,7 @@ export class EngineCluster extends TeamCluster {
     volumes: Object.fromEntries(this.#hostPaths.map((host) => [host, { host, read_only: true }])),
   };
 
-  /** A directory that every user can write to, like a shared file system. Images do not mount it. */
+  /** A directory that every user can write to, like a shared file system. An image needs a volume for it. */
   readonly sharedDir = this.path('shared');
   readonly clientIp = this.network.ipOf(CLIENTS);
   readonly #userEnv = createUserEnvironment(this.path('home'));
@@ -70,7 +70,8 @@ export class EngineCluster extends TeamCluster {
 
   /** Creates a team that may run engines, and logs in its member. */
   async addTeam(name: string, member: User): Promise<void> {
-    const policy = { networks: ['host'], without_image: true, host_paths: this.#hostPaths.map((path) => ({ path })) };
+    const paths = [...this.#hostPaths.map((path) => ({ path })), { path: this.sharedDir, writable: true }];
+    const policy = { networks: ['host'], without_image: true, host_paths: paths };
     await this.setTeam(name, { members: { operate: [member], view: [VIEWER] }, policy });
   }
 
