@@ -442,6 +442,7 @@ describe('calls between schedulers and executors', () => {
     const errors = () => framework.events.filter((event) => event.update?.status.state === 'TASK_ERROR');
     await until('the errors', () => errors().length === 3);
     expect(errors().map((event) => event.update.status.task_id.value)).toEqual(['two', 'four', 'five']);
+    expect(errors()[0]?.update.status.message).toContain('(it differs in name)');
   });
 
   test('KILL forwards its kill policy to the agent', async () => {

@@ -288,6 +288,11 @@ describe('explainTask', () => {
       'Launch it again: its executor terminated.',
     ],
     [
+      { state: 'TASK_FAILED', reason: 'REASON_EXECUTOR_TERMINATED', executor_id: { value: 'crawler' } },
+      'web.1 terminated 100s ago on node-1: FAILED, executor (REASON_EXECUTOR_TERMINATED).',
+      "Check its executor's output for an error before you launch it again.",
+    ],
+    [
       { state: 'TASK_FINISHED' },
       'web.1 terminated 100s ago on node-1: FINISHED.',
       'No action needed: the task finished successfully.',

@@ -153,7 +153,9 @@ function startAgent(host: string | undefined): string {
   return `Restart the agent${host === undefined ? '' : ` on ${host}`} if it is not running (mesoctl agent join)`;
 }
 
-function afterEnd({ task_id, reason, state }: Task, logs: readonly string[], onAgent: readonly string[]): Step {
+function afterEnd(task: Task, logs: readonly string[], onAgent: readonly string[]): Step {
+  const { task_id, executor_id = task_id, reason, state } = task;
+  const isCommandTask = executor_id.value === task_id.value;
   if (reason === 'REASON_CONTAINER_LIMITATION_MEMORY')
     return { text: 'Launch it again with more memory (--mem).', commands: logs };
   if (reason === 'REASON_CONTAINER_LIMITATION_DISK')
@@ -170,7 +172,9 @@ function afterEnd({ task_id, reason, state }: Task, logs: readonly string[], onA
   if (reason === 'REASON_CONTAINER_LAUNCH_FAILED' || isDroppedAtLaunch({ reason, state }))
     return { text: 'Fix the reported error. The task never started, so there is no log.', commands: onAgent };
   if (reason === 'REASON_EXECUTOR_TERMINATED')
-    return { text: 'Launch it again: its executor terminated.', commands: logs };
+    return isCommandTask
+      ? { text: 'Launch it again: its executor terminated.', commands: logs }
+      : { text: "Check its executor's output for an error before you launch it again.", commands: logs };
   if (state === 'TASK_FAILED') return { text: 'Check its logs to see why it failed.', commands: logs };
   return { text: 'Launch it again, and check the agent that it ran on.', commands: onAgent };
 }

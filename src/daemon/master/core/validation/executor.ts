@@ -34,7 +34,10 @@ export function validateLaunchExecutor(target: ExecutorTarget, executor: mesos.E
   if (error !== undefined) return error;
   const running = agent.allocations.get(framework.id)?.executors.get(executor.executor_id.value);
   if (running === undefined || sameExecutor(running.info, executor)) return undefined;
-  return `executor '${executor.executor_id.value}' is already running on the agent with a different ExecutorInfo`;
+  const fields = Object.keys({ ...running.info, ...executor }).filter(
+    (key) => !sameExecutor({ ...executor, [key]: running.info[key as keyof mesos.ExecutorInfo] }, executor),
+  );
+  return `executor '${executor.executor_id.value}' is already running on the agent with a different ExecutorInfo (it differs in ${fields.join(', ')}). Repeat the original, or use another executor id`;
 }
 
 /** Compares two executors, ignoring the order of all lists except the command's arguments. */
