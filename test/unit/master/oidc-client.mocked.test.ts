@@ -1,7 +1,9 @@
 /** Which failures of a refresh sign a person out, and which providers are asked for consent. */
+import { createHash } from 'node:crypto';
 import { expect, it, vi } from 'vitest';
 import { type Grant, OidcClient } from '../../../src/daemon/master/sso/oidc-client.js';
 import { fetchUrl } from '../../../src/net/outbound.js';
+import type { DeviceFlowStart } from '../../../src/wire/sso-protocol.js';
 
 vi.mock('../../../src/net/outbound.js', () => ({ fetchUrl: vi.fn() }));
 
@@ -95,6 +97,7 @@ it.each([
   ['authorization_pending', 400, 'authorization_pending'],
   ['slow_down', 400, 'slow_down'],
   ['access_denied', 400, 'unauthenticated'],
+  ['authorization_declined', 400, 'unauthenticated'],
   ['expired_token', 400, 'unauthenticated'],
   ['other', 403, 'unauthenticated'],
   ['other', 400, 'unavailable'],
@@ -147,4 +150,48 @@ it.each([
 ])('a device flow with the response %j and the metadata %o starts with %j', async (fields, metadata, expected) => {
   const body = { device_code: 'd', user_code: 'u', verification_uri: issuer, expires_in: 60, ...fields };
   expect(await (await clientOf({ body, metadata })).startDeviceFlow()).toMatchObject(expected);
+});
+
+function sentForms(): Record<string, string>[] {
+  const requests = vi.mocked(fetchUrl).mock.calls.slice(1);
+  return requests.map(([, request]) => Object.fromEntries(new URLSearchParams(String(request?.body))));
+}
+
+// Keycloak's rule: https://github.com/keycloak/keycloak/issues/9710
+it('another master proves the PKCE challenge of a device flow', async () => {
+  const body = { device_code: 'a:b', user_code: 'u', verification_uri: issuer, expires_in: 60 };
+  const started = (await (await clientOf({ body })).startDeviceFlow()) as DeviceFlowStart;
+  const [start] = sentForms();
+  await (await clientOf({})).pollDeviceFlow(started.device_code);
+  const { code_verifier = '', device_code } = sentForms()[0] ?? {};
+  const code_challenge = createHash('sha256').update(code_verifier).digest('base64url');
+  expect(start).toMatchObject({ code_challenge, code_challenge_method: 'S256' });
+  expect(device_code).toBe('a:b');
+});
+
+it('polls without a verifier for a device flow that an earlier master started', async () => {
+  await (await clientOf({})).pollDeviceFlow('a:b');
+  expect(sentForms().map((form) => [form.device_code, form.code_verifier])).toEqual([['a:b', undefined]]);
+});
+
+// Entra ID's responses: https://github.com/canonical/authd/issues/1881. AADSTS7000215 is a wrong secret.
+it.each([
+  [700_025, ['s', undefined], { access_token: 'new' }],
+  [7_000_215, ['s'], { code: 'unavailable' }],
+])("after Entra ID's error %i, a refresh has sent the secrets %j", async (errorCode, secrets, result) => {
+  const metadata = { token_endpoint_auth_methods_supported: ['client_secret_post'] };
+  const client = await clientOf({ secret: 's', metadata, body: { access_token: 'new', token_type: 'Bearer' } });
+  const refusal = { error: 'invalid_client', error_codes: [errorCode] };
+  vi.mocked(fetchUrl).mockResolvedValueOnce(Response.json(refusal, { status: 401 }));
+  expect(await client.refresh('r')).toMatchObject(result);
+  expect(sentForms().map((form) => form.client_secret)).toEqual(secrets);
+});
+
+// Distributed claims: OpenID Connect Core, section 5.6.2.
+it.each([
+  [{ groups: 'src1' }, true],
+  [{ roles: 'src1' }, false],
+])('with the distributed claims %j, the groups are omitted: %s', async (_claim_names, areGroupsOmitted) => {
+  const client = await clientOf({ body: { sub: '7' } });
+  expect(await client.identify(grantOf({ sub: '7', _claim_names }))).toMatchObject({ groups: [], areGroupsOmitted });
 });

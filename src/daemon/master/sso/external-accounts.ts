@@ -73,7 +73,9 @@ export function planPersonLogin(
   if (accountToCaller(records, after, 'token') === undefined)
     return reject(
       'forbidden',
-      `${after.user.name} has no access to this cluster (groups: ${groups.slice(0, MAX_LISTED_GROUPS).join(', ') || 'none'}). Ask an admin to add you to a team`,
+      person.areGroupsOmitted
+        ? `${after.user.name} has no access to this cluster: the provider sent no groups, because there are too many. Ask its admin to send only the groups that are assigned to this application`
+        : `${after.user.name} has no access to this cluster (groups: ${groups.slice(0, MAX_LISTED_GROUPS).join(', ') || 'none'}). Ask an admin to add you to a team`,
     );
   // If the provider's confirmation of the account has lapsed, keep only the new token. Otherwise this login would make
   // the old tokens valid again.

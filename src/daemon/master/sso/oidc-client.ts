@@ -10,12 +10,21 @@ import type { SsoProvider } from '../../../wire/gen/mesoctl-sso.js';
 import type { CodeFlowChecks, CodeFlowStart, DeviceFlowStart, DevicePending } from '../../../wire/sso-protocol.js';
 
 const TIMEOUT_SECONDS = 10;
+const TRANSPORT = { [oidc.customFetch]: fetchUrl, timeout: TIMEOUT_SECONDS };
 const OPTIONAL_SCOPES = ['profile', 'email', 'groups', 'offline_access'];
 const DEVICE_GRANT = 'urn:ietf:params:oauth:grant-type:device_code';
 /** The polling interval if the provider names none (RFC 8628, section 3.2). */
 const DEFAULT_POLL_SECONDS = 5;
 /** The errors that end a grant. Dex sends `invalid_request` for a revoked refresh token or an unknown device code. */
-const REFUSALS: ReadonlySet<string> = new Set(['invalid_grant', 'invalid_request', 'access_denied', 'expired_token']);
+const REFUSALS: ReadonlySet<string> = new Set([
+  ...['invalid_grant', 'invalid_request', 'access_denied', 'expired_token'],
+  // These are Entra ID's names for a denied and an unknown device code.
+  ...['authorization_declined', 'bad_verification_code'],
+]);
+/** Entra ID's error AADSTS700025: the grant is that of a public client, so its requests must carry no secret. */
+const ENTRA_PUBLIC_CLIENT_ERROR = 700_025;
+/** Masters keep nothing between steps, so the device code that a command holds begins with the PKCE verifier. */
+const CODE_WITH_VERIFIER = /^pkce:([\w-]+):(.+)$/s;
 const MAX_GROUPS = 1_000;
 const MAX_MESSAGE_CHARS = 300;
 
@@ -26,6 +35,8 @@ export interface Person {
   /** Candidates for the account's name, best first. */
   readonly names: readonly string[];
   readonly groups: readonly string[];
+  /** True if the provider only refers to the groups, as Entra ID does for more than 200. */
+  readonly areGroupsOmitted?: boolean;
 }
 
 export class OidcClient {
@@ -42,8 +53,7 @@ export class OidcClient {
       const withSecret = canPost ? oidc.ClientSecretPost : oidc.ClientSecretBasic;
       return (secret === '' ? oidc.None() : withSecret(secret))(server, ...request);
     };
-    const options = { [oidc.customFetch]: fetchUrl, timeout: TIMEOUT_SECONDS };
-    return oidc.discovery(new URL(provider.issuer), provider.client_id, undefined, authenticate, options).then(
+    return oidc.discovery(new URL(provider.issuer), provider.client_id, undefined, authenticate, TRANSPORT).then(
       (config) => new OidcClient(provider, config),
       (error) => reject('unavailable', `Cannot read the discovery document of ${provider.issuer}: ${describe(error)}`),
     );
@@ -58,8 +68,7 @@ export class OidcClient {
       scope: this.#scopes.join(' '),
       state,
       nonce,
-      code_challenge: await oidc.calculatePKCECodeChallenge(verifier),
-      code_challenge_method: 'S256',
+      ...(await challengeOf(verifier)),
       // Without prompt=consent, a provider ignores offline_access (OpenID Connect Core, section 11).
       ...(this.#scopes.includes('offline_access') && !isEntra && { prompt: 'consent' }),
     });
@@ -79,9 +88,12 @@ export class OidcClient {
   async startDeviceFlow(): Promise<DeviceFlowStart | Rejection> {
     if (this.config.serverMetadata().device_authorization_endpoint === undefined)
       return reject('conflict', `${this.provider.issuer} does not offer the device flow. Enable it at the provider`);
-    return oidc.initiateDeviceAuthorization(this.config, { scope: this.#scopes.join(' ') }).then(
+    // Keycloak can require PKCE here too. Other providers ignore unknown parameters (RFC 8628, section 3.1).
+    const verifier = oidc.randomPKCECodeVerifier();
+    const parameters = { scope: this.#scopes.join(' '), ...(await challengeOf(verifier)) };
+    return oidc.initiateDeviceAuthorization(this.config, parameters).then(
       (started) => ({
-        device_code: started.device_code,
+        device_code: `pkce:${verifier}:${started.device_code}`,
         user_code: started.user_code,
         url: started.verification_uri_complete ?? started.verification_uri,
         expires_in: started.expires_in,
@@ -92,14 +104,18 @@ export class OidcClient {
   }
 
   pollDeviceFlow(deviceCode: string): Promise<Grant | DevicePending['pending'] | Rejection> {
-    return oidc.genericGrantRequest(this.config, DEVICE_GRANT, { device_code: deviceCode }).catch((error) => {
+    const [, code_verifier, device_code = deviceCode] = CODE_WITH_VERIFIER.exec(deviceCode) ?? [];
+    const parameters = { device_code, ...(code_verifier !== undefined && { code_verifier }) };
+    return this.#requestGrant((config) => oidc.genericGrantRequest(config, DEVICE_GRANT, parameters)).catch((error) => {
       const code = error instanceof oidc.ResponseBodyError ? error.error : undefined;
       return code === 'authorization_pending' || code === 'slow_down' ? code : this.#failure('sign in', error);
     });
   }
 
   refresh(refreshToken: string): Promise<Grant | Rejection> {
-    return oidc.refreshTokenGrant(this.config, refreshToken).catch((error) => this.#failure('refresh a login', error));
+    return this.#requestGrant((config) => oidc.refreshTokenGrant(config, refreshToken)).catch((error) =>
+      this.#failure('refresh a login', error),
+    );
   }
 
   /**
@@ -123,7 +139,21 @@ export class OidcClient {
     const names = (nameClaim === undefined ? ['preferred_username', 'email', 'sub'] : [nameClaim])
       .filter((name) => name !== 'email' || claims.email_verified === true)
       .map((name) => claims[name]);
-    return { subject, names: stringsOf(names), groups: stringsOf(claims[groupsClaim]).slice(0, MAX_GROUPS) };
+    const groups = stringsOf(claims[groupsClaim]).slice(0, MAX_GROUPS);
+    const areGroupsOmitted = groups.length === 0 && Object.hasOwn(claims._claim_names ?? {}, groupsClaim);
+    return { subject, names: stringsOf(names), groups, areGroupsOmitted };
+  }
+
+  /** Repeats a request without the secret if Entra ID asks for that, as it does for device logins. */
+  async #requestGrant(request: (config: oidc.Configuration) => Promise<Grant>): Promise<Grant> {
+    try {
+      return await request(this.config);
+    } catch (error) {
+      const codes = error instanceof oidc.ResponseBodyError ? error.cause.error_codes : undefined;
+      if (!Array.isArray(codes) || !codes.includes(ENTRA_PUBLIC_CLIENT_ERROR)) throw error;
+      const asPublic = new oidc.Configuration(this.config.serverMetadata(), this.provider.client_id);
+      return request(Object.assign(asPublic, TRANSPORT));
+    }
   }
 
   get #scopes(): readonly string[] {
@@ -137,6 +167,10 @@ export class OidcClient {
     const code = isRefusal(error) ? 'unauthenticated' : 'unavailable';
     return reject(code, `Cannot ${operation} at ${this.provider.issuer}: ${describe(error)}`);
   }
+}
+
+async function challengeOf(verifier: string) {
+  return { code_challenge: await oidc.calculatePKCECodeChallenge(verifier), code_challenge_method: 'S256' };
 }
 
 function isRefusal(error: unknown): boolean {
