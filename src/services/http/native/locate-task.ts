@@ -13,6 +13,8 @@ export interface TaskLocation {
   /** Undefined if the task has not been placed. */
   readonly agentId: string | undefined;
   readonly hasEnded: boolean;
+  /** Set for a task of another framework. */
+  readonly frameworkId?: string;
   readonly executorId: string;
   readonly isInPod: boolean;
 }

@@ -124,15 +124,35 @@ class TaskLogReader {
       const task = matches.find((match) => match.task?.task_id.value === taskId)?.task;
       if (task !== undefined) return { ...location, agentId: task.agent_id?.value, hasEnded: isTerminal(task.state) };
     }
-    throw new MesoError('NOT_FOUND', 'no app or run has this task');
+    return this.#locateInOtherFrameworks(signal);
+  }
+
+  /** If several frameworks have used the id, returns the live task, or else the newest. */
+  async #locateInOtherFrameworks(signal: AbortSignal): Promise<TaskLocation> {
+    const { masters, request, taskId } = this;
+    const { matches = [] } = await masters.find({ kind: 'TASKS', reference: taskId }, { signal });
+    const [task, other] = matches
+      .flatMap((match) => (match.task?.task_id.value === taskId ? [match.task] : []))
+      .filter(({ framework_id }) => framework_id.value !== request.services.view.framework.id);
+    if (task === undefined) throw new MesoError('NOT_FOUND', 'no app, run or framework has this task');
+    if (other !== undefined && !isTerminal(other.state))
+      throw new MesoError('REFUSED', 'several frameworks run a task with this id. Use mesoctl task logs --framework');
+    return {
+      isKnown: true,
+      agentId: task.agent_id?.value,
+      hasEnded: isTerminal(task.state),
+      frameworkId: task.framework_id.value,
+      executorId: task.executor_id?.value ?? taskId,
+      isInPod: task.in_group === true,
+    };
   }
 
   /** Reads output from the task's agent. Returns undefined if the task has no sandbox yet, or has never been placed. */
   async #readPart(
-    { agentId, executorId, hasEnded, isInPod }: TaskLocation,
+    { agentId, executorId, frameworkId = this.request.services.view.framework.id, hasEnded, isInPod }: TaskLocation,
     read: OutputRead,
   ): Promise<LogPart | undefined> {
-    const { masters, request, taskId } = this;
+    const { masters, taskId } = this;
     if (agentId === undefined) return undefined;
     let agent = this.#agents.get(agentId);
     if (agent === undefined) {
@@ -142,7 +162,7 @@ class TaskLogReader {
       agent = createAgentClient(masters, { ...address, agentId });
       this.#agents.set(agentId, agent);
     }
-    const sandbox = sandboxPath(request.services.view.framework.id ?? '', executorId, isInPod ? taskId : undefined);
+    const sandbox = sandboxPath(frameworkId ?? '', executorId, isInPod ? taskId : undefined);
     try {
       return await readOutput(agent, sandbox, read);
     } catch (error) {

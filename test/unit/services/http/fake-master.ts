@@ -1,4 +1,4 @@
-// Fake master that answers only WHOAMI.
+// Fake master that answers WHOAMI, and FIND without a match.
 
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -25,7 +25,7 @@ export class FakeMaster {
           response.writeHead(401, { 'WWW-Authenticate': 'Basic realm="x"' }).end('401 Unauthorized.');
           return;
         }
-        const body = encodeProtobuf(extension.Response, { type: 'WHOAMI', whoami });
+        const body = encodeProtobuf(extension.Response, { type: 'WHOAMI', whoami, find: { total: 0 } });
         response.writeHead(200, { 'Content-Type': 'application/x-protobuf' }).end(body);
       });
     });

@@ -13,7 +13,7 @@ const chunkAt = (offset: number) => OUTPUT.subarray(offset, offset + 4);
 const failure = (code: MesoError['code'], status?: number) => new MesoError(code, 'failed', { details: { status } });
 
 async function start(document: { kind: string; name: string } = WEB) {
-  const { apply, ask, converge, report, world } = await startNativePort();
+  const { apply, ask, converge, dispatcher, report, world } = await startNativePort();
   await apply([document]);
   if (document.kind === 'job') await ask('POST', 'runs', { job: document.name });
   converge();
@@ -34,7 +34,7 @@ async function start(document: { kind: string; name: string } = WEB) {
     if (status !== 200) return `${status} ${text}`;
     return `${headers.get('mesoctl-offset')}-${headers.get('mesoctl-next-offset')} "${text}" ${headers.get('mesoctl-end')}`;
   };
-  return { find, listFiles, read, readOutput, report, taskId };
+  return { find, frameworkId: dispatcher.view.framework.id, listFiles, read, readOutput, report, taskId };
 }
 
 it.each([WEB, REPORT, { ...REPORT, array: '3-3' }])(
@@ -110,3 +110,22 @@ it.each([
     expect(await read('offset=2', id)).toMatch(expected);
   },
 );
+
+it("reads a framework's task, unless several run under its id or it belongs to a hidden app", async () => {
+  const { find, frameworkId, read, readOutput } = await start();
+  const match = (value: string | undefined, state: TaskState, fields = {}) => ({
+    task: { task_id: { value: 't' }, framework_id: { value }, agent_id: { value: 'a1' }, state, ...fields },
+  });
+  const readWith = (...matches: object[]) => {
+    find.mockResolvedValueOnce({ matches } as never);
+    return read('offset=2', 't');
+  };
+  expect(await readWith(match('f', 'TASK_RUNNING'), match('g', 'TASK_FAILED'))).toBe('2-6 "cdef" false');
+  expect(await readWith(match('g', 'TASK_FAILED', { executor_id: { value: 'e' }, in_group: true }))).toMatch(/true$/);
+  expect(readOutput.mock.calls.map(([call]) => call.read_output?.path)).toEqual([
+    '/frameworks/f/executors/t/runs/latest/stdout',
+    '/frameworks/g/executors/e/runs/latest/tasks/t/stdout',
+  ]);
+  expect(await readWith(match('f', 'TASK_RUNNING'), match('g', 'TASK_RUNNING'))).toMatch(/^409/);
+  expect(await readWith(match(frameworkId, 'TASK_RUNNING'))).toMatch(/^404/);
+});

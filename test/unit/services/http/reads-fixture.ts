@@ -6,6 +6,7 @@ import { startNativePort } from './native-fixture.js';
 
 export async function startReadsPort() {
   const { accounts, as, dispatcher: services, port, world } = await startNativePort();
+  for (const principal of accounts.keys()) port.master.callers.set(principal, { principal, security: 'off' });
   return {
     port,
     world,
