@@ -90,8 +90,10 @@ function validateDisk(resource: mesos.Resource): string | undefined {
 function validateReservation(resource: mesos.Resource): string | undefined {
   const stack = resource.reservations ?? [];
   if (stack.length > 0) {
-    if (resource.role !== undefined) return '`role` and `reservations` are mutually exclusive';
-    if (resource.reservation !== undefined) return '`reservation` and `reservations` are mutually exclusive';
+    if (resource.role !== undefined || resource.reservation !== undefined) {
+      const field = resource.role === undefined ? '`reservation`' : '`role`';
+      return `${field} and \`reservations\` are mutually exclusive: omit ${field}, which offers have unless the framework has the capability RESERVATION_REFINEMENT`;
+    }
     return validateReservationStack(stack);
   }
   const role = resource.role ?? DEFAULT_ROLE;
