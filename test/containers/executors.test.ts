@@ -15,7 +15,7 @@ import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 import { frameworksDir } from '../harness/work-dir.js';
 
-const PROGRAM = join(import.meta.dirname, '../e2e/many-tasks-executor.mjs');
+const PROGRAM = join(import.meta.dirname, '../../examples/javascript/many-tasks-executor.mjs');
 const EXECUTOR_RESOURCES = { cpus: 0.1, mem: 64 };
 const TASK_RESOURCES = { cpus: 0.2, mem: 32 };
 

@@ -17,7 +17,7 @@ import { cleanEnvironment, type Daemon } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 
-const PROGRAM = join(import.meta.dirname, '../e2e/many-tasks-executor.mjs');
+const PROGRAM = join(import.meta.dirname, '../../examples/javascript/many-tasks-executor.mjs');
 
 describe('on a secured agent', () => {
   let cluster: SecuredCluster;

@@ -20,7 +20,7 @@ const executor = {
   resources: scalars({ cpus: 0.1, mem: 64 }),
   command: {
     value: `exec ${process.execPath} $MESOS_SANDBOX/${PROGRAM}`,
-    uris: [{ value: join(import.meta.dirname, '../e2e', PROGRAM) }],
+    uris: [{ value: join(import.meta.dirname, '../../examples/javascript', PROGRAM) }],
   },
   container: { type: 'DOCKER', docker: { image, network }, volumes },
 };

@@ -8,7 +8,7 @@ import type { Plan } from './plan.js';
 import { makeVolume, volumeOf } from './volumes.js';
 
 const TASK_SCRIPT = fileURLToPath(new URL('task.sh', import.meta.url));
-const EXECUTOR = fileURLToPath(new URL('../e2e/many-tasks-executor.mjs', import.meta.url));
+const EXECUTOR = fileURLToPath(new URL('../../examples/javascript/many-tasks-executor.mjs', import.meta.url));
 /** Longer than any wait in the test. */
 const FOR_EVER_S = 1_000;
 const CONTAINER = { type: 'DOCKER', docker: { image: 'test', network: 'HOST' } };

@@ -7,7 +7,8 @@ import { request } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 
 const { env } = process;
-const [host, port] = env.MESOS_AGENT_ENDPOINT.split(':');
+const url = `http://${env.MESOS_AGENT_ENDPOINT}/api/v1/executor`;
+const token = env.MESOS_EXECUTOR_AUTHENTICATION_TOKEN;
 const ids = { framework_id: { value: env.MESOS_FRAMEWORK_ID }, executor_id: { value: env.MESOS_EXECUTOR_ID } };
 /** Milliseconds per unit, for durations such as `2secs` or `15mins`. */
 const units = { ms: 1, secs: 1_000, mins: 60_000, hrs: 3_600_000 };
@@ -20,12 +21,14 @@ const tasks = new Map();
 const updates = new Map();
 const children = new Map();
 let isEnding = false;
+let idleSinceMs = Date.now();
 
 /** Sends a call and resolves as soon as the response headers arrive. */
 function post(call) {
   const headers = { 'Content-Type': 'application/json', Accept: 'application/json' };
+  if (token) headers.Authorization = `Bearer ${token}`;
   return new Promise((resolve, reject) => {
-    const sent = request({ host, port, path: '/api/v1/executor', method: 'POST', headers }, resolve);
+    const sent = request(url, { method: 'POST', headers }, resolve);
     sent.on('error', reject);
     sent.end(JSON.stringify({ ...ids, ...call }));
   });
@@ -81,6 +84,9 @@ async function listen() {
   const stream = await post({ type: 'SUBSCRIBE', subscribe });
   if (stream.statusCode !== 200) throw new Error(`SUBSCRIBE: ${stream.statusCode}`);
   let rest = Buffer.alloc(0);
+  stream.on('close', () => {
+    idleSinceMs = Date.now();
+  });
   for await (const chunk of stream) {
     rest = Buffer.concat([rest, chunk]);
     for (let line = rest.indexOf(10); line >= 0; line = rest.indexOf(10)) {
@@ -93,10 +99,9 @@ async function listen() {
   }
 }
 
-for (let idleSinceMs = Date.now(); ; ) {
+for (;;) {
   try {
     await listen();
-    idleSinceMs = Date.now();
   } catch (error) {
     console.log('alone', error.message);
   }
