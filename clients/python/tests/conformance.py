@@ -1,11 +1,11 @@
 """The program that test/clients/conformance-program.ts drives. It uses only the public API."""
 
-import dataclasses
 import functools
 import json
 import sys
 import threading
 from collections import deque
+from collections.abc import Callable
 from typing import Any
 
 import mesoctl
@@ -66,6 +66,38 @@ def run_framework(request: dict[str, Any]) -> None:
                         scheduler.teardown()
 
 
+def use_offer(role: str, steps: list[dict[str, Any]]) -> list[bool]:
+    with client().scheduler({"name": "offer", "role": role}) as scheduler:
+        offer = next(event for event in scheduler if isinstance(event, mesoctl.Offer))
+        actions: dict[str, Callable[[Any], object]] = {
+            "reserve": lambda s: offer.reserve(s["labels"], **s["needs"]),
+            "createVolume": lambda s: offer.create_volume(s["id"], s["path"], s["size"], reservation=s["labels"]),
+            "take": lambda s: offer.take(**s["needs"]),
+            "destroyVolume": lambda s: offer.destroy_volume(s["id"]),
+            "unreserve": lambda s: offer.unreserve(s["labels"]),
+        }
+        results = [bool(actions[step["do"]](step)) for step in steps]
+        offer.accept()
+        scheduler.teardown()
+    return results
+
+
+def run_standby(namespace: str, role: str) -> None:
+    store = client().store(namespace)
+    framework: mesoctl.mesos.FrameworkOptions = {"name": "standby", "role": role}
+    with store.lease("scheduler", ttl=60) as lease:
+        if known := store.get("framework"):
+            framework["id"] = {"value": known.value.decode()}
+        with client().scheduler(framework, lease=lease) as scheduler:
+            for event in scheduler:
+                if isinstance(event, mesoctl.Subscribed):
+                    store.write({"framework": event.framework_id.encode()}, lease=lease)
+                    claim = scheduler.claim({"cpus": 1})
+                    scheduler.release_claim()
+                    keys = [entry.key for entry in store.entries()]
+                    emit(subscribed=event.framework_id, lease=lease.id, keys=keys, claim=claim["state"])
+
+
 def handle(request: dict[str, Any]) -> object:
     match request["op"]:
         case "apply":
@@ -96,9 +128,13 @@ def handle(request: dict[str, Any]) -> object:
         case "take":
             remaining = mesoctl.RemainingResources(request["resources"])
             taken = [remaining.take(**need) for need in request["needs"]]
-            return [one and dataclasses.asdict(one) for one in taken]
+            return [one and {"resources": one.resources, "ports": one.ports} for one in taken]
         case "framework":
             run_framework(request)
+        case "offer":
+            return use_offer(request["role"], request["steps"])
+        case "standby":
+            run_standby(request["namespace"], request["role"])
         case other:
             raise ValueError(f"unknown op {other}")
     return None

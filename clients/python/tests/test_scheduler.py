@@ -257,3 +257,23 @@ def test_prefers_the_current_user_if_the_account_allows_it(server, client, monke
     with client.scheduler("n") as scheduler:
         expect(scheduler, mesoctl.Subscribed)
     assert server.calls("SUBSCRIBE")[0]["framework_info"]["user"] == "bob"
+
+
+def test_withholds_a_reconciled_end_and_reconciles_until_the_agent_is_lost(server, scheduler):
+    update(server, scheduler, "TASK_RUNNING")
+    server.emit("UPDATE", status={**TASK, "state": "TASK_FINISHED", "reason": "REASON_RECONCILIATION"})
+    until(lambda: scheduler.poll() or server.calls("RECONCILE"))
+    assert scheduler.tasks == {"t": "a"}
+    assert update(server, scheduler, "TASK_LOST", reason="REASON_RECONCILIATION").is_terminal
+
+
+def test_charges_an_executor_once_and_never_changes_its_resources(server, scheduler, offer):
+    info = mesoctl.executor_info("e", "true", cpus=0.1, mem=0)
+    assert offer.take(cpus=0.3, executor=info) is None
+    first, second, third = [offer.take(cpus=0.1, executor=info) for _ in range(3)]
+    assert (first.executor, third) == (second.executor, None)
+    reserved = {**OFFER, "resources": [{**CPUS, "role": "web"}]}
+    server.emit("OFFERS", offers=[{**reserved, "executor_ids": [{"value": "e"}]}, reserved, reserved])
+    assert expect(scheduler, mesoctl.Offer).take(cpus=0.3, executor=info).executor == first.executor
+    assert expect(scheduler, mesoctl.Offer).take(cpus=0.1, executor=info) is None
+    assert expect(scheduler, mesoctl.Offer).take(cpus=0.1, executor=info).executor != first.executor

@@ -27,11 +27,13 @@ from .events import (
     Subscribed,
     Update,
 )
+from .executor_driver import Executor, ExecutorEvent, Kill, Launch, SchedulerMessage, Task, executor
 from .generated import VERSION
 from .lease import Lease
-from .offers import Allocation, RemainingResources, command_task
+from .offers import Allocation, Needs, RemainingResources, command_task, executor_info, executor_task
 from .pool import Pool
 from .scheduler import Scheduler
+from .store import Entry, Store, StoreLease
 
 __version__ = VERSION
 __all__ = [
@@ -41,13 +43,19 @@ __all__ = [
     "ConflictError",
     "DeniedError",
     "Disconnected",
+    "Entry",
     "EventStream",
+    "Executor",
+    "ExecutorEvent",
     "Failure",
     "InvalidError",
     "InverseOffer",
+    "Kill",
+    "Launch",
     "Lease",
     "MesoctlError",
     "Message",
+    "Needs",
     "NotFoundError",
     "Offer",
     "OperationUpdate",
@@ -60,7 +68,11 @@ __all__ = [
     "Run",
     "Scheduler",
     "SchedulerEvent",
+    "SchedulerMessage",
+    "Store",
+    "StoreLease",
     "Subscribed",
+    "Task",
     "UnavailableError",
     "Update",
     "VerdictError",
@@ -68,6 +80,9 @@ __all__ = [
     "WorkerLost",
     "command_task",
     "connect",
+    "executor",
+    "executor_info",
+    "executor_task",
     "mesos",
     "types",
 ]

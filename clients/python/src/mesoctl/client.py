@@ -20,6 +20,7 @@ from .lease import Lease
 from .pool import Pool
 from .scheduler import Scheduler
 from .settings import StrPath, resolve_settings
+from .store import Store, StoreLease
 
 LogStream = Literal["stdout", "stderr"]
 _Report = TypeVar("_Report", bound=Mapping[str, Any])
@@ -175,19 +176,26 @@ class Client:
         """
         return Pool(self, self._connection, workers=workers, modules=modules, python=python, keys=job)
 
+    def store(self, namespace: str) -> Store:
+        """Return a namespace of the masters' key-value store."""
+        return Store(self._connection, namespace)
+
     def scheduler(
         self,
         framework: str | mesos.FrameworkOptions | mesos.FrameworkInfo,
         tasks: Mapping[str, str | None] | None = None,
+        *,
+        lease: StoreLease | None = None,
     ) -> Scheduler:
         """Subscribe a framework.
 
         Args:
             framework: Its name, or its settings. With an `id`, this takes over that framework.
             tasks: The tasks of an earlier process to reconcile, as agent ids by task id.
+            lease: The masters refuse subscriptions and launches once another process holds it.
         """
         info = {"name": framework} if isinstance(framework, str) else framework
-        return Scheduler(self._connection, info, tasks or {})
+        return Scheduler(self._connection, info, tasks or {}, lease)
 
 
 class Change:

@@ -73,6 +73,7 @@ class Connection:
         *,
         repeatable: bool,
         timeout: float | None = None,
+        headers: Mapping[str, str] | None = None,
         check: Callable[[], None] | None = None,
         stream: bool = False,
     ) -> Response:
@@ -89,9 +90,10 @@ class Connection:
                 tried.add(address)
                 if check:
                     check()
+                seconds = min(left, attempt_seconds)
                 try:
                     response = self.transport.send(
-                        address, "POST", path, call, timeout=min(left, attempt_seconds), check=check, stream=stream
+                        address, "POST", path, call, timeout=seconds, headers=headers, check=check, stream=stream
                     )
                 except TransportError as error:
                     self.try_last(address)

@@ -1,13 +1,15 @@
 """The events that a scheduler yields."""
 
+import base64
 import threading
 from collections.abc import Callable
-from dataclasses import dataclass
-from typing import TypeAlias, cast
+from dataclasses import dataclass, replace
+from typing import Any, TypeAlias, Unpack, cast
 
 from . import mesos
-from .errors import ConflictError
-from .offers import RemainingResources
+from .errors import ConflictError, InvalidError
+from .offers import Allocation, Labels, Needs, RemainingResources, is_reserved, labels_of, volume_of, with_reservations
+from .running_executors import RunningExecutors
 
 _TERMINAL_STATES = {
     f"TASK_{name}"
@@ -32,16 +34,26 @@ class Disconnected:
 class Offer(RemainingResources):
     """Resources of one agent. Requesting the next event answers it, unless it is held and has no launches.
 
-    Only one thread at a time may `take` from an offer.
+    Only one thread at a time may divide an offer. The methods for reservations and volumes add an
+    operation to the answer and its product to the offer, or return False if the resources are missing.
     """
 
-    def __init__(self, info: mesos.Offer, send: Callable[[mesos.Call], object], launching: list["Offer"]) -> None:
+    def __init__(
+        self,
+        info: mesos.Offer,
+        send: Callable[[mesos.Call], object],
+        launching: list["Offer"],
+        executors: RunningExecutors,
+        owner: Callable[[], Any],
+    ) -> None:
         super().__init__(info.get("resources", []))
         self.info = info
         self.id = info["id"]["value"]
         self.agent_id = info["agent_id"]["value"]
         self.hostname = info["hostname"]
-        self._send, self._launching = send, launching
+        self._send, self._launching, self._executors, self._owner = send, launching, executors, owner
+        self._executor_resources: dict[str, list[mesos.Resource] | None] = {}
+        self._operations: list[mesos.OfferOperation] = []
         self._lock = threading.RLock()
         self._tasks: list[mesos.TaskInfo] = []
         self._is_held = self._is_answered = False
@@ -49,13 +61,84 @@ class Offer(RemainingResources):
     def __repr__(self) -> str:
         return f"<mesoctl.Offer {self.id} of {self.hostname}>"
 
+    def take(
+        self,
+        *,
+        reservation: Labels | None = None,
+        volume: str | None = None,
+        executor: mesos.ExecutorInfo | None = None,
+        **needs: Unpack[Needs],
+    ) -> Allocation | None:
+        """Like `RemainingResources.take`. It also takes the resources of `executor`, unless the agent runs it."""
+        if executor is None:
+            return super().take(reservation=reservation, volume=volume, **needs)
+        name, wanted = executor["executor_id"]["value"], executor.get("resources", [])
+        if any("scalar" not in one for one in wanted):
+            raise InvalidError(f"Cannot take the resources of executor {name}: use only scalars. Give ports to tasks.")
+        chosen, before = self._executor_resources, self._left
+        if name not in chosen and executor["executor_id"] in self.info.get("executor_ids", []):
+            chosen[name] = self._executors.find(self.info, name)
+        amounts = {} if name in chosen else {one["name"]: one["scalar"]["value"] for one in wanted}
+        own = super().take(reservation=reservation, custom=amounts)
+        if own and (taken := super().take(reservation=reservation, volume=volume, **needs)):
+            if name not in chosen:
+                chosen[name] = own.resources if self._executors.add(self.agent_id, name, own.resources) else None
+            if (resources := chosen[name]) is not None:
+                return replace(taken, executor={**executor, "resources": resources})
+        self._left = before
+        return None
+
+    def reserve(self, labels: Labels, **needs: Unpack[Needs]) -> bool:
+        """Reserve unreserved resources for the offer's role. They outlast the framework until `unreserve`."""
+        role = self.info.get("allocation_info", {}).get("role", "*")
+        if role == "*" or not labels:
+            raise InvalidError("Cannot reserve resources: pass at least one label, and use a role other than '*'.")
+        reservation: mesos.ResourceReservationInfo = self._owner() | {"type": "DYNAMIC", "role": role}
+        reservation["labels"] = {"labels": [{"key": key, "value": value} for key, value in labels.items()]}
+        if not (taken := self._take(needs, lambda one: not is_reserved(one))):
+            return False
+        reserved = [with_reservations(one, [reservation]) for one in taken.resources]
+        return self._convert({"type": "RESERVE", "reserve": {"resources": reserved}}, reserved)
+
+    def unreserve(self, labels: Labels) -> bool:
+        """Unreserve all remaining resources with these labels, except volumes."""
+        if not labels:
+            raise InvalidError("Cannot unreserve resources without labels. Pass the labels of the reservation.")
+        reserved = [one for one in self._left if labels_of(one) == labels and volume_of(one) is None]
+        self._left = [one for one in self._left if one not in reserved]
+        freed = [with_reservations(one, one.get("reservations", [])[:-1]) for one in reserved]
+        return self._convert({"type": "UNRESERVE", "unreserve": {"resources": reserved}}, freed)
+
+    def create_volume(self, volume_id: str, path: str, size: float, *, reservation: Labels) -> bool:
+        """Create a volume from `size` MB of reserved disk, unless the offer has it. `path` is in the sandbox."""
+        if volume_id in map(volume_of, [*self.info.get("resources", []), *self._left]):
+            return False
+
+        def fits(one: mesos.Resource) -> bool:
+            is_large = "scalar" in one and one["scalar"]["value"] >= size
+            return is_large and is_reserved(one) and labels_of(one) == reservation
+
+        disk: mesos.ResourceDiskInfo = {"persistence": self._owner() | {"id": volume_id}}
+        disk["volume"] = {"container_path": path, "mode": "RW"}
+        if not (taken := self._take({"disk": size}, fits)):
+            return False
+        taken.resources[:] = [{**one, "disk": disk} for one in taken.resources]
+        return self._convert({"type": "CREATE", "create": {"volumes": taken.resources}}, taken.resources)
+
+    def destroy_volume(self, volume_id: str) -> bool:
+        """Delete a volume and its data. Its disk stays reserved."""
+        if not (taken := self.take(volume=volume_id)):
+            return False
+        freed = taken.resources[0].copy()
+        if source := freed.pop("disk").get("source"):
+            freed["disk"] = {"source": source}
+        return self._convert({"type": "DESTROY", "destroy": {"volumes": taken.resources}}, [freed])
+
     def launch(self, *tasks: mesos.TaskOptions | mesos.TaskInfo) -> None:
         """Add tasks to the answer, and fill in their agent id."""
         agent = {"agent_id": self.info["agent_id"]}
         with self._lock:
-            self._require_open()
-            if not self._tasks:
-                self._launching.append(self)
+            self._make_due()
             self._tasks += [cast(mesos.TaskInfo, {**task, **agent}) for task in tasks]
 
     def hold(self) -> None:
@@ -63,10 +146,11 @@ class Offer(RemainingResources):
         self._is_held = True
 
     def accept(self, *operations: mesos.OfferOperation, refuse_seconds: float | None = None) -> None:
-        """Send `operations` and then the launches now. By default, the rest is offered again without delay."""
+        """Send the queued operations, these, and the launches now. By default, the rest is offered again at once."""
         with self._lock:
             self._require_open()
             self._is_answered = True
+        operations = (*self._operations, *operations)
         if self._tasks:
             operations += ({"type": "LAUNCH", "launch": {"task_infos": self._tasks}},)
         if refuse_seconds is None:
@@ -81,6 +165,19 @@ class Offer(RemainingResources):
         """Refuse the unused resources for this long, or until `revive`. Launches are still sent."""
         self.accept(refuse_seconds=seconds)
 
+    def _convert(self, operation: mesos.OfferOperation, product: list[mesos.Resource]) -> bool:
+        if product:
+            with self._lock:
+                self._make_due()
+                self._operations.append(operation)
+            self._add(product)
+        return bool(product)
+
+    def _make_due(self) -> None:
+        self._require_open()
+        if not (self._tasks or self._operations):
+            self._launching.append(self)
+
     def _require_open(self) -> None:
         if self._is_answered:
             raise ConflictError(
@@ -92,7 +189,7 @@ class Offer(RemainingResources):
 
     def _answer_if_due(self) -> None:
         with self._lock:
-            if not self._is_answered and (self._tasks or not self._is_held):
+            if not self._is_answered and (self._tasks or self._operations or not self._is_held):
                 self.accept()
 
 
@@ -103,6 +200,11 @@ class Update:
     task_id: str
     state: mesos.TaskState
     status: mesos.TaskStatus
+
+    @property
+    def data(self) -> bytes:
+        """The data that a custom executor has attached, such as the task's result."""
+        return base64.b64decode(self.status.get("data", ""))
 
     @property
     def is_terminal(self) -> bool:

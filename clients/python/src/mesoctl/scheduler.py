@@ -14,15 +14,20 @@ import threading
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import closing, suppress
+from functools import cached_property
 from typing import Any, Self, cast
 
 from . import events, mesos
 from .connection import Connection
 from .errors import ConflictError, DeniedError, InvalidError, OutcomeUnknownError, UnavailableError
 from .events import SchedulerEvent
+from .offers import scalars
+from .running_executors import RunningExecutors
+from .store import StoreLease
 from .subscription import Subscription
 
 _RESUBSCRIBE_SECONDS = 0.2
+_LEASE_CHECK_SECONDS = 0.25
 _MIN_RECONCILE_SECONDS = 1.0
 _MAX_RECONCILE_SECONDS = 30.0
 _ID_KEYS = ("framework_id", "offer_id", "inverse_offer_id", "agent_id", "executor_id")
@@ -34,13 +39,22 @@ class Scheduler(Iterator[SchedulerEvent]):
 
     One thread reads the events, and any thread may send calls. Requesting an event answers the
     previous offer or acknowledges the previous update. So does leaving the `with` block, unless
-    by an exception. Iteration raises ConflictError if the framework is removed or taken over.
+    by an exception. Iteration raises ConflictError if the framework is removed or taken over,
+    or if its lease is lost.
     """
 
-    def __init__(self, connection: Connection, framework: Mapping[str, Any], tasks: Mapping[str, str | None]) -> None:
+    def __init__(
+        self,
+        connection: Connection,
+        framework: Mapping[str, Any],
+        tasks: Mapping[str, str | None],
+        lease: StoreLease | None = None,
+    ) -> None:
         connection.require_writable("SUBSCRIBE")
         self._connection = connection
         self._framework = _with_defaults(framework, connection)
+        self._lease = lease
+        self._executors = RunningExecutors(connection)
         self._constraints: mesos.OfferConstraints = {}
         self._suppressed: frozenset[str] = frozenset()
         self._tasks = dict(tasks)
@@ -96,8 +110,11 @@ class Scheduler(Iterator[SchedulerEvent]):
         while not self.closed:
             if self._failure:
                 raise self._failure
+            if self._lease and not self._lease.is_held:
+                raise ConflictError(f"Cannot continue scheduling: the lease {self._lease.id} is lost. Take it again.")
             self._reconcile_if_due()
             seconds = min(deadline, self._reconcile_at) - time.monotonic()
+            seconds = min(seconds, _LEASE_CHECK_SECONDS) if self._lease else seconds
             try:
                 item = self._queue.get(timeout=None if seconds == math.inf else max(seconds, 0))
             except queue.Empty:
@@ -133,7 +150,22 @@ class Scheduler(Iterator[SchedulerEvent]):
 
     def reconcile(self, *task_ids: str) -> None:
         """Request an update for these tasks, by default for all that the master knows."""
-        self.call({"type": "RECONCILE", "reconcile": {"tasks": [*map(self._identify, task_ids)]}})
+        with self._lock:
+            for task_id in task_ids:
+                self._send_launch_of(task_id)
+                self._tasks.setdefault(task_id, None)
+            self.call({"type": "RECONCILE", "reconcile": {"tasks": [*map(self._identify, task_ids)]}})
+
+    def claim(self, amounts: Mapping[str, float], **fields: object) -> dict[str, Any]:
+        """Make the master collect resources, and return the claim's status. Repeat it every 5 seconds.
+
+        `fields` are further fields of the call, such as `count`, `together` and `role`.
+        """
+        return dict(self._call_for_role("CLAIM", {"resources": scalars(amounts), **fields})["claim"])
+
+    def release_claim(self, **fields: object) -> None:
+        """Remove a claim. `role` and `id` select one of several."""
+        self._call_for_role("RELEASE_CLAIM", fields)
 
     def message(self, agent_id: str, executor_id: str, data: bytes) -> None:
         """Send data to an executor. Delivery is not guaranteed."""
@@ -195,6 +227,19 @@ class Scheduler(Iterator[SchedulerEvent]):
                 self._queue.put(None)
                 self._lock.notify_all()
 
+    def _call_for_role(self, kind: str, fields: Mapping[str, object]) -> dict[str, Any]:
+        if self.framework_id is None:
+            raise ConflictError(f"Cannot send {kind}: the framework has no id yet. Wait for Subscribed.")
+        body = {"framework_id": self._framework["id"], "role": self._framework["roles"][0], **fields}
+        call = {"type": kind, kind.lower(): body}
+        return dict(self._connection.send_to_leader("/api/mesoctl/v1", call, repeatable=True).json())
+
+    @cached_property
+    def _owner(self) -> dict[str, str]:
+        """The `principal` field that the framework's reservations and volumes need, if any."""
+        name = self._framework.get("principal") or self._connection.call({"type": "WHOAMI"})["whoami"].get("principal")
+        return {"principal": name} if name else {}
+
     def _select_roles(self, roles: tuple[str, ...]) -> set[str]:
         own = set(self._framework.get("roles", []))
         if unknown := set(roles) - own:
@@ -227,7 +272,7 @@ class Scheduler(Iterator[SchedulerEvent]):
             raise UnavailableError(f"Cannot send {call['type']}: no leading master is reachable.")
         try:
             self._subscription.send({**call, "framework_id": self._framework["id"]})
-        except (InvalidError, DeniedError):
+        except (InvalidError, DeniedError, ConflictError):
             for task_id in launched:
                 del self._tasks[task_id]
             if offer_ids := call.get("accept", {}).get("offer_ids"):
@@ -249,6 +294,14 @@ class Scheduler(Iterator[SchedulerEvent]):
                 case events.Subscribed():
                     self._unconfirmed = set(self._tasks)
                     self._reconcile_at, self._reconcile_seconds = 0, _MIN_RECONCILE_SECONDS
+                case events.Failure(str(agent_id), executor_id):
+                    self._executors.forget(agent_id, executor_id)
+                case events.Update(task_id, _, status) if _precedes_result(status):
+                    # Only a later reconciliation would report the loss of the agent.
+                    if task_id in self._tasks:
+                        self._unconfirmed.add(task_id)
+                        self._reconcile_at = min(self._reconcile_at, time.monotonic() + self._reconcile_seconds)
+                    return False
                 case events.Update(task_id, _, status):
                     if event.is_terminal:
                         self._tasks.pop(task_id, None)
@@ -315,7 +368,8 @@ class Scheduler(Iterator[SchedulerEvent]):
                 "suppressed_roles": sorted(suppressed),
                 "offer_constraints": self._constraints,
             }
-        with closing(Subscription(self._connection, subscribe, self._check_open)) as subscription:
+        headers = {"Mesoctl-Lease": self._lease.id} if self._lease else {}
+        with closing(Subscription(self._connection, subscribe, self._check_open, headers)) as subscription:
             for record in subscription:
                 if "subscribed" in record:
                     self._activate(subscription, record["subscribed"], suppressed)
@@ -346,7 +400,8 @@ class Scheduler(Iterator[SchedulerEvent]):
             case "SUBSCRIBED":
                 yield events.Subscribed(ids["framework_id"])
             case "OFFERS":
-                yield from (events.Offer(offer, self._send, self._launching) for offer in body.get("offers", []))
+                for offer in body.get("offers", []):
+                    yield events.Offer(offer, self._send, self._launching, self._executors, lambda: self._owner)
             case "INVERSE_OFFERS":
                 yield from map(events.InverseOffer, body.get("inverse_offers", []))
             case "RESCIND":
@@ -399,6 +454,12 @@ def _launches(call: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
             match task:
                 case {"task_id": {"value": task_id}, "agent_id": {"value": agent_id}}:
                     yield task_id, agent_id
+
+
+def _precedes_result(status: mesos.TaskStatus) -> bool:
+    """The master reconciles a task as ended only while its real update, which has the data, is unacknowledged."""
+    is_reconciled = status.get("reason") == "REASON_RECONCILIATION" and "uuid" not in status
+    return is_reconciled and status["state"] in ("TASK_FINISHED", "TASK_FAILED", "TASK_KILLED")
 
 
 def _acknowledgement(event: SchedulerEvent | None) -> mesos.Call | None:

@@ -1,11 +1,9 @@
 """One subscription of a framework: its event stream, and the calls that carry its stream id."""
 
 import math
-import socket
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
 from http.client import HTTPException
 from typing import Any
 
@@ -23,11 +21,17 @@ _MISSED_HEARTBEATS = 5
 class Subscription:
     """One thread iterates over the events, while others send one call at a time."""
 
-    def __init__(self, connection: Connection, subscribe: mesos.CallSubscribe, check: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        connection: Connection,
+        subscribe: mesos.CallSubscribe,
+        check: Callable[[], None],
+        headers: Mapping[str, str],
+    ) -> None:
         call: mesos.Call = {"type": "SUBSCRIBE", "subscribe": subscribe}
         if framework_id := subscribe["framework_info"].get("id"):
             call["framework_id"] = framework_id
-        response = connection.send_to_leader(_PATH, call, repeatable=True, check=check, stream=True)
+        response = connection.send_to_leader(_PATH, call, repeatable=True, headers=headers, check=check, stream=True)
         if response.stream is None:
             raise response.error("SUBSCRIBE")
         self.ended = threading.Event()
@@ -35,7 +39,7 @@ class Subscription:
         self._connection = connection
         self._address = response.address
         self._stream = response.stream
-        self._headers = {"Mesos-Stream-Id": response.headers.get("Mesos-Stream-Id", "")}
+        self._headers = {**headers, "Mesos-Stream-Id": response.headers.get("Mesos-Stream-Id", "")}
         self._master_id: str | None = None
         self._heartbeat_seconds = 15.0
         self._call_sent_at = math.inf
@@ -63,9 +67,7 @@ class Subscription:
         """Interrupt the iteration and the call in progress."""
         self.reason = self.reason or reason
         self.ended.set()
-        with suppress(OSError):
-            # The override in SSLSocket would remove the TLS layer under the reading thread.
-            socket.socket.shutdown(self._stream.reader.socket, socket.SHUT_RDWR)
+        self._stream.interrupt()
 
     def send(self, call: Mapping[str, Any]) -> None:
         """Send a call. UnavailableError and OutcomeUnknownError end the subscription."""

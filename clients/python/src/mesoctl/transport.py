@@ -10,7 +10,7 @@ import threading
 import time
 import weakref
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from email.message import Message
 from http.client import HTTPConnection, HTTPException, HTTPResponse
@@ -85,6 +85,12 @@ class Stream:
             if not 0 <= int(line) <= _MAX_RECORD_BYTES:
                 raise ValueError(f"invalid record length {int(line)}")
             yield json.loads(self.body.read(int(line)))
+
+    def interrupt(self) -> None:
+        """End the iteration from another thread."""
+        with suppress(OSError):
+            # The override in SSLSocket would remove the TLS layer under the reading thread.
+            socket.socket.shutdown(self.reader.socket, socket.SHUT_RDWR)
 
     def close(self) -> None:
         self.body.close()
