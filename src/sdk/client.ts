@@ -8,6 +8,7 @@ import { chooseCluster, type ResolvedCluster } from '../client/contexts/choose-c
 import { readonlyContextMessage } from '../client/contexts/guard-context.js';
 import { findCredentialSources, loadCredentials } from '../client/contexts/resolve-cluster.js';
 import type { LeaderRouteOptions } from '../client/leader-route.js';
+import type { Lease } from '../client/lease.js';
 import { type CallOptions, OperatorClient } from '../client/operator-client.js';
 import type { ApplyResponse, ChangeResponse, RunRequest } from '../services/api/changes.js';
 import { lookUpSchedulerAddress, waitForSchedulerAddress } from '../services/api/connection/find-services.js';
@@ -129,7 +130,7 @@ export class Client {
     return new Run(this.api, id);
   }
 
-  /** Yields the output of a task of an app or run. */
+  /** Yields the output of a task of an app, run or framework. */
   log(task: string, options: LogOptions = {}): AsyncGenerator<Uint8Array, void> {
     return readLog(this.api, task, options);
   }
@@ -177,11 +178,12 @@ export class Client {
   /**
    * Creates the scheduler driver of a framework. The role defaults to `*` and the user to the current OS user. If the
    * account does not allow a default, its first allowed role or user is used. By default, tasks outlive the driver by
-   * an hour. After a restart, pass the framework's `id` and its non-terminal `tasks`.
+   * an hour. After a restart, pass the framework's `id` and its non-terminal `tasks`. Losing `lease` ends it.
    */
   async scheduler(
     framework: Partial<mesos.FrameworkInfo> & { name: string },
     tasks: Iterable<TaskReference> = [],
+    { lease }: { readonly lease?: Lease } = {},
   ): Promise<Scheduler> {
     this.#requireWritable();
     const { whoami } = await this.#callMaster(() => this.#operator.callExtension({ type: 'WHOAMI' }));
@@ -194,7 +196,10 @@ export class Client {
       failover_timeout: given.failover_timeout ?? 3600,
       capabilities: [{ type: 'MULTI_ROLE' }, ...capabilities.filter(({ type }) => type !== 'MULTI_ROLE')],
     };
-    return new Scheduler({ ...this.#route, framework: info }, tasks);
+    const fencing = { lease: () => lease?.id, leaseLost: lease?.lost };
+    const getExecutors = () => this.call({ type: 'GET_EXECUTORS' });
+    const principal = info.principal ?? whoami?.principal;
+    return new Scheduler({ ...this.#route, ...fencing, framework: info, getExecutors, principal }, tasks);
   }
 
   /** Closes the connections to the masters. Schedulers stay open. */

@@ -1,63 +1,49 @@
-/** Divides an offer among tasks, and collects their launches for one ACCEPT call. */
+/** Collects the operations and launches on an offer for one ACCEPT call. */
 import { MesoError } from '../base/error.js';
-import type { ScalarRequest, TakenPorts } from '../client/offer-resources.js';
-import { RemainingOffer } from '../client/remaining-offer.js';
-import { toMilli } from '../offers/resources/resource-value.js';
+import { isReservedResource } from '../client/remaining-offer.js';
 import type * as mesos from '../wire/gen/mesos.js';
-
-export interface Needs extends ScalarRequest {
-  /** Port numbers, with 0 for any port. */
-  readonly ports?: readonly number[] | undefined;
-}
-
-/** The resources of one task, and its ports in the requested order. */
-export type Taken = TakenPorts;
+import { hasLabels, type Labels, type Needs, OfferResources, type Taken, withReservations } from './offer-resources.js';
+import type { RunningExecutors } from './running-executors.js';
 
 type Task = Omit<mesos.TaskInfo, 'agent_id'>;
-
-const SCALARS = ['cpus', 'mem', 'disk', 'gpus'] as const;
 
 /** Returns a task that runs a shell command. */
 export function commandTask(id: string, command: string, { resources }: Taken): Task {
   return { name: id, task_id: { value: id }, command: { value: command }, resources };
 }
 
-/** The resources that remain of an offer. */
-export class OfferResources {
-  readonly #remaining: RemainingOffer;
+/** Describes a custom executor for `Offer.take`. It runs a shell command, or a program with its arguments. */
+export function executorInfo(id: string, run: string | string[], { cpus = 0.1, mem = 128 } = {}): mesos.ExecutorInfo {
+  return {
+    executor_id: { value: id },
+    command: typeof run === 'string' ? { value: run } : { shell: false, value: run[0], arguments: run },
+    resources: Object.entries({ cpus, mem }).map(([name, value]) => ({ name, type: 'SCALAR', scalar: { value } })),
+  };
+}
 
-  constructor(resources: readonly mesos.Resource[]) {
-    this.#remaining = new RemainingOffer(resources);
-  }
-
-  /**
-   * Takes resources for one task, preferring reserved ones and the lowest free ports. Returns undefined, and takes
-   * nothing, if they do not suffice.
-   */
-  take(needs: Needs): Taken | undefined {
-    const invalid = SCALARS.find((name) => !((needs[name] ?? 0) >= 0));
-    if (invalid) throw new MesoError('BAD_INPUT', `cannot take ${needs[invalid]} ${invalid}: expected a number from 0`);
-    const milli = SCALARS.map((name) => [name, toMilli(needs[name] ?? 0)] as const);
-    if (milli.some(([name, amount]) => amount > this.#remaining.free()[name])) return undefined;
-    const wanted = (needs.ports ?? []).map((port) => port || undefined);
-    const taken = this.#remaining.takePorts(wanted, { random: { next: () => 0 } });
-    taken?.resources.unshift(...(this.#remaining.takeScalars(Object.fromEntries(milli)) ?? []));
-    return taken;
-  }
+/** Returns a task whose executor receives `data`. */
+export function executorTask(id: string, data: string | Uint8Array, { executor, resources }: Taken): Task {
+  if (!executor) throw new MesoError('BAD_INPUT', `task ${id} has no executor: pass one to take({ executor })`);
+  return { name: id, task_id: { value: id }, executor, data: Buffer.from(data), resources };
 }
 
 /** The part of the scheduler driver that an `Offer` uses to send its response. */
 export interface OfferDriver {
   /** The offers that are accepted or declined when the next event is requested. */
   readonly due: Set<Offer>;
+  readonly executors: RunningExecutors;
+  readonly principal: string | undefined;
   /** Accepts the offer with `operations`, or declines it if there are none. */
   respond(offer: mesos.Offer, operations: readonly mesos.Offer_Operation[], filters?: mesos.Filters): void;
 }
 
+/** The methods for reservations and volumes queue an operation and add its product to the offer, or return false. */
 export class Offer extends OfferResources {
   readonly type = 'OFFER';
   readonly #driver: OfferDriver;
   readonly #tasks: mesos.TaskInfo[] = [];
+  readonly #operations: mesos.Offer_Operation[] = [];
+  readonly #executorResources = new Map<string, mesos.Resource[] | undefined>();
   #isUsed = false;
 
   constructor(
@@ -73,6 +59,66 @@ export class Offer extends OfferResources {
     return this.#tasks;
   }
 
+  /** Also takes the resources of `executor`, unless the agent runs it already. */
+  override take({ executor, ...needs }: Needs & { readonly executor?: mesos.ExecutorInfo }): Taken | undefined {
+    if (executor === undefined) return super.take(needs);
+    const [id, chosen, before] = [executor.executor_id.value, this.#executorResources, this.left];
+    const amounts = (executor.resources ?? []).map(({ name, scalar }) => {
+      if (scalar) return [name, scalar.value];
+      throw new MesoError('BAD_INPUT', `cannot take ${name} for executor ${id}: use scalars, and give ports to tasks`);
+    });
+    const { executors } = this.#driver;
+    if (this.info.executor_ids?.some(({ value }) => value === id)) chosen.set(id, executors.find(this.info, id));
+    const own = super.take({
+      reservation: needs.reservation,
+      custom: chosen.has(id) ? {} : Object.fromEntries(amounts),
+    });
+    const taken = own && super.take(needs);
+    if (taken && !chosen.has(id))
+      chosen.set(id, executors.add(this.info.agent_id, id, own.resources) ? own.resources : undefined);
+    if (taken && chosen.get(id)) return { ...taken, executor: { ...executor, resources: chosen.get(id) } };
+    this.left = before;
+    return undefined;
+  }
+
+  /** Reserves unreserved resources for the offer's role. They outlast the framework until `unreserve`. */
+  reserve(labels: Labels, needs: Omit<Needs, 'reservation' | 'volume'>): boolean {
+    const role = this.info.allocation_info?.role ?? '*';
+    const list = Object.entries(labels).map(([key, value]) => ({ key, value }));
+    if (role === '*' || list.length === 0)
+      throw new MesoError('BAD_INPUT', 'cannot reserve: pass at least one label, and use a role other than "*"');
+    const reservation = { type: 'DYNAMIC', role, principal: this.#driver.principal, labels: { labels: list } } as const;
+    const taken = this.takeWhere(needs, (one) => !isReservedResource(one));
+    const resources = taken?.resources.map((one) => withReservations(one, [reservation]));
+    return this.#convert({ type: 'RESERVE', reserve: { resources } }, resources);
+  }
+
+  /** Unreserves all remaining resources with these labels, except volumes. */
+  unreserve(labels: Labels): boolean {
+    if (Object.keys(labels).length === 0) throw new MesoError('BAD_INPUT', 'cannot unreserve: pass at least one label');
+    const resources = this.left.filter((one) => hasLabels(one, labels) && !one.disk?.persistence);
+    this.left = this.left.filter((one) => !resources.includes(one));
+    const freed = resources.map((one) => withReservations(one, one.reservations?.slice(0, -1)));
+    return this.#convert({ type: 'UNRESERVE', unreserve: { resources } }, freed);
+  }
+
+  /** Creates a volume from `size` MB of reserved disk, unless the offer has it. `path` is in the sandbox. */
+  createVolume(id: string, { path, reservation, size }: { path: string; size: number; reservation: Labels }): boolean {
+    if ([...(this.info.resources ?? []), ...this.left].some(({ disk }) => disk?.persistence?.id === id)) return false;
+    const fits = (one: mesos.Resource) => isReservedResource(one) && (one.scalar?.value ?? 0) >= size;
+    const persistence = { id, principal: this.#driver.principal };
+    const disk = { persistence, volume: { container_path: path, mode: 'RW' } } as const;
+    const volumes = this.takeWhere({ disk: size, reservation }, fits)?.resources.map((one) => ({ ...one, disk }));
+    return this.#convert({ type: 'CREATE', create: { volumes } }, volumes);
+  }
+
+  /** Deletes a volume and its data. Its disk stays reserved. */
+  destroyVolume(id: string): boolean {
+    const volumes = this.take({ volume: id })?.resources;
+    const freed = volumes?.map((one) => ({ ...one, disk: one.disk?.source && { source: one.disk.source } }));
+    return this.#convert({ type: 'DESTROY', destroy: { volumes } }, freed);
+  }
+
   /** Adds tasks to the launch that is sent when the next event is requested. This also ends a `hold`. */
   launch(...tasks: Task[]): void {
     this.#requireUnused();
@@ -85,12 +131,12 @@ export class Offer extends OfferResources {
    * RESCIND event or on DISCONNECTED.
    */
   hold(): void {
-    if (this.#tasks.length === 0) this.#driver.due.delete(this);
+    if (this.#tasks.length + this.#operations.length === 0) this.#driver.due.delete(this);
   }
 
-  /** Accepts the offer now, with `operations` followed by the queued launches. With neither, it declines the offer. */
+  /** Accepts the offer now, with the queued operations, these, and the launches. With none, it declines the offer. */
   accept(...operations: mesos.Offer_Operation[]): void {
-    this.#respond(operations, operations.length + this.#tasks.length > 0 ? 0 : undefined);
+    this.#respond(operations, this.#operations.length + operations.length + this.#tasks.length > 0 ? 0 : undefined);
   }
 
   /** Sends any queued launches and declines the remaining resources for `seconds` (default 5). */
@@ -98,12 +144,21 @@ export class Offer extends OfferResources {
     this.#respond([], seconds);
   }
 
+  #convert(operation: mesos.Offer_Operation, product: readonly mesos.Resource[] = []): boolean {
+    if (product.length === 0) return false;
+    this.#requireUnused();
+    this.#operations.push(operation);
+    this.left = [...this.left, ...product];
+    this.#driver.due.add(this);
+    return true;
+  }
+
   #respond(operations: mesos.Offer_Operation[], seconds: number | undefined): void {
     this.#requireUnused();
     this.#isUsed = true;
     this.#driver.due.delete(this);
     if (this.#tasks.length > 0) operations.push({ type: 'LAUNCH', launch: { task_infos: this.#tasks } });
-    this.#driver.respond(this.info, operations, { refuse_seconds: seconds });
+    this.#driver.respond(this.info, [...this.#operations, ...operations], { refuse_seconds: seconds });
   }
 
   #requireUnused(): void {

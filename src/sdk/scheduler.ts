@@ -1,15 +1,24 @@
 /** The scheduler driver. It adds acknowledgements, responses to offers and reconciliation to `SchedulerClient`. */
 import { BackOff } from '../base/backoff.js';
-import { MesoError } from '../base/error.js';
-import { pause } from '../base/system/pause.js';
+import { isTransient, MesoError } from '../base/error.js';
 import { systemRandom } from '../base/system/random.js';
 import { isFrameworkRemoved } from '../client/response-error.js';
 import { SchedulerClient, type SchedulerClientOptions } from '../client/scheduler-client.js';
 import type { SchedulerEvent } from '../client/scheduler-events.js';
+import type * as master from '../wire/gen/master.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type * as scheduler from '../wire/gen/scheduler.js';
 import { isTerminal } from '../wire/task-state.js';
 import { Offer, type OfferDriver } from './offers.js';
+import { RunningExecutors } from './running-executors.js';
+import { Wakeup } from './wakeup.js';
+
+interface SchedulerOptions extends SchedulerClientOptions {
+  readonly leaderTimeoutMs: number;
+  readonly principal?: string | undefined;
+  readonly leaseLost?: AbortSignal | undefined;
+  readonly getExecutors?: () => Promise<master.Response>;
+}
 
 /** A task's id, alone or with its agent. A `TaskInfo` and a `TaskStatus` both qualify. */
 export type TaskReference = string | scheduler.Call_Reconcile_Task;
@@ -30,7 +39,7 @@ export class Scheduler {
   readonly #timeoutMs: number;
   readonly #batches: AsyncIterator<readonly SchedulerEvent[], void>;
   readonly #queue: DriverEvent[] = [];
-  readonly #offers: OfferDriver = { due: new Set(), respond: (...response) => this.#respond(...response) };
+  readonly #offers: OfferDriver;
   /** The agents of the tasks that have not ended, by task id. */
   readonly #tasks = new Map<string, mesos.AgentID | undefined>();
   readonly #unreconciled = new Set<string>();
@@ -43,16 +52,23 @@ export class Scheduler {
   #current: DriverEvent | undefined;
   #disconnections = 0;
   #isReading = false;
-  /** Aborted and replaced to wake `poll`. */
-  #wakeUp = new AbortController();
+  readonly #wakeup = new Wakeup();
   #failure: Error | undefined;
   #isClosed = false;
 
-  constructor(options: SchedulerClientOptions & { leaderTimeoutMs: number }, tasks: Iterable<TaskReference>) {
+  constructor(options: SchedulerOptions, tasks: Iterable<TaskReference>) {
     this.#client = new SchedulerClient({ ...options, backOff: { firstMs: 100, maxMs: 2_000 } });
     this.#timeoutMs = options.leaderTimeoutMs;
     this.#batches = this.#client.eventsInBatches();
+    const { getExecutors, leaseLost, principal } = options;
+    const executors = new RunningExecutors(async () =>
+      getExecutors?.().catch((error) => void (isTransient(error, 'store') || this.#fail(error))),
+    );
+    this.#offers = { due: new Set(), executors, principal, respond: (...response) => this.#respond(...response) };
     for (const task of tasks) this.#track(task);
+    const onLost = () => this.#fail(new MesoError('REFUSED', 'cannot continue scheduling: the lease is lost'));
+    if (leaseLost?.aborted) onLost();
+    else leaseLost?.addEventListener('abort', onLost);
   }
 
   /** Undefined until a new framework has subscribed. */
@@ -150,7 +166,7 @@ export class Scheduler {
     this.#respondToOffers();
     this.#isClosed = true;
     clearTimeout(this.#retryTimer);
-    this.#wake();
+    this.#wakeup.wake();
     await Promise.all(this.#inFlight);
     this.#client.close();
     await this.#batches.return?.();
@@ -189,19 +205,19 @@ export class Scheduler {
   }
 
   async #waitUntil(isDone: () => boolean, deadlineMs: number): Promise<void> {
-    while (!this.#isClosed && !isDone() && this.#failure === undefined) {
+    await this.#wakeup.until(() => {
+      if (this.#isClosed || isDone() || this.#failure !== undefined) return true;
       if (!this.#isReading) void this.#read();
-      await pause(Math.max(0, deadlineMs - performance.now()), this.#wakeUp.signal);
-      if (performance.now() >= deadlineMs) break;
-    }
+      return false;
+    }, deadlineMs);
     if (this.#failure === undefined) return;
     await this.close();
     throw this.#failure;
   }
 
-  #wake(): void {
-    this.#wakeUp.abort('woken');
-    this.#wakeUp = new AbortController();
+  #fail(error: Error): void {
+    if (!this.#isClosed) this.#failure ??= error;
+    this.#wakeup.wake();
   }
 
   async #read(): Promise<void> {
@@ -214,7 +230,7 @@ export class Scheduler {
       this.#failure ??= error as Error;
     }
     this.#isReading = false;
-    this.#wake();
+    this.#wakeup.wake();
   }
 
   #receive(event: SchedulerEvent): readonly DriverEvent[] {
@@ -234,7 +250,12 @@ export class Scheduler {
         this.#backOff.reset();
         this.#retry();
         return [event];
+      case 'FAILURE':
+        if (event.failure.agent_id)
+          this.#offers.executors.forget(event.failure.agent_id, event.failure.executor_id?.value);
+        return [event];
       case 'UPDATE': {
+        if (this.#awaitsResult(event.status)) return [];
         const id = this.#track(event.status);
         const wasReconciled = this.#unreconciled.delete(id);
         const hasEnded = isTerminal(event.status.state) || event.status.state === 'TASK_UNKNOWN';
@@ -247,6 +268,18 @@ export class Scheduler {
       default:
         return [event];
     }
+  }
+
+  /**
+   * The master reconciles a task as ended only while its real update, which has the data, is unacknowledged. This keeps
+   * reconciling such a task, because nothing else would report the loss of its agent.
+   */
+  #awaitsResult({ reason, state, task_id, uuid }: mesos.TaskStatus): boolean {
+    const hasResult = state === 'TASK_FINISHED' || state === 'TASK_FAILED' || state === 'TASK_KILLED';
+    if (!hasResult || reason !== 'REASON_RECONCILIATION' || uuid !== undefined) return false;
+    if (this.#tasks.has(task_id.value)) this.#unreconciled.add(task_id.value);
+    this.#scheduleRetry();
+    return true;
   }
 
   /** Starts tracking a task, and returns its id. */
@@ -287,7 +320,7 @@ export class Scheduler {
         // calls that carry the stream id of an earlier subscription.
         if (!(error instanceof MesoError) || (error.code === 'BAD_INPUT' && disconnections === this.#disconnections)) {
           this.#failure ??= error;
-          this.#wake();
+          this.#wakeup.wake();
         } else if (!this.#isClosed) {
           onLost?.();
           this.#scheduleRetry();

@@ -1,7 +1,7 @@
 /** The scheduler driver against a scripted master. */
 import type { ServerResponse } from 'node:http';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { commandTask, type Offer } from '../../../src/sdk/offers.js';
+import { commandTask, executorInfo, type Offer } from '../../../src/sdk/offers.js';
 import { Scheduler } from '../../../src/sdk/scheduler.js';
 import type { TaskState } from '../../../src/wire/gen/mesos.js';
 import { until } from '../../harness/process.mjs';
@@ -35,8 +35,8 @@ afterEach(async () => {
   await master.close();
 });
 
-async function receiveOffer(value: string): Promise<Offer> {
-  const offers = [{ id: { value }, framework_id: { value: 'fw-1' }, agent_id, hostname: 'node' }];
+async function receiveOffer(value: string, fields = {}): Promise<Offer> {
+  const offers = [{ id: { value }, framework_id: { value: 'fw-1' }, agent_id, hostname: 'node', ...fields }];
   stream.write(schedulerRecord({ type: 'OFFERS', offers: { offers } }));
   return (await scheduler.poll()) as Offer;
 }
@@ -154,4 +154,30 @@ it('refuses to suppress a role that the framework lacks, and resubscribes withou
 it('reports an unknown task as terminal', async () => {
   expect(await receiveUpdate('a', 'TASK_UNREACHABLE')).toMatchObject({ isTerminal: false });
   expect(await receiveUpdate('a', 'TASK_UNKNOWN')).toMatchObject({ isTerminal: true });
+});
+
+it('withholds a reconciled end, and reconciles until the agent is lost', async () => {
+  const reconciled = (state: TaskState) => {
+    const status = { task_id: { value: 'a' }, state, reason: 'REASON_RECONCILIATION' } as const;
+    stream.write(schedulerRecord({ type: 'UPDATE', update: { status } }));
+  };
+  await receiveUpdate('a', 'TASK_RUNNING');
+  reconciled('TASK_FINISHED');
+  const next = scheduler.poll();
+  await until('a reconciliation', () => master.types.includes('RECONCILE'));
+  reconciled('TASK_LOST');
+  expect(await next).toMatchObject({ status: { state: 'TASK_LOST' } });
+});
+
+it('charges an executor once, and never changes its resources', async () => {
+  const executor = executorInfo('e', 'true', { cpus: 1, mem: 0 });
+  const take = async (role: string, amounts: number[], executor_ids: { value: string }[] = []) => {
+    const resources = [{ name: 'cpus', type: 'SCALAR', scalar: { value: 3 }, role }];
+    const offer = await receiveOffer('o', { resources, executor_ids });
+    return amounts.map((cpus) => offer.take({ cpus, executor })?.executor?.resources?.[0]?.role);
+  };
+  expect(await take('*', [3, 1, 1, 1])).toEqual([undefined, '*', '*', undefined]);
+  expect(await take('web', [3], [{ value: 'e' }])).toEqual(['*']);
+  expect(await take('web', [1, 1])).toEqual([undefined, undefined]);
+  expect(await take('web', [1])).toEqual(['web']);
 });
