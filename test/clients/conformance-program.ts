@@ -26,6 +26,13 @@ export type Request =
   | { op: 'roundTrip'; type: 'AppDocument' | 'Offer'; value: object }
   /** Takes the needs in turn, and returns `{resources, ports}` or null for each. Port 0 means any port. */
   | { op: 'take'; resources: readonly object[]; needs: readonly object[] }
+  /** Applies helpers such as `reserve` to the first offer, accepts it, and returns whether each one succeeded. */
+  | { op: 'offer'; role: string; steps: readonly object[] }
+  /**
+   * Takes the lease `scheduler`, and runs the framework in the key `framework` until an error. After subscribing, it
+   * writes that key, sends and releases a claim, and prints `{subscribed, lease, keys, claim}`.
+   */
+  | { op: 'standby'; namespace: string; role: string }
   /**
    * Runs `cmd INDEX` until `tasks` indexes have finished, and prints `{subscribed}` and `{update, state, uuid}` meanwhile.
    * With `hang`, it never returns from its first TASK_FINISHED. With the `id` of a framework, it launches nothing.

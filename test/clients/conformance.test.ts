@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, expect, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, expect, vi } from 'vitest';
 import type { OperatorClient } from '../../src/client/index.js';
 import { killServices, waitForServicesApi } from '../e2e/services-fixture.js';
 import type { Json } from '../harness/api.mjs';
@@ -18,20 +18,15 @@ import { sweep, until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 import { createSteps } from '../harness/steps.js';
 import { ConformanceProgram, DEADLINE_MS } from './conformance-program.js';
-import { createUserEnvironment } from './dev-cluster.js';
-import { BUILD_TIMEOUT_MS, installLibrary, LIBRARIES, type Programs } from './libraries.js';
+import { BUILD_TIMEOUT_MS, installLibraries, LIBRARIES } from './libraries.js';
+import { createEventually, eachOf, findLeader, type User as LoggedInUser, logIn, startProgram } from './users.js';
 
 vi.setConfig({ testTimeout: 3 * DEADLINE_MS });
 
 const SMALL = { cpus: 0.01, mem: '32M' };
 const MIB = 2 ** 20;
 
-interface User {
-  /** The name of the library, the account and the role. */
-  readonly name: string;
-  readonly home: string;
-  readonly env: NodeJS.ProcessEnv;
-  readonly programs: Programs;
+interface User extends LoggedInUser {
   /** Keeps one client through all steps. */
   readonly program: ConformanceProgram;
 }
@@ -39,13 +34,15 @@ interface User {
 const step = createSteps();
 const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-clients-'));
 const users: User[] = [];
+const each = eachOf(users);
+const eventually = createEventually(() => cluster.daemons.logs());
 let cluster: SecuredCluster;
 let operator: OperatorClient;
 let authorization: string | undefined;
 let firstCursor: string;
 
 beforeAll(async () => {
-  const installed = await Promise.all(LIBRARIES.map(async (name) => ({ name, programs: await installLibrary(name) })));
+  const installed = await installLibraries();
   // The masters show this certificate to a client that does not ask for the cluster's server name.
   const { certificate, key } = identityOf(newAuthority(), 'master');
   const custom = ['--ssl-cert-file', write('custom.pem', certificate), '--ssl-key-file', write('custom.key', key)];
@@ -58,7 +55,10 @@ beforeAll(async () => {
   const access = await cluster.accessOf({ name: 'ops', level: 'ADMIN' });
   [operator, authorization] = [cluster.operator(access), access.authorization?.()];
   firstCursor = (await read('events')).cursor;
-  for (const { name, programs } of installed) users.push(await logIn(name, programs));
+  for (const library of installed) {
+    const user = await logIn(cluster, await findLeader(cluster, operator), library, join(scratch, library.name));
+    users.push({ ...user, program: new ConformanceProgram(user.programs.conformance, user.env) });
+  }
 }, BUILD_TIMEOUT_MS);
 
 afterAll(async () => {
@@ -70,57 +70,6 @@ afterAll(async () => {
 function write(name: string, content: string | Buffer): string {
   writeFileSync(join(scratch, name), content, { mode: 0o600 });
   return join(scratch, name);
-}
-
-/** Logs in with the address of only one master. */
-async function logIn(name: string, programs: Programs): Promise<User> {
-  const access = await cluster.accessOf({ name, level: 'OPERATE', roles: { names: [name] } });
-  const home = join(scratch, name);
-  const env = createUserEnvironment(home);
-  const args = [
-    (await findLeader()).address,
-    '--token-file',
-    '-',
-    '--ca',
-    write('ca.pem', cluster.authorities.join('')),
-  ];
-  const input = access.authorization?.()?.replace('Bearer ', '');
-  await execa('mesoctl', ['login', ...args], { env, extendEnv: false, input });
-  return { name, home, env, programs, program: new ConformanceProgram(programs.conformance, env) };
-}
-
-/** Runs `act` for all libraries concurrently. The error lists the failure of each. */
-async function each<T>(act: (user: User, index: number) => Promise<T>): Promise<T[]> {
-  const attempts = users.map(act);
-  const failures = (await Promise.allSettled(attempts)).flatMap((result, i) =>
-    result.status === 'rejected'
-      ? [`${users[i]?.name}: ${result.reason.stack} ${JSON.stringify(result.reason.actual)}`]
-      : [],
-  );
-  if (failures.length > 0) throw new Error(failures.join('\n'));
-  return Promise.all(attempts);
-}
-
-/** Starts another program of the user, which ends with the test. */
-function startProgram({ env, programs }: User): ConformanceProgram {
-  const program = new ConformanceProgram(programs.conformance, env);
-  onTestFinished(() => program.kill());
-  return program;
-}
-
-/** Like `until`, but retries a probe that rejects, as it may during a failover. */
-function eventually<T>(what: string, probe: () => Promise<T | undefined | false>): Promise<T> {
-  const options = { deadlineMs: DEADLINE_MS, pollMs: 100, explain: cluster.daemons.logs };
-  return until<T>(what, () => probe().catch(() => undefined), options);
-}
-
-/** Waits until a leader is connected to both other masters. */
-function findLeader(): Promise<Daemon> {
-  return eventually('a leader with two followers', async () => {
-    const { isLeader, master, members } = await operator.members();
-    const isComplete = members.members?.every(({ leader, connected }) => leader || connected);
-    return isLeader && isComplete && cluster.daemons.masters.find(({ port }) => port === master.port);
-  });
 }
 
 function askScheduler(master: Daemon, path: string) {
@@ -271,7 +220,7 @@ step('a framework runs 200 tasks, each once, despite a killed and then a frozen 
   /** Signals the leader while tasks end and start. Returns it with the seconds until each framework has resubscribed. */
   async function signalLeader({ from, open }: (typeof gates)[number], signal: NodeJS.Signals) {
     await each((user) => user.program.waitFor(`task ${from} starts`, () => startsOf(user).length > from));
-    const leader = await findLeader();
+    const leader = await findLeader(cluster, operator);
     open();
     await eventually('tasks pass the gate', async () => users.some((user) => startsOf(user).length > from + 25));
     leader.signal(signal);
@@ -302,7 +251,7 @@ step('a framework runs 200 tasks, each once, despite a killed and then a frozen 
 });
 
 step('the example framework runs its 100 tasks through a failover, and removes itself', async () => {
-  const leader = await findLeader();
+  const leader = await findLeader(cluster, operator);
   const listFrameworks = async () =>
     (await operator.getFrameworks()).frameworks?.map((f) => f.framework_info.id?.value);
   const earlier = await listFrameworks();

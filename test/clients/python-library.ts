@@ -40,5 +40,7 @@ export async function install(): Promise<Programs & { readonly python: string; r
     source,
     conformance: [python, join(source, 'clients/python/tests/conformance.py')],
     example: [python, join(source, 'examples/python/run_tasks.py')],
+    crawler: [python, join(source, 'examples/python/crawler.py')],
+    executor: [python, join(source, 'examples/python/shell_executor.py')],
   };
 }

@@ -56,6 +56,11 @@ test('the library and its examples pass mypy --strict, which rejects a misspelle
   await runTool('mypy', ['--cache-dir', join(source, '../mypy-cache'), 'src', 'tests/conformance.py', ...programs]);
 });
 
+test('the shell executor has at most 25 lines that are not blank', () => {
+  const code = readFileSync(join(source, 'examples/python/shell_executor.py'), 'utf8');
+  expect(code.match(/.+/g)?.length).toBeLessThanOrEqual(25);
+});
+
 test('the installed wheel passes the unit tests', async () => {
   const { stdout } = await execa(python, ['-c', 'import sysconfig; print(sysconfig.get_path("purelib"))']);
   await runTool('pytest', ['-q', '--basetemp', join(scratch, 'pytest')], { env: { PYTHONPATH: stdout } });

@@ -2,7 +2,15 @@
 import { writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
-import { commandTask, connect, invalidFieldsOf, MesoError, OfferResources } from 'mesoctl/client';
+import {
+  commandTask,
+  connect,
+  invalidFieldsOf,
+  MesoError,
+  OfferResources,
+  OperatorClient,
+  Store,
+} from 'mesoctl/client';
 
 const WAIT = { timeoutMs: 240_000 };
 const print = (line) =>
@@ -34,6 +42,41 @@ async function framework({ cmd, hang, id, name, role, tasks, user }) {
   }
 }
 
+async function applySteps({ role, steps }) {
+  const scheduler = await client.scheduler({ name: 'offer', role });
+  let offer;
+  while (offer?.type !== 'OFFER') offer = await scheduler.poll();
+  const actions = {
+    reserve: ({ labels, needs }) => offer.reserve(labels, needs),
+    createVolume: ({ id, labels, path, size }) => offer.createVolume(id, { path, size, reservation: labels }),
+    take: ({ needs }) => offer.take(needs) !== undefined,
+    destroyVolume: ({ id }) => offer.destroyVolume(id),
+    unreserve: ({ labels }) => offer.unreserve(labels),
+  };
+  const results = steps.map((step) => actions[step.do](step));
+  offer.accept();
+  await scheduler.teardown();
+  return results;
+}
+
+async function standby({ namespace, role }) {
+  const [store, operator] = [new Store({ ...client.connection, namespace }), new OperatorClient(client.connection)];
+  const lease = await store.lease('scheduler', { holder: String(process.pid), ttlMs: 60_000, value: '' });
+  const [known] = await store.read(['framework']);
+  const id = known && { value: String(Buffer.from(known.value)) };
+  for await (const event of await client.scheduler({ name: 'standby', role, id }, [], { lease })) {
+    if (event.type !== 'SUBSCRIBED') continue;
+    const { framework_id } = event.subscribed;
+    await store.write([{ key: 'framework', value: Buffer.from(framework_id.value) }], { lease });
+    const resources = [{ name: 'cpus', type: 'SCALAR', scalar: { value: 1 } }];
+    const { state } = await operator.claim({ framework_id, role, resources });
+    await operator.releaseClaim({ framework_id, role });
+    const keys = [];
+    for await (const { key } of store.list('')) keys.push(key);
+    print({ subscribed: framework_id.value, lease: lease.id, keys, claim: state });
+  }
+}
+
 const OPERATIONS = {
   apply: async ({ document }) => void (await (await client.apply(document)).wait(WAIT)),
   scale: async ({ name, instances }) => void (await (await client.scale(name, instances)).wait(WAIT)),
@@ -44,6 +87,8 @@ const OPERATIONS = {
   log: ({ path, task }) => writeFile(path, client.log(task, { follow: true })),
   call: ({ call }) => client.call(call),
   framework,
+  offer: applySteps,
+  standby,
   async events({ after, name }) {
     const events = [];
     for await (const page of client.events({ after })) {

@@ -8,7 +8,7 @@ import type { Programs } from './libraries.js';
 /** The dependencies of the released package (tools/release/npm-package.mjs) that its declarations may import. */
 const DEPENDENCIES = ['@types/node', 'zod'];
 const CONFORMANCE = 'test/clients/typescript-conformance.mjs';
-const EXAMPLE = 'examples/javascript/run-tasks-sdk.mjs';
+const EXAMPLES = 'examples/javascript';
 
 /** Resolves with the directory of the project. */
 export function createProject(): Promise<string> {
@@ -25,13 +25,15 @@ export function createProject(): Promise<string> {
   };
   // The links lead into this checkout, so another one cannot share the project.
   const products = [Buffer.from(projectRoot), ...files.map((name) => readFileSync(join(projectRoot, name)))];
-  return buildOnce('typescript', [CONFORMANCE, EXAMPLE, 'test/clients/typescript-library.ts'], copy, products);
+  return buildOnce('typescript', [CONFORMANCE, EXAMPLES, 'test/clients/typescript-library.ts'], copy, products);
 }
 
 export async function install(): Promise<Programs> {
   const source = join(await createProject(), 'source');
   return {
     conformance: [process.execPath, join(source, CONFORMANCE)],
-    example: [process.execPath, join(source, EXAMPLE)],
+    example: [process.execPath, join(source, EXAMPLES, 'run-tasks-sdk.mjs')],
+    crawler: [process.execPath, join(source, EXAMPLES, 'crawler.mjs')],
+    executor: [process.execPath, join(source, EXAMPLES, 'shell-executor.mjs')],
   };
 }
