@@ -32,9 +32,9 @@ it('reports that an expired run and its job have no lease to renew', async () =>
 
 it('stores no receipt for a renewal', async () => {
   const { apply, ask, dispatcher } = await startNativePort();
-  await apply([REPORT], LEASED);
+  await apply([{ ...REPORT, schedule: '0 3 * * *' }], LEASED);
   const answer = vi.spyOn(dispatcher, 'answer');
-  for (const action of ['renew', 'stop'])
+  for (const action of ['renew', 'pause'])
     await ask('POST', 'actions', { kind: 'job', name: REPORT.name, action }, { 'idempotency-key': action });
   expect(answer.mock.results.map(({ value }) => value)).toEqual([undefined, expect.any(Promise)]);
 });
