@@ -24,6 +24,7 @@ export class MockReceiver {
   /** With 0, the server never responds. */
   status = 200;
   headers: Record<string, string> = {};
+  onRequest: ((body: string) => void) | undefined;
   readonly #server = createServer((request, response) => {
     let body = '';
     request.setEncoding('utf8').on('data', (chunk) => {
@@ -31,6 +32,7 @@ export class MockReceiver {
     });
     request.on('end', () => {
       this.requests.push({ path: request.url ?? '', body, headers: request.headers, status: this.status });
+      this.onRequest?.(body);
       if (this.status !== 0) response.writeHead(this.status, this.headers).end('private response');
     });
   }).on('connection', () => this.connections++);

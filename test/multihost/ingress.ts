@@ -5,6 +5,7 @@ import { CliRun } from '../e2e/cli-process.js';
 import { installFromConda } from '../harness/conda.js';
 import { identityOf, newAuthority } from '../harness/identities.js';
 import { isAlive, until } from '../harness/process.mjs';
+import type { MultihostCluster } from './cluster.js';
 
 export const TRAEFIK_DIR = await installFromConda('traefik', 3);
 /** Signs the certificates of `writeCertificate`. */
@@ -43,6 +44,15 @@ export class IngressRun extends CliRun {
     await until('Traefik exits', () => !isAlive(this.traefikPid));
     return (await this.done).status;
   }
+}
+
+/** Starts an ingress as docs/routes.md does, with the new account `edge`. It ends with the cluster. */
+export async function startJudgingIngress(cluster: MultihostCluster): Promise<void> {
+  const token = await cluster.output('admin', 'user', 'create', 'edge', '--level', 'ingress', '--renewable');
+  await cluster.logIn('edge', token.trim());
+  const env = { MESOCTL_CA_FILE: cluster.caFile, MESOCTL_TOKEN_FILE: cluster.path('edge', 'token') };
+  const flags = ['--master', cluster.site.addresses, '--work-dir', cluster.path('ingress'), '--judge-releases'];
+  await new IngressRun(flags, env).shows('stderr', 'received the route table');
 }
 
 export function writeNewFile(path: string, text: string): void {

@@ -7,7 +7,7 @@ import { CLIENTS } from '../failover/network.js';
 import { createSteps } from '../harness/steps.js';
 import { AGENTS, MultihostCluster, type User } from './cluster.js';
 import { sendHttps } from './https.js';
-import { IngressRun } from './ingress.js';
+import { startJudgingIngress } from './ingress.js';
 
 /** Its health check always passes. Other requests need the database, and get the status in `STATUS`. */
 const SERVER = `import http.server, os, socket, socketserver
@@ -57,11 +57,7 @@ beforeAll(async () => {
   database.listen(5432);
   // The harness shortens the stability period, so restore its default.
   await cluster.start([], ['--stability-period', '10secs']);
-  const token = await cluster.output('admin', 'user', 'create', 'edge', '--level', 'ingress', '--renewable');
-  await cluster.logIn('edge', token.trim());
-  const env = { MESOCTL_CA_FILE: cluster.caFile, MESOCTL_TOKEN_FILE: cluster.path('edge', 'token') };
-  const flags = ['--master', cluster.site.addresses, '--work-dir', cluster.path('ingress'), '--judge-releases'];
-  await new IngressRun(flags, env).shows('stderr', 'received the route table');
+  await startJudgingIngress(cluster);
   const visit = async () => statuses.push((await sendHttps(ROUTE, {}).catch(() => ({ status: 0 }))).status);
   const first = await deploy(200);
   expect(first.status, first.stderr).toBe(0);
