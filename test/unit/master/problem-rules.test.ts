@@ -98,6 +98,16 @@ describe('an agent', () => {
     expect(list(100, { agents, deactivatedAgents: mapOf({ N1: {} }) })).toBe('');
   });
 
+  it('keeps its name under a leader that knows only its ID, which the advice then uses', () => {
+    const unreachableAgents = mapOf({ S1: timeOf(START) });
+    const lostAgents = mapOf({ S1: { info: { hostname: '10.0.0.2' }, machineName: 'box' } });
+    const first = evaluateAfter(0, viewOf({ unreachableAgents, lostAgents }), (one) => diagnose(one, []));
+    const before = new Map(first.map((problem) => [problem.id, problem]));
+    expect(evaluateAfter(5, viewOf({ unreachableAgents }), (one) => diagnose({ ...one, before }, []))).toMatchObject([
+      { title: 'agent 10.0.0.2 is unreachable (machine box)', advice: { commands: ['mesoctl agent show S1'] } },
+    ]);
+  });
+
   it('has 30 s to register with a new leader', () => {
     const fields = { recoveredAgents: mapOf({ S1: { hostname: 'n1' } }) };
     expect([list(30, fields), list(31, fields)]).toEqual(['', 'CRITICAL agent n1 is missing']);

@@ -26,6 +26,8 @@ interface LostAgent {
   readonly since: number;
   readonly state: keyof typeof LOSS_REASONS;
   readonly isOverdue: boolean;
+  /** Set for an agent that became unreachable under an earlier leader, because the registry keeps only its ID. */
+  readonly earlierTitle: string | undefined;
 }
 
 const LOSS_REASONS = {
@@ -66,10 +68,11 @@ export function findMachineCauses(observation: Observation): MachineCauses {
       return;
     }
     const earlier = before.get(`machine/${id}`);
-    const name = agentNameOf(id, known?.info ?? { hostname: earlier?.subject.name });
+    const name = agentNameOf(id, known?.info);
     const since = onsets.of(id, earlier?.since ?? at);
     const machineName = known?.machineName ?? earlier?.subject.name;
-    lost.push({ id, name, machineName, since, state, isOverdue: now >= dueAt && deactivation === undefined });
+    const isOverdue = now >= dueAt && deactivation === undefined;
+    lost.push({ id, name, machineName, since, state, isOverdue, earlierTitle: known ? undefined : earlier?.title });
   };
   for (const agent of view.agents.values()) {
     const at = agent.connectionSinceUnixMs / 1000;
@@ -131,11 +134,12 @@ function identify({ id, name, machineName = name }: Pick<LostAgent, 'id' | 'mach
 }
 
 function describeLoss(agent: LostAgent, now: number): Problem {
-  const { id, name, since, state } = agent;
+  const { earlierTitle, id, name, since, state } = agent;
   return {
     id: `machine/${id}`,
     cause: 'MACHINE',
     ...identify(agent, `agent ${name} is ${state}`),
+    ...(earlierTitle !== undefined && { title: earlierTitle }),
     severity: now - since < URGENT_SECONDS ? 'CRITICAL' : 'WARNING',
     since,
     reason: LOSS_REASONS[state],
