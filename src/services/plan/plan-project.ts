@@ -17,10 +17,12 @@ import { validateBackupExclusions, warnOfUncoveredMounts } from '../spec/backup-
 import { isDeepEqual, withBackupOf } from '../spec/configuration.js';
 import { digestOf, type ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
+import { routesOf } from '../spec/network/routes.js';
 import { keepServicePorts } from '../spec/network/service-ports.js';
 import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../spec/project-spec.js';
 import { withAutoscaledCount } from '../spec/rules/autoscale-rules.js';
 import type { FieldError, FieldPath } from '../spec/spec-errors.js';
+import { mustStopBefore } from '../spec/succession.js';
 import { prefixWarningPaths } from '../spec/warnings.js';
 import { isDeferred } from './adoption.js';
 import { describePlannedObject } from './describe-plan.js';
@@ -214,9 +216,10 @@ function describeService(
 ): ProjectPlan['services'][number] {
   const copies = [...state.volumes, ...(state.strayCopies ?? [])];
   const storedVolumes = new Set(copies.map((one) => volumeReferenceOf(project, one)));
-  const renamedFrom = Object.entries(state.current?.services ?? {}).find(
-    ([name, { spec }]) => !planned.before && !Object.hasOwn(services, name) && isRenamed(spec, planned.spec),
-  )?.[1].spec;
+  const leaving = Object.entries(state.current?.services ?? {}).flatMap(([name, service]) =>
+    Object.hasOwn(services, name) ? [] : service,
+  );
+  const renamedFrom = leaving.find(({ spec }) => !planned.before && isRenamed(spec, planned.spec))?.spec;
   const { change, files, keys, kind, restarts, summary, warnings } = describePlannedObject({
     ...planned,
     storedVolumes,
@@ -230,9 +233,19 @@ function describeService(
     restarts,
     summary,
     files,
-    warnings,
+    warnings: [...warnings, ...leaving.flatMap((old) => warnOfRouteGap(old, planned, state))],
     deferred: [],
   };
+}
+
+/** Warns of the routes that have no backend between the stop of their old service and the start of the new one. */
+function warnOfRouteGap(old: ServiceSpec, { before, kind, spec }: PlannedObject, state: PlanState): string[] {
+  if (kind !== 'app' || old.kind !== 'app' || !state.app(old.spec.id)?.spec.instances) return [];
+  const keysOf = (one: AppSpec) => routesOf(one).map(({ key }) => key);
+  const moved = keysOf(old.spec).filter((key) => keysOf(spec).includes(key));
+  if (moved.length === 0 || !mustStopBefore(old.spec, { kind, spec, needs: {} }, !before)) return [];
+  const cause = `${serviceNameOf(old.spec.id)} must stop first to free its data or name`;
+  return [`requests to ${moved.join(', ')} fail until this service is ready, because ${cause}`];
 }
 
 /** Adds whether the release starts or stops an existing service. Its summary compares only the started definitions. */

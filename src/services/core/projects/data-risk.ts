@@ -8,10 +8,11 @@ import { persistentVolumesOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import { listMounts } from '../../spec/mounts.js';
 import { type ProjectSpec, projectNameOf, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
+import { shareVolume } from '../../spec/succession.js';
 import { findService, hasImages, imagesOfService, isDeployedAs, needsOf, targetOf } from '../model/releases.js';
 import { deployedServiceOf, findProject } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
-import { appStatusOf, shareVolume } from './services.js';
+import { appStatusOf } from './services.js';
 
 type Evidence = 'hasRun' | 'mayHaveRun';
 

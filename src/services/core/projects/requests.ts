@@ -7,6 +7,7 @@ import type { ChangeAuthorAndMessage } from '../../records/apps.js';
 import { isReleaseActive, type Project, type Release } from '../../records/projects.js';
 import { isDeepEqual, withBackupOf } from '../../spec/configuration.js';
 import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
+import { isReplacedBy } from '../../spec/succession.js';
 import { handleChangeRequest } from '../changes/requests.js';
 import { choosesImages, findService, rollbackTargetOf, targetOf } from '../model/releases.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
@@ -27,7 +28,7 @@ import { recordMigrations } from './migrations.js';
 import { planRelease, type ReleaseRequest } from './plan-release.js';
 import { isAppHeld, reviewRestore } from './restored-projects.js';
 import { failRelease, rollsBackOnFailure } from './roll-back.js';
-import { appStatusOf, changeOf, controlRollout, deployService, isReplacedBy } from './services.js';
+import { appStatusOf, changeOf, controlRollout, deployService } from './services.js';
 import { removeRelease, storeRelease } from './store-release.js';
 
 type Change = Extract<ServicesChange, { readonly type: 'project' }>;

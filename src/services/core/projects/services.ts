@@ -6,7 +6,7 @@ import type { FailureStreak } from '../../records/instances.js';
 import type { Release, ReleaseFailure } from '../../records/projects.js';
 import type { Verdict } from '../../records/verdict.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
+import type { ServiceSpec } from '../../spec/project-spec.js';
 import { handleChangeRequest } from '../changes/requests.js';
 import { backendsOf } from '../decisions/backends.js';
 import { namedScopeClaimOf } from '../model/scope-claims.js';
@@ -183,22 +183,4 @@ function withoutAliasesOf(taker: AppSpec, donor: AppSpec): AppSpec | undefined {
   const aliases = donor.aliases?.filter((alias) => !names.includes(alias));
   if (aliases?.length === donor.aliases?.length) return undefined;
   return { ...donor, aliases: aliases?.length ? aliases : undefined };
-}
-
-/** Whether both services write to one shared volume. */
-export function shareVolume(one: ServiceSpec, other: ServiceSpec | undefined): boolean {
-  const writtenBy = (service: ServiceSpec | undefined) =>
-    service?.kind === 'app'
-      ? (service.spec.sharedVolumes ?? []).flatMap(({ mode, volume }) => (mode === 'RW' ? volume : []))
-      : [];
-  return writtenBy(one).some((volume) => writtenBy(other).includes(volume));
-}
-
-/**
- * Whether `service` takes over the name of the app `leaving` or, if `isNew`, one of its shared volumes. That app must
- * then stop first.
- */
-export function isReplacedBy(leaving: AppSpec, service: ServiceSpec, isNew: boolean): boolean {
-  const hasName = service.kind === 'app' && service.spec.aliases?.includes(serviceNameOf(leaving.id)) === true;
-  return hasName || (isNew && shareVolume({ kind: 'app', spec: leaving, needs: {} }, service));
 }

@@ -9,12 +9,12 @@ import type { Release, ReleaseFailure, ReleaseStep } from '../../records/project
 import type { Reservation } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServiceSpec } from '../../spec/project-spec.js';
+import { mustStopBefore } from '../../spec/succession.js';
 import { findIngressHold } from '../rollouts/ingress-holds.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import type { ServicesContext } from '../step/context.js';
-import { shareHostPath } from '../volumes/host-paths.js';
 import { listRouteMoves } from './route-moves.js';
-import { appStatusOf, deployService, isReplacedBy } from './services.js';
+import { appStatusOf, deployService } from './services.js';
 
 /** Returns the release with `changes` applied to one step, or the same object if nothing changes. */
 export function withStep(release: Release, id: string, changes: Partial<ReleaseStep>): Release {
@@ -42,11 +42,7 @@ export function awaitPredecessors(
   const isNew = context.state.apps.get(service.spec.id)?.isDeleting !== false;
   const replaced = leaving.filter((id) => {
     const app = context.state.apps.get(id);
-    if (app === undefined) return false;
-    return (
-      isReplacedBy(app.spec, service, isNew) ||
-      (isNew && service.kind === 'app' && shareHostPath(app.spec, service.spec))
-    );
+    return app !== undefined && mustStopBefore(app.spec, service, isNew);
   });
   // Keep an app while any of its agents is unreachable, because its successor could not start there.
   const isReachable = (id: string) =>

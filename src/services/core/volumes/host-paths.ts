@@ -17,6 +17,7 @@ import { isReleaseActive } from '../../records/projects.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { dataHostPathsOf, isResidentApp } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';
+import { shareHostPath } from '../../spec/succession.js';
 import type { Phase } from '../decisions/phases.js';
 import type { ReconcileDecision } from '../model/records.js';
 import { findService, isHeldByRestore } from '../model/releases.js';
@@ -129,10 +130,6 @@ function inheritedHomesOf(state: ServicesState, { app: { spec } }: AppEntry): re
     .map(({ homes, versions: [app] }) => ({ app, homes }));
   const predecessor = deleted.find(({ app }) => app?.spec.role === spec.role && shareHostPath(app.spec, spec));
   return predecessor?.homes?.agents ?? [];
-}
-
-export function shareHostPath(one: AppSpec, other: AppSpec): boolean {
-  return dataHostPathsOf(one).some((path) => dataHostPathsOf(other).includes(path));
 }
 
 /** Follows a machine that has registered under a new agent id, and names one of which only the id was known. */

@@ -257,6 +257,18 @@ describe('the data at a path', () => {
   });
 });
 
+it.each([
+  ['a volume', { d: 'a' }, true],
+  ['a host path', { '/d': { host: '/srv' } }, true],
+  ['no data', {}, false],
+])('the plan of a rename with %s (%j) warns of a gap in its route: %s', async (_, volumes, warns) => {
+  const web = { ...DB, network: 'host', ports: { http: 0 }, routes: ['http://shop.test'], volumes };
+  const named = (name: string) => shop({}, { services: { [name]: web }, volumes: { a: '16M' } });
+  const { planOf } = await start(named('web'));
+  const [{ warnings }] = (await planOf(named('front'), { prune: true })).project.services;
+  expect(/requests to http:..shop.test fail until .* web must stop first/.test(warnings)).toBe(warns);
+});
+
 it('a plan says that an unchanged service starts or stops', async () => {
   const { act, converge, planOf } = await start(shop());
   const summaryOf = async (no_start: boolean) => (await planOf(shop(), { no_start })).project.services[0].summary;
