@@ -328,6 +328,9 @@ const READ_ONLY_APP = {
   files: { '/etc/conf.d': { directory: true } },
 };
 
+/** Sets the keys that only the native format has. */
+const NATIVE_APP = { kind: 'app', name: 'full/with-native-keys', cmd: './serve', instances: 0, request_check: false };
+
 const PRIORITY_APP = { ...idle, id: '/full/priority', cmd: './serve', priority: 70 };
 
 const BATCH_JOBS = [
@@ -380,6 +383,7 @@ export async function deployFullDefinitions(client: ClusterClient): Promise<void
   }
   if (features.includes('directories in files')) await client.services('POST', '/v2/apps', READ_ONLY_APP);
   if (features.includes('output')) await client.services('PUT', '/mesoctl/v1/jobs/full-output', OUTPUT_JOB);
+  if (features.includes('project releases')) await deployNativeKeys(client);
   if (features.includes('array')) {
     await client.services('POST', '/v2/apps', PRIORITY_APP);
     for (const job of BATCH_JOBS) await client.services('PUT', `/mesoctl/v1/jobs/${job.id}`, job);
@@ -388,4 +392,11 @@ export async function deployFullDefinitions(client: ClusterClient): Promise<void
   await client.services('POST', '/v2/apps', SECRETS_APP);
   await client.services('POST', '/v2/pods', SECRETS_POD);
   await client.services('PUT', '/mesoctl/v1/jobs/full-secrets', SECRETS_JOB);
+}
+
+/** `request_check` is no listed feature, so the scheduler's own schema shows whether its release has the key. */
+async function deployNativeKeys(client: ClusterClient): Promise<void> {
+  const schema = JSON.stringify(await client.services('GET', '/mesoctl/v2/openapi.json'));
+  if (schema.includes('"request_check"'))
+    await client.services('POST', '/mesoctl/v2/apply', { documents: [NATIVE_APP] });
 }
