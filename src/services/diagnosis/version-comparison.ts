@@ -5,6 +5,7 @@
  * only raises a suspicion, which separate requests must confirm after a pause.
  */
 
+import type { FailureEvidence } from '../records/request-checks.js';
 import {
   clearlyExceeds,
   failureRateOf,
@@ -50,6 +51,19 @@ export class VersionComparison {
   isSuspect(nowMs: number): boolean {
     if (this.failure !== undefined) return true;
     return this.#suspectedAtMs !== undefined && nowMs - this.#suspectedAtMs < MAX_SUSPICION_MS;
+  }
+
+  /** Undefined unless the version has failed. */
+  get evidence(): FailureEvidence | undefined {
+    if (this.failure === undefined) return undefined;
+    return { reason: this.failure, own: sumOutcomes(this.#samples), baseline: this.#baseline };
+  }
+
+  /** Continues with the evidence of an earlier scheduler, so that only successful requests can end the failure. */
+  restore({ baseline, own, reason }: FailureEvidence): void {
+    this.failure = reason;
+    this.#baseline = baseline;
+    this.#samples = [{ ...own, old: sumOutcomes([]), atMs: Number.NEGATIVE_INFINITY }];
   }
 
   /** Discards the evidence against the new version. */

@@ -67,6 +67,8 @@ export class KnownIngresses {
   }
 
   async run(signal: AbortSignal): Promise<void> {
+    // Store the time of the losses that this takeover assumes. Otherwise the next one would begin their holds again.
+    for (const one of [...this.#byId.values()]) if (one.loss?.cause === 'silent') this.#set(one.id, one);
     for (await pause(PRUNE_INTERVAL_MS, signal); !signal.aborted; await pause(PRUNE_INTERVAL_MS, signal)) this.prune();
   }
 

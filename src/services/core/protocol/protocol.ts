@@ -19,6 +19,7 @@ import type { EvacuationAction } from '../../api/reports.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, HostPathHomes, Rollout } from '../../records/apps.js';
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../records/instances.js';
+import type { FailedRequestCheck } from '../../records/request-checks.js';
 import type { Reservation } from '../../records/reservations.js';
 import type { KnownIngress } from '../../records/routes.js';
 import type { TrafficReport } from '../../records/traffic.js';
@@ -61,6 +62,8 @@ export type StoredRecord =
       readonly homes?: HostPathHomes | undefined;
       readonly events?: readonly AppEvent[] | undefined;
       readonly lastFailure?: TaskFailure | undefined;
+      readonly forcedAt?: number | undefined;
+      readonly failedCheck?: FailedRequestCheck | undefined;
     }
   /** An app's previous versions, newest first: at most 50, plus those that tasks still use. */
   | {

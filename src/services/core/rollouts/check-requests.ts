@@ -5,6 +5,7 @@ import { findLastHealthyVersion } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
 import { taskIdOf } from '../../records/instances.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
+import { storeApp } from '../apps/history.js';
 import { findFailingDependency } from '../decisions/failing-dependency.js';
 import { findReleaseOf } from '../model/releases.js';
 import { TRAFFIC_BUCKET_MS } from '../model/traffic-store.js';
@@ -27,7 +28,10 @@ export function checkRequests(context: ServicesContext, appEntry: AppEntry): voi
   const check = selectCheck(context, appEntry);
   appEntry.requestCheck = check;
   if (check !== undefined) updateCheck(context, app, check);
-  if (check?.comparison.failure !== failure) appEntry.revision++;
+  if (check?.comparison.failure !== failure) {
+    appEntry.revision++;
+    storeApp(context, appEntry);
+  }
   // A suspicion expires with time, but only a report can end a known failure.
   if (failure === undefined && isSuspect(context, check)) context.reconcileLater(appEntry, REVIEW_INTERVAL_MS);
 }

@@ -2,6 +2,7 @@
 
 import type { Instance } from '../../records/instances.js';
 import type { KnownIngress, LostIngress } from '../../records/routes.js';
+import { storeApp } from '../apps/history.js';
 import { findAppLosses, type IngressLoss } from '../decisions/lost-ingresses.js';
 import type { ReconcileDecision } from '../model/records.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
@@ -59,8 +60,9 @@ export function recordForce(context: ServicesContext, change: ServicesChange, re
   if (state.ingresses.lost.length === 0 || ('isDryRun' in change && change.isDryRun === true)) return;
   const record = (id: string, isForced: boolean) => {
     const appEntry = state.appEntry(id);
-    if (appEntry === undefined) return;
+    if (appEntry === undefined || (!isForced && appEntry.forcedAt === undefined)) return;
     appEntry.forcedAt = isForced ? now.unixMs : undefined;
+    storeApp(context, appEntry);
     changed.add(id);
   };
   if (change.type === 'project' && result.type === 'release')

@@ -120,7 +120,7 @@ export class AppEntry {
   waits = 0;
   /** Timer that re-evaluates the rollout even if no event arrives. */
   reconcileTimer: TimerHandle | undefined;
-  /** When the last change was forced while an ingress was lost, in Unix ms. It is not stored. */
+  /** When the last change was forced while an ingress was lost, in Unix ms. */
   forcedAt: number | undefined;
   revision = 1;
 
@@ -170,6 +170,8 @@ export class AppEntry {
       lastFailure,
       recentAgents,
       scopeAddresses,
+      forcedAt: this.forcedAt,
+      failedCheck: this.requestCheck?.toStoredFailure(),
     };
   }
 

@@ -2,18 +2,9 @@
 
 import type { Instant } from '../../../base/clock.js';
 import { VersionComparison } from '../../diagnosis/version-comparison.js';
-import type { ConfigId } from '../../records/apps.js';
+import type { CheckedChange, FailedRequestCheck } from '../../records/request-checks.js';
 import { addCounts, type RequestCounts } from '../../records/traffic.js';
 import type { TrafficFilter, TrafficView } from '../model/traffic-store.js';
-
-interface CheckedChange {
-  readonly app: string;
-  /** The configuration before the change. If it is undefined, all requests before the change are the baseline. */
-  readonly from?: ConfigId;
-  readonly to: ConfigId;
-  /** The time of the change, in Unix ms. */
-  readonly at: number;
-}
 
 /** How far back the store's fine buckets reach. */
 const HISTORY_MS = 300_000;
@@ -39,6 +30,11 @@ export class RequestCheck {
     this.comparison = new VersionComparison(baseline, before);
     this.#readOwn = follow(traffic, { ...all, configId: to }, now);
     this.#readOld = from === undefined ? undefined : follow(traffic, old, now);
+  }
+
+  toStoredFailure(): FailedRequestCheck | undefined {
+    const { evidence } = this.comparison;
+    return evidence && { ...evidence, change: this.change };
   }
 
   update({ monotonicMs, unixMs }: Instant): void {

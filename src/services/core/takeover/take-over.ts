@@ -10,6 +10,7 @@ import { detectRestore, putFrameworkRecord } from '../instances/restore.js';
 import type { ServicesEvent, StoredRecord } from '../protocol/protocol.js';
 import { inferLegacyVersionHealth } from '../rollouts/inferred-health.js';
 import { beginRollout, hasRolloutEnded } from '../rollouts/rollouts.js';
+import { RequestCheck } from '../state/request-check.js';
 import type { ServicesContext } from '../step/context.js';
 import { loadReservation } from '../volumes/reservations.js';
 import { beginReconciliation } from './reconcile-tasks.js';
@@ -69,7 +70,7 @@ export function load(
 }
 
 function loadApp(context: ServicesContext, record: Extract<StoredRecord, { readonly kind: 'app' }>): void {
-  const { app, endedTasks = [], lastFailure, rollout } = record;
+  const { app, endedTasks = [], failedCheck, lastFailure, rollout } = record;
   const appEntry = context.state.setApp(app);
   if (app.isUnproven === undefined && app.version > context.newestLegacyVersion)
     context.newestLegacyVersion = app.version;
@@ -80,6 +81,11 @@ function loadApp(context: ServicesContext, record: Extract<StoredRecord, { reado
   appEntry.lastFailure = lastFailure;
   appEntry.agentUpdate = record.agentUpdate;
   appEntry.scopeAddresses = record.scopeAddresses;
+  appEntry.forcedAt = record.forcedAt;
+  if (failedCheck !== undefined) {
+    appEntry.requestCheck = new RequestCheck(context.state.traffic, failedCheck.change, context.now.unixMs);
+    appEntry.requestCheck.comparison.restore(failedCheck);
+  }
   if (!app.isDeleting) context.state.servicePorts.add(app.spec);
   context.observeVersion(app.version);
   // Preserve `progressAt` of an ended rollout, because the problem list reports it.

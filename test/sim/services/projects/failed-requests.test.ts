@@ -33,6 +33,7 @@ const project = (service: ServiceSpec, db = 'serve db') => shop([service, app('d
 class Site extends ProjectSimulation {
   perSecond = 10;
   judgesReleases = true;
+  badCommand = 'serve bad';
   /** The share of requests that fail on every instance. */
   sharedRate = 0;
   brokenInstance: string | undefined;
@@ -75,7 +76,7 @@ class Site extends ProjectSimulation {
     const backends = backendsOf(this.core.view, WEB);
     const requests = Math.ceil((2 * this.perSecond) / (backends.length || 1));
     const common = { app: WEB, route: routesOf(spec)[0]?.key ?? '', requests, latency: [requests, 0, 0, 0, 0, 0, 0] };
-    const bad = backends.filter((one) => one.spec.cmd === 'serve bad');
+    const bad = backends.filter((one) => one.spec.cmd === this.badCommand);
     this.badShare = Math.max(this.badShare, bad.length / (backends.length || 1));
     const samples = backends.map((one) => {
       const isBroken =
@@ -272,6 +273,23 @@ describe('an app whose update fails requests', () => {
     site.advance(3_600_000);
     site.run(4);
     expect([site.status.verdict.code, site.taskIds]).toEqual(['unhealthy', taskIds]);
+  });
+
+  test.for([0, 1])('stays failed through takeovers until its requests succeed, with %i canaries', (canary) => {
+    const site = serving();
+    site.change(web('bad', rollout({ onFailure: 'none', canary, autoPromote: true })));
+    site.run(40);
+    const { taskIds } = site;
+    for (const perSecond of [0, 10]) {
+      site.perSecond = perSecond;
+      site.restart();
+      site.settle();
+      site.run(40);
+      expect([site.status.verdict.code, site.taskIds]).toEqual(['unhealthy', taskIds]);
+    }
+    site.badCommand = 'none';
+    site.run(60);
+    expect(site.status.verdict.code).toBe('ready');
   });
 
   test('is rolled back although min_healthy exceeds the stability period and the ingress is late', () => {
