@@ -38,8 +38,8 @@ async function run(line: string): Promise<string> {
 async function subscribeAs(name: string): Promise<void> {
   subscription.abort();
   subscription = new AbortController();
-  const access = await cluster.accessOf({ name, level: 'VIEW' });
-  const ingress = { name: 'edge', httpPort: 8080, listen: [], certificates: [] };
+  const access = await cluster.accessOf({ name, level: 'OPERATE' });
+  const ingress = { name: 'edge', httpPort: 8080, listen: [], certificates: [], judgesReleases: true };
   const lookUpAddress = (signal: AbortSignal) => lookUpSchedulerAddress(ada, signal);
   await followRoutes({ access, ingress, lookUpAddress, onError: () => undefined }, subscription.signal).next();
 }
@@ -133,9 +133,9 @@ step(
     await subscribeAs('edge2');
     await untilSays('why app blog', 'No action needed');
     subscription.abort();
-    await untilSays('why route blog.test', 'ingress edge has stopped.');
+    await untilSays('why route blog.test', 'ingress edge has stopped,');
     await cluster.daemons.masters[0]?.restart();
-    await untilSays('why route blog.test', 'ingress edge has stopped.');
+    await untilSays('why route blog.test', 'ingress edge has stopped,');
     expect((await attempt('ingress forget edge', 'sam')).status).toBe(3);
     await run('ingress forget edge');
     expect(await run('why route blog.test')).toContain('No ingress is connected');

@@ -198,7 +198,7 @@ export class Ingress {
   }
 
   #announcement(): IngressInfo {
-    const { acme, certDir, configOnlyDir, httpPort, httpsPort, listen, name } = this.options;
+    const { acme, certDir, configOnlyDir, httpPort, httpsPort, judgesReleases, listen, name } = this.options;
     // The operator's own Traefik may have certificates that the ingress cannot see.
     const managesTraefik = configOnlyDir === undefined;
     const certificates: IngressInfo['certificates'][number][] = [];
@@ -208,7 +208,7 @@ export class Ingress {
       ? this.#certificates?.certificates.flatMap(({ hosts }) => hosts)
       : undefined;
     const middlewares = this.#extraConfig?.middlewares;
-    return { name, httpPort, httpsPort, listen, certificates, certificateHosts, middlewares };
+    return { name, httpPort, httpsPort, listen, certificates, certificateHosts, middlewares, judgesReleases };
   }
 
   #write(): Promise<void> {

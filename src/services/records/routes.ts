@@ -25,6 +25,7 @@ export interface IngressInfo {
   readonly certificateHosts?: readonly string[] | undefined;
   /** The middlewares that it defines. Undefined if unknown. */
   readonly middlewares?: readonly string[] | undefined;
+  readonly judgesReleases?: boolean | undefined;
 }
 
 export interface IngressReport extends IngressInfo {
@@ -44,6 +45,8 @@ export interface KnownIngress extends IngressPorts {
   readonly principal?: string | undefined;
   /** The roles whose routes it has received. Undefined if it receives all routes. */
   readonly roles?: readonly string[] | undefined;
+  /** Whether rollouts and drains wait while it is lost. */
+  readonly holdsRollouts?: boolean | undefined;
   /**
    * Set while it is disconnected, since `at` in Unix ms. `stopped` means that it closed its stream, and `silent` that its
    * lease expired or that it has not subscribed since a takeover.

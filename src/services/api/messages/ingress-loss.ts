@@ -4,7 +4,10 @@ import { sh } from '../../../base/text/shell-word.js';
 import type { LostIngress } from '../../records/routes.js';
 
 const TEXTS = {
-  stopped: ['has stopped', 'Start the ingress again. If it is running, its log says why it cannot connect.'],
+  stopped: [
+    'has stopped, or cannot connect since its restart',
+    'Start the ingress again. If it is running, read its log: it may need a new token.',
+  ],
   silent: ['has stopped or cannot connect', 'Check the machine, the network and the log of the ingress.'],
   rejected: [
     'is disconnected, because its credential was rejected',

@@ -12,14 +12,12 @@ const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
 /**
- * How long a lost ingress is assumed to use its last route table, if it was the route's last or if another remains. One
- * that has stopped needs that table only while it restarts, and the failure of a redundant one must not stop all rollouts.
+ * How long a lost ingress is assumed to use its last route table, if it was the route's last. One that has stopped may
+ * have restarted with a dead token, of which the scheduler never learns.
  */
-const HOLD_MS = {
-  rejected: { last: 7 * DAY_MS, redundant: DAY_MS },
-  silent: { last: 7 * DAY_MS, redundant: 5 * MINUTE_MS },
-  stopped: { last: 5 * MINUTE_MS, redundant: 0 },
-} as const;
+const LAST_HOLD_MS = 7 * DAY_MS;
+/** The same if another remains. The failure of a redundant ingress must not stop all rollouts. */
+const REDUNDANT_HOLD_MS = { rejected: DAY_MS, silent: 5 * MINUTE_MS, stopped: 0 } as const;
 
 export interface IngressLoss {
   readonly ingress: LostIngress;
@@ -40,10 +38,13 @@ export function findRouteLosses(
   const remaining = ingresses.connected.filter(serves);
   const isLast = remaining.length === 0;
   return ingresses.lost.filter(serves).flatMap((ingress) => {
+    const { holdsRollouts, loss, name, principal } = ingress;
+    // An account that cannot begin a hold cannot end or shorten that of another account either.
+    const peers = remaining.filter((one) => !holdsRollouts || one.holdsRollouts || one.principal === principal);
     // An ingress that returns with another account, address or ports has a new record.
-    const hasReturned = remaining.some(({ name }) => name === ingress.name);
-    const holdsUntil = ingress.loss.at + HOLD_MS[ingress.loss.cause][isLast ? 'last' : 'redundant'];
-    return isLast || (!hasReturned && now < holdsUntil) ? { ingress, isLast, holdsUntil } : [];
+    const hasReturned = peers.some((one) => one.name === name);
+    const until = loss.at + (peers.length === 0 ? LAST_HOLD_MS : REDUNDANT_HOLD_MS[loss.cause]);
+    return isLast || (!hasReturned && now < until) ? { ingress, isLast, holdsUntil: holdsRollouts ? until : 0 } : [];
   });
 }
 

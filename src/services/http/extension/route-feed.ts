@@ -130,7 +130,7 @@ class RouteFeed {
 
   #markConnected(subscriber: Subscriber): void {
     if (subscriber.ingress === undefined || this.#services.termEnded.aborted) return;
-    const { address, httpPort, httpsPort, listen, name } = subscriber.ingress;
+    const { address, httpPort, httpsPort, judgesReleases, listen, name } = subscriber.ingress;
     const { caller, seesAll } = subscriber.permissions;
     const fields = { name, httpPort, httpsPort, listen, principal: caller.principal };
     subscriber.knownId ??= createHash('sha256')
@@ -141,7 +141,10 @@ class RouteFeed {
     const isOwn = (role: string) => isUnbound || isBoundTo(caller.roles, role);
     const received = seesAll && isUnbound ? undefined : Array.from(subscriber.sent.values(), ({ role }) => role);
     const roles = received && [...new Set(received)].filter(isOwn).sort().slice(0, MAX_RECORDED_ROLES);
-    this.#services.ingresses?.markConnected({ ...fields, id: subscriber.knownId, roles });
+    // Earlier releases have neither that level nor the flag, so an upgrade alone makes no deployment wait.
+    const holdsRollouts =
+      caller.isIngress === true || (judgesReleases === true && subscriber.permissions.mayJudgeReleases(undefined));
+    this.#services.ingresses?.markConnected({ ...fields, id: subscriber.knownId, roles, holdsRollouts });
   }
 
   #markLost(subscriber: Subscriber, isRejected: boolean): void {

@@ -25,6 +25,7 @@ const ingressSchema = z.object({
     .default([]),
   certificateHosts: names,
   middlewares: names,
+  judgesReleases: z.boolean().optional(),
 });
 
 export async function listRoutes({ permissions, query, services }: ApiRequest): Promise<Reply> {

@@ -10,9 +10,10 @@ import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { DEFAULT_RELEASE_SETTINGS } from '../../../../src/services/spec/project-spec.js';
 import { app, ProjectSimulation, shop } from './project-simulation.js';
 
-const EDGE: KnownIngress = { id: '1', name: 'edge', httpPort: 80, listen: [] };
+const EDGE: KnownIngress = { id: '1', name: 'edge', httpPort: 80, listen: [], holdsRollouts: true };
 const SECOND = { ...EDGE, id: '2', name: 'second' };
 const LOST = ['CRITICAL ingress edge is disconnected, because its credential was rejected'];
+const STOPPED = ['CRITICAL ingress edge has stopped, or cannot connect since its restart'];
 const ROUTED = { routes: [{ url: 'http://shop.test' }], portDefinitions: [{ port: 0, protocol: 'tcp' }] } as const;
 const version = (name: string, given: Partial<AppSpec> = {}, service = 'web') =>
   shop([app(service, `serve ${name}`, {}, { ...ROUTED, ...given })]);
@@ -33,6 +34,7 @@ function start(cause: LostIngress['loss']['cause'] | undefined, all = [EDGE], gi
       post: (event) => world.post(event),
     });
     known.publish();
+    void known.run(AbortSignal.abort());
     return known;
   };
   const ingresses = openTerm();
@@ -49,7 +51,7 @@ function start(cause: LostIngress['loss']['cause'] | undefined, all = [EDGE], gi
 }
 
 test.each<[string, LostIngress['loss']['cause'], KnownIngress[], string[]]>([
-  ['the only ingress stops', 'stopped', [EDGE], ['CRITICAL ingress edge has stopped']],
+  ['the only ingress stops', 'stopped', [EDGE], STOPPED],
   ['the only ingress is rejected', 'rejected', [EDGE], LOST],
   ['the remaining one serves another role', 'rejected', [EDGE, { ...SECOND, roles: ['ads'] }], LOST],
   ['the remaining one lacks the port', 'rejected', [EDGE, { ...SECOND, httpPort: undefined }], LOST],
@@ -68,6 +70,22 @@ test.each<[string, LostIngress['loss']['cause'], KnownIngress[], string[]]>([
   ingresses.prune();
   expect(ingresses.forget(() => true)).toBe(expected.length);
   expect([world.finish(), world.commands, problemsAfter(1)]).toEqual(['succeeded', ['serve new'], []]);
+});
+
+test('an ingress that may not hold rollouts is only a problem', () => {
+  const { problemsAfter, world } = start('rejected', [{ ...EDGE, holdsRollouts: false }]);
+  expect([world.release(version('new')), problemsAfter(20)]).toEqual(['succeeded', LOST]);
+});
+
+test.each([
+  ['another account', 'viewer', true],
+  ['the same account', EDGE.principal, false],
+])('an ingress of %s (%s) that may not hold rollouts leaves the hold of its namesake: %s', (_, principal, isHeld) => {
+  const { ingresses, world } = start('stopped', [EDGE, { ...EDGE, id: '2', principal, holdsRollouts: false }]);
+  ingresses.prune();
+  world.deploy(version('new'));
+  world.run(20);
+  expect(world.commands.includes('serve old')).toBe(isHeld);
 });
 
 const CHANGES: [string, Partial<AppSpec>, string][] = [
@@ -130,11 +148,14 @@ test('a held release misses its deadline, and rolls back to the same tasks', () 
   expect([world.release({ ...version('new'), release }), world.taskIds]).toEqual(['rolled-back', before]);
 });
 
-test('the hold of a stopped ingress expires, and its problem and metric stay', async () => {
+test('the hold of a stopped ingress expires after a week, and its problem and metric stay', async () => {
   const { problemsAfter, world } = start('stopped');
-  world.advance(280_000);
-  expect(world.release(version('new'))).toBe('succeeded');
-  expect(problemsAfter(1)).toEqual(['CRITICAL ingress edge has stopped']);
+  world.advance(7 * 86_400_000 - 40_000);
+  world.deploy(version('new'));
+  world.run(20);
+  expect(world.commands).toContain('serve old');
+  expect(world.finish()).toBe('succeeded');
+  expect(problemsAfter(1)).toEqual(STOPPED);
   const { jobs, view } = world.core;
   expect(await formatProblemMetrics(view, { jobs, maySee: () => true }, world.unixMs)).toContain(
     'mesoctl_services_ingress_lost{ingress="edge"} 1',
@@ -154,6 +175,22 @@ test.each([
   expect(problemsAfter(0)).toEqual([]);
   expect(problemsAfter(2)).toEqual(expected);
   expect(world.commands).toEqual(['serve new', 'serve old']);
+});
+
+test.each(['rejected', undefined] as const)('a takeover keeps --force if the stored loss was %s', (cause) => {
+  const { openTerm, world } = start(cause);
+  const takeOver = () => {
+    world.restart();
+    openTerm();
+    world.settle();
+    world.run(1);
+  };
+  takeOver();
+  world.deploy(version('new'), { force: true });
+  world.advance(10);
+  takeOver();
+  world.run(20);
+  expect(world.commands).toEqual(['serve new']);
 });
 
 test('remembers a limited number of lost ingresses for an account', () => {

@@ -137,28 +137,34 @@ it('shows a role-bound account only its own routes and their ingresses', async (
 });
 
 it.each([
-  [{}, undefined],
-  [{ roles: ['a'] }, ['a']],
-  [{ roles: ['a'], viewRoles: ['b'] }, ['a']],
-  [{ roles: ['a'], viewRoles: ['%'] }, ['a']],
-])('remembers the ingress of the account %j for the roles %j, and notices that it stops', async (rights, roles) => {
-  const { address, services } = await startPort({
-    accessControl: {
-      approver: createApprover({ hasAccounts: true }),
-      authenticate: () => ({ proof: 'token', principal: 'ann', level: 'operate', ...rights }),
-    },
-  });
-  const ingresses = { markConnected: vi.fn(), markLost: vi.fn() };
-  Object.assign(services, { ingresses });
-  for (const role of ['a', 'b']) services.run(app(`/${role}`, [`http://${role}.test`], { role }));
-  const ingress = { name: 'edge', listen: [], certificates: [] };
-  const { next, stop } = follow({ lookUpAddress: async () => address, ingress });
-  await next();
-  stop.abort();
-  await next();
-  await vi.waitFor(() => expect(ingresses.markLost).toHaveBeenCalledWith(expect.any(String), 'stopped'), WAIT);
-  expect(ingresses.markConnected.mock.calls).toMatchObject([[{ name: 'edge', roles }]]);
-});
+  [{}, false, { roles: undefined, holdsRollouts: false }],
+  [{}, true, { holdsRollouts: true }],
+  [{ level: 'view' }, true, { holdsRollouts: false }],
+  [{ level: 'view', isIngress: true }, false, { holdsRollouts: true }],
+  [{ roles: ['a'] }, true, { roles: ['a'], holdsRollouts: true }],
+  [{ roles: ['a'], viewRoles: ['b'] }, true, { roles: ['a'] }],
+  [{ roles: ['a'], viewRoles: ['%'] }, true, { roles: ['a'] }],
+] as const)(
+  'remembers an ingress of %j that judges (%s) as %j, and its stop',
+  async (rights, judgesReleases, known) => {
+    const { address, services } = await startPort({
+      accessControl: {
+        approver: createApprover({ hasAccounts: true }),
+        authenticate: () => ({ proof: 'token', principal: 'ann', level: 'operate', ...rights }),
+      },
+    });
+    const ingresses = { markConnected: vi.fn(), markLost: vi.fn() };
+    Object.assign(services, { ingresses });
+    for (const role of ['a', 'b']) services.run(app(`/${role}`, [`http://${role}.test`], { role }));
+    const ingress = { name: 'edge', listen: [], certificates: [], judgesReleases };
+    const { next, stop } = follow({ lookUpAddress: async () => address, ingress });
+    await next();
+    stop.abort();
+    await next();
+    await vi.waitFor(() => expect(ingresses.markLost).toHaveBeenCalledWith(expect.any(String), 'stopped'), WAIT);
+    expect(ingresses.markConnected.mock.calls).toMatchObject([[{ name: 'edge', ...known }]]);
+  },
+);
 
 it('refuses an invalid announcement, and lets the client give up', async () => {
   const { address, ask } = await startPort();
