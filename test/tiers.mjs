@@ -75,8 +75,11 @@ export const SYSTEM_TIERS = [
   {
     name: 'engines',
     summary: 'Spark, Dask, Open MPI and Snakemake, as published, run on a secured cluster of two agents',
-    needs: ['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'openssl', 'python3-venv'],
-    installers: [],
+    needs: [
+      ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'openssl', 'python3-venv'],
+      ...['micromamba', 'openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev'],
+    ],
+    installers: ['engines/install-openmpi.ts'],
     hasLongForm: true,
     hasPrivateNetwork: true,
   },

@@ -46,9 +46,9 @@ def find_mpirun() -> str:
     return found or sys.exit("gang-mpirun: cannot find Open MPI. Install it on every agent, or pass --env PATH")
 
 
-def interface_settings(interface: str, *prefixes: str) -> dict[str, str]:
+def interface_settings(interface: str, prefix: str) -> dict[str, str]:
     """Open MPI otherwise also uses container bridges, and hangs because they have the same address on every agent."""
-    return {f"{prefix}_if_include": interface for prefix in prefixes if f"{prefix}_if_exclude" not in os.environ}
+    return {} if f"{prefix}_if_exclude" in os.environ else {f"{prefix}_if_include": interface}
 
 
 def connect(leader: tuple[str, int]) -> socket.socket:
@@ -139,9 +139,15 @@ def main() -> int:
     is_local = ipaddress.ip_address(ip).is_loopback
     # Open MPI gets the stop signal too, and the task must last until it has stopped the program.
     signal.signal(signal.SIGTERM, lambda *_: None)
-    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
+    with (
+        tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch,
+        tempfile.TemporaryDirectory(dir="/dev/shm", ignore_cleanup_errors=True) as memory,
+    ):
         # Open MPI 4 reads OMPI_MCA_ variables, and the runtime of version 5 reads PRTE_MCA_ variables.
-        defaults = interface_settings(interface, "OMPI_MCA_oob_tcp", "PRTE_MCA_prte") | {
+        defaults = {
+            **interface_settings(interface, "OMPI_MCA_oob_tcp"),
+            # The daemons of version 5 refuse to use the loopback interface.
+            **({} if is_local else interface_settings(interface, "PRTE_MCA_prte")),
             "OMPI_ALLOW_RUN_AS_ROOT": "1",
             "OMPI_ALLOW_RUN_AS_ROOT_CONFIRM": "1",
             "OMPI_MCA_if_base_do_not_resolve": "1",
@@ -151,7 +157,13 @@ def main() -> int:
             "PRTE_MCA_hwloc_default_binding_policy": "none",
         }
         # mpirun would send these to all members, so only daemons get them. That is why member 0 has a daemon too.
-        own = defaults | interface_settings(interface, "OMPI_MCA_btl_tcp") | {"TMPDIR": scratch}
+        own = defaults | {
+            **interface_settings(interface, "OMPI_MCA_btl_tcp"),
+            # Open MPI names files after the machine, so two members on one machine would corrupt each other's.
+            "OMPI_MCA_orte_tmpdir_base": scratch,
+            "PRTE_MCA_prte_tmpdir_base": scratch,
+            "OMPI_MCA_btl_vader_backing_directory": memory,
+        }
         if os.environ["MESOCTL_RANK"] != "0":
             run_daemon(connect(local if is_local else (host, int(port))), own)
             return 0
