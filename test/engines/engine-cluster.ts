@@ -97,9 +97,9 @@ export class EngineCluster extends TeamCluster {
     return json<T>();
   }
 
-  /** Returns the team's runs that are waiting, starting or running. */
-  async activeRuns(): Promise<readonly RunSummary[]> {
-    const { items } = await this.get<{ items: RunSummary[] }>('runs?limit=500');
+  /** Returns the runs that `user` sees as waiting, starting or running. */
+  async activeRuns(user: User = MEMBER): Promise<readonly RunSummary[]> {
+    const { items } = await this.get<{ items: RunSummary[] }>('runs?limit=500', user);
     return items.filter(({ state }) => ['waiting', 'starting', 'running'].includes(state));
   }
 
