@@ -1,0 +1,62 @@
+/** Installs PySpark from PyPI, and builds the jar of integrations/spark outside the checkout. */
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildOnce } from '../clients/build-once.js';
+import { JVM_FLAGS, maven } from '../clients/java-library.js';
+import { isLong } from '../harness/long.js';
+import { installFromPypi } from '../harness/pypi.js';
+
+/** One release of each supported minor version, newest first. */
+export const SUPPORTED_VERSIONS = ['4.3.0', '4.2.1', '4.1.4', '4.0.5'];
+export const TESTED_VERSIONS = isLong ? SUPPORTED_VERSIONS : SUPPORTED_VERSIONS.slice(0, 1);
+
+const PROJECT = 'integrations/spark';
+
+export interface Spark {
+  readonly jar: string;
+  readonly home: string;
+  readonly python: string;
+}
+
+export type SparkSettings = Readonly<Record<string, string | number | boolean | object>>;
+
+/** Builds the jar. The linters and unit tests also run here, because test files cannot download Maven's plugins. */
+export async function build(): Promise<{ jar: string; log: string }> {
+  const inputs = [PROJECT, 'clients/java/src/main', 'clients/java/checkstyle.xml', 'test/engines/install-spark.ts'];
+  const root = await buildOnce('spark', inputs, async (directory) => {
+    const args = ['spotless:check', 'checkstyle:check', 'package', `-DargLine=${JVM_FLAGS.join(' ')}`];
+    writeFileSync(join(directory, 'log'), await maven(join(directory, 'source', PROJECT), ...args));
+  });
+  const target = join(root, 'source', PROJECT, 'target');
+  const [jar] = readdirSync(target).filter((name) => name.endsWith('.jar'));
+  return { jar: join(target, jar), log: join(root, 'log') };
+}
+
+/** Installs all tested versions, and resolves with the paths of one, after passing each through `translate`. */
+export async function install(version = TESTED_VERSIONS[0], translate = (path: string) => path): Promise<Spark> {
+  for (const each of TESTED_VERSIONS) await installFromPypi('pyspark', each);
+  const bin = await installFromPypi('pyspark', version);
+  const lib = join(bin, '../lib');
+  return {
+    jar: translate((await build()).jar),
+    home: translate(join(lib, readdirSync(lib)[0], 'site-packages/pyspark')),
+    python: translate(join(bin, 'python')),
+  };
+}
+
+/** Returns a spark-submit command with small JVMs that start quickly. */
+export function submitCommand({ home, jar, python }: Spark, script: string, settings: SparkSettings = {}): string[] {
+  const all: SparkSettings = {
+    'spark.master': 'spark+mesoctl://',
+    'spark.driver.extraJavaOptions': [`-javaagent:${jar}`, ...JVM_FLAGS].join(' '),
+    'spark.executor.extraJavaOptions': JVM_FLAGS.join(' '),
+    'spark.executor.memory': '512m',
+    'spark.ui.enabled': false,
+    ...settings,
+  };
+  const flags = Object.entries(all).flatMap(([key, value]) => [
+    '--conf',
+    `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
+  ]);
+  return ['env', `SPARK_HOME=${home}`, `PYSPARK_PYTHON=${python}`, join(home, 'bin/spark-submit'), ...flags, script];
+}
