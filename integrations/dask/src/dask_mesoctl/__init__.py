@@ -1,0 +1,5 @@
+"""Run Dask workers on a mesoctl cluster."""
+
+from .cluster import MesoctlCluster
+
+__all__ = ["MesoctlCluster"]
