@@ -79,7 +79,7 @@ export const SYSTEM_TIERS = [
       ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'openssl', 'python3-venv'],
       ...['micromamba', 'openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev'],
     ],
-    installers: ['engines/install-openmpi.ts'],
+    installers: ['engines/install-dask.ts', 'engines/install-openmpi.ts'],
     hasLongForm: true,
     hasPrivateNetwork: true,
   },

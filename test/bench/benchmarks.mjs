@@ -31,6 +31,7 @@ export const BENCHMARKS = {
     nodeFlags: ['--max-semi-space-size=64', LARGE_HEAP],
   },
   routes: { summary: 'The time until the ingress serves a changed route' },
+  sharing: { summary: 'Spark, Dask and MPI on one cluster, under three policies' },
   'small-cluster': { summary: 'One master and one agent, beside Nomad' },
   'source-deploy': { summary: 'Deploying a one-line change, beside podman' },
   startup: { summary: 'The startup time of commands' },

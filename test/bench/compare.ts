@@ -27,6 +27,11 @@ export async function compare(systems: ReadonlyMap<string, () => Promise<Figures
       results.get(name)?.push(figures);
       console.log(`# run ${run}, ${name}: ${Object.values(figures).map(formatFigure).join(', ')}`);
     }
+  printTable(results);
+}
+
+/** Prints the table of `compare` for the runs of each system. */
+export function printTable(results: ReadonlyMap<string, readonly Figures[]>): void {
   const columns = [...results.values()];
   console.log(`| Median (min to max) | ${[...results.keys()].join(' | ')} |\n|---${'|---'.repeat(results.size)}|`);
   for (const label of new Set(columns.flat().flatMap(Object.keys))) {

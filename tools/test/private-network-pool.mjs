@@ -6,6 +6,8 @@ import { join } from 'node:path';
 
 const NAME = 'private-network';
 const SET_UP = 'mkdir -p /run/netns && mount -t tmpfs netns /run/netns && ip link set lo up && exec "$@"';
+/** The arguments of `unshare` that precede a command. */
+export const UNSHARE_ARGS = ['--net', '--mount', 'sh', '-c', SET_UP, 'sh'];
 
 class PrivateNetworkWorker {
   name = NAME;
@@ -21,7 +23,7 @@ class PrivateNetworkWorker {
     const { distPath, env, execArgv } = this.#options;
     this.#child ??= fork(join(distPath, 'workers/forks.js'), [], {
       execPath: 'unshare',
-      execArgv: ['--net', '--mount', 'sh', '-c', SET_UP, 'sh', process.execPath, ...execArgv],
+      execArgv: [...UNSHARE_ARGS, process.execPath, ...execArgv],
       env: { ...env, MESOCTL_TEST_PRIVATE_NETWORK: '1' },
       serialization: 'advanced',
     });

@@ -1,0 +1,140 @@
+"""The programs of dask.test.ts. The arguments are a function's name, and the cluster's settings as JSON."""
+
+import asyncio
+import json
+import os
+import sys
+import time
+from collections.abc import Callable
+from typing import Any
+from unittest import TestCase
+
+import dask.config
+from dask.bag.core import from_sequence
+from dask_mesoctl import MesoctlCluster
+from distributed import Client, Event, Queue
+
+import mesoctl
+
+SETTINGS: dict[str, Any] = json.loads(sys.argv[2])
+TIMEOUT = 240
+check = TestCase()
+
+
+def request(action: str) -> None:
+    """Have the test carry out an action, and wait until it has."""
+    print(action, flush=True)
+    input()
+
+
+def until(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + TIMEOUT
+    while not condition():
+        assert time.monotonic() < deadline, "timed out"
+        time.sleep(0.2)
+
+
+def runs(cluster: MesoctlCluster, *states: str) -> set[str]:
+    with mesoctl.connect() as client:
+        return {run["id"] for run in client.runs(cluster.name) if run["state"] in states}
+
+
+def hold(value: int) -> int:
+    Queue("started").put(value)
+    Event("release").wait()
+    return value
+
+
+def shuffle() -> None:
+    with MesoctlCluster(cpus=2, mem="1.5G", **SETTINGS) as cluster, Client(cluster) as client:
+        cluster.adapt(maximum=2, target_duration="100ms")
+        held = client.map(hold, range(8))
+        client.wait_for_workers(2, TIMEOUT)
+        workers = client.scheduler_info()["workers"].values()
+        check.assertEqual(len({worker["host"] for worker in workers}), 2)
+        check.assertEqual({(worker["nthreads"], worker["memory_limit"]) for worker in workers}, {(2, 1536 << 20)})
+        check.assertEqual(set(client.run(lambda: os.getenv("ENGINE_IMAGE")).values()), {SETTINGS.get("image")})
+        check.assertEqual(len(set(client.run(lambda: hash("key")).values())), 1)
+        check.assertEqual(len(cluster.get_logs(cluster=False, scheduler=False)), 2)
+        cluster.adapt(minimum=2)
+        Event("release").set()
+        check.assertEqual(client.gather(held), list(range(8)))
+        groups = from_sequence(range(10_000), npartitions=8).groupby(lambda n: str(n % 7), shuffle="tasks")
+        sums = dict(groups.starmap(lambda key, values: (key, sum(values))).compute())
+        check.assertEqual(sums, {str(key): sum(range(key, 10_000, 7)) for key in range(7)})
+        assert all(client.run(lambda dask_worker: dask_worker.state.transfer_incoming_count_total).values())
+        client.cancel(held)
+        cluster.adapt(minimum=0)
+        until(lambda: not runs(cluster, "waiting", "starting", "running"))
+
+
+def preemptions() -> None:
+    dask.config.set({"distributed.scheduler.allowed-failures": 0, "distributed.deploy.lost-worker-timeout": "0s"})
+    with MesoctlCluster(1, **SETTINGS) as cluster, Client(cluster) as client:
+        started = Queue("started")
+        # No other worker can take the argument, so Dask refuses to retire this one.
+        result = client.submit(hold, client.submit(abs, -7))
+        for _ in range(5):
+            started.get(TIMEOUT)
+            request("preempt")
+            check.assertEqual(result.status, "pending")
+        Event("release").set()
+        check.assertEqual(result.result(TIMEOUT), 7)
+        [run] = runs(cluster, "running")
+        causes = [task.get("cause") for task in mesoctl.connect().get_run(run).tasks()]
+        check.assertEqual(causes, [*["preempted"] * 5, None])
+
+
+def scaling() -> None:
+    with MesoctlCluster(3, cpus=2, **SETTINGS) as cluster, Client(cluster) as client:
+        client.wait_for_workers(2, TIMEOUT)
+        request("await warning")
+        check.assertRaises(TimeoutError, cluster.wait_for_workers, 3, 0.1)
+        running = runs(cluster, "running")
+        cluster.scale(2)
+        until(lambda: runs(cluster, "waiting", "running") == running)
+        data = {worker: client.scatter(worker, workers=[worker]) for worker in client.nthreads()}
+        cluster.scale(1)
+        until(lambda: len(runs(cluster, "running")) == 1)
+        check.assertEqual(client.gather(list(data.values())), list(data))
+        client.run(lambda: os._exit(3), on_error="ignore")
+        check.assertEqual(client.submit(abs, -1).result(TIMEOUT), 1)
+        mesoctl.connect().api.delete_job(cluster.name)
+        check.assertRaises(mesoctl.MesoctlError, client.submit(hold, 0).result, TIMEOUT)
+
+
+def cannot_start() -> None:
+    invalid: list[dict[str, Any]] = [{"cmd": "true"}, {"memory": "1G"}, {"mem": "much"}, {"cpus": "two"}]
+    for keys in invalid:
+        check.assertRaisesRegex(mesoctl.InvalidError, next(iter(keys)), MesoctlCluster, **keys)
+    check.assertRaisesRegex(RuntimeError, "colour", MesoctlCluster, scheduler_options={"colour": 1})
+    with MesoctlCluster(image="missing:1") as cluster, Client(cluster) as client:
+        cluster.adapt(maximum=1)
+        with check.assertRaisesRegex(mesoctl.MesoctlError, "missing:1") as raised:
+            client.submit(sum, client.map(abs, range(20))).result(TIMEOUT)
+        check.assertEqual(raised.exception.details["verdict"]["code"], "image-unavailable")
+        check.assertEqual(len(runs(cluster, "failed")), 3)
+
+    async def without_dask() -> None:
+        cluster: Any = MesoctlCluster(3, python="/usr/bin/python3", asynchronous=True)
+        async with cluster:
+            await cluster.wait_for_workers(1, TIMEOUT)
+
+    check.assertRaisesRegex(mesoctl.MesoctlError, "No module named 'distributed'", asyncio.run, without_dask())
+
+
+def outage() -> None:
+    with MesoctlCluster(1, cpus=2, name="session", **SETTINGS) as cluster, Client(cluster) as client:
+        data = client.scatter(-7, timeout=TIMEOUT)
+        assert cluster.scheduler_address.startswith("tls://")
+        request("read key")
+        request("outage")
+        cluster.scale(3)
+        client.wait_for_workers(2, TIMEOUT)
+        check.assertEqual(client.submit(abs, data).result(TIMEOUT), 7)
+        check.assertEqual(runs(cluster, "stopped", "failed", "succeeded"), set())
+        until(lambda: runs(cluster, "waiting"))
+        request("kill")
+
+
+globals()[sys.argv[1]]()
