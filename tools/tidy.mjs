@@ -147,7 +147,7 @@ const { files: listed } = JSON.parse(readFileSync(join(root, 'package.json'), 'u
 const PACKED = new RegExp(`^(${['README.md', 'LICENSE', 'package.json', ...listed].map(patternOf).join('|')})(/|$)`);
 const packed = [
   ...readdirSync(root),
-  ...[...files, ...['clients', 'monitoring'].flatMap((dir) => walk(join(root, dir)))].map((path) =>
+  ...[...files, ...['clients', 'integrations', 'monitoring'].flatMap((dir) => walk(join(root, dir)))].map((path) =>
     relative(root, path),
   ),
 ].filter((name) => PACKED.test(name));
