@@ -47,12 +47,14 @@ export class IngressRun extends CliRun {
 }
 
 /** Starts an ingress as docs/routes.md does, with the new account `edge`. It ends with the cluster. */
-export async function startJudgingIngress(cluster: MultihostCluster): Promise<void> {
+export async function startJudgingIngress(cluster: MultihostCluster): Promise<IngressRun> {
   const token = await cluster.output('admin', 'user', 'create', 'edge', '--level', 'ingress', '--renewable');
   await cluster.logIn('edge', token.trim());
   const env = { MESOCTL_CA_FILE: cluster.caFile, MESOCTL_TOKEN_FILE: cluster.path('edge', 'token') };
   const flags = ['--master', cluster.site.addresses, '--work-dir', cluster.path('ingress'), '--judge-releases'];
-  await new IngressRun(flags, env).shows('stderr', 'received the route table');
+  const ingress = new IngressRun(flags, env);
+  await ingress.shows('stderr', 'received the route table');
+  return ingress;
 }
 
 export function writeNewFile(path: string, text: string): void {

@@ -7,7 +7,7 @@ import { CLIENTS } from '../failover/network.js';
 import { createSteps } from '../harness/steps.js';
 import { AGENTS, MultihostCluster, type User } from './cluster.js';
 import { sendHttps } from './https.js';
-import { startJudgingIngress } from './ingress.js';
+import { type IngressRun, startJudgingIngress } from './ingress.js';
 
 /** Its health check always passes. Other requests need the database, and get the status in `STATUS`. */
 const SERVER = `import http.server, os, socket, socketserver
@@ -26,6 +26,7 @@ const database = createServer((socket) => socket.destroy());
 const step = createSteps();
 /** The visitors' statuses, in the order of their responses. */
 const statuses: number[] = [];
+let ingress: IngressRun;
 let visitors: NodeJS.Timeout | undefined;
 
 function deploy(status: number, more: object = {}) {
@@ -57,7 +58,7 @@ beforeAll(async () => {
   database.listen(5432);
   // The harness shortens the stability period, so restore its default.
   await cluster.start([], ['--stability-period', '10secs']);
-  await startJudgingIngress(cluster);
+  ingress = await startJudgingIngress(cluster);
   const visit = async () => statuses.push((await sendHttps(ROUTE, {}).catch(() => ({ status: 0 }))).status);
   const first = await deploy(200);
   expect(first.status, first.stderr).toBe(0);
@@ -129,4 +130,17 @@ step("hides a team's counts from another team, and ignores that team's reports",
   expect(JSON.stringify(cluster.auditRecords())).not.toContain('routes/reports');
   const restart = cluster.urlOf('m1', 'services', '/v2/apps/shop/web/restart');
   expect((await cluster.request('edge', restart, { method: 'POST', body: {} })).status).toBe(403);
+});
+
+step('says that the proxy of a connected ingress hangs, until it responds again', async () => {
+  const isReported = async () => {
+    const { text } = await cluster.request('ann', cluster.urlOf('m1', 'services', '/mesoctl/v1/routes'));
+    return text.includes('its proxy does not respond');
+  };
+  clearInterval(visitors);
+  expect(await isReported()).toBe(false);
+  process.kill(ingress.traefikPid, 'SIGSTOP');
+  await cluster.until('the route has lost its ingress', isReported);
+  process.kill(ingress.traefikPid, 'SIGCONT');
+  await cluster.until('the route is served', async () => !(await isReported()));
 });

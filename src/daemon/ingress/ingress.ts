@@ -60,6 +60,7 @@ export class Ingress {
   #hasFailedWrite = false;
   #targets: ReadonlyMap<string, CountedTarget> = new Map();
   #failedScrapes = 0;
+  #isProxyDown = false;
   /** Undefined while the ingress is not connected to a scheduler. */
   #connection: { readonly reporter: TrafficReporter | undefined; readonly routes: readonly Route[] } | undefined;
   /** Aborted to subscribe again with a new announcement. */
@@ -155,6 +156,7 @@ export class Ingress {
     for (; !signal.aborted; await pause(POLL_INTERVAL_MS, signal)) {
       const announced = this.#announcement();
       if ((await this.#refreshFiles()) || this.#hasFailedWrite) await this.#write();
+      this.#isProxyDown = this.#metrics?.isDown === true;
       if (!isDeepStrictEqual(announced, this.#announcement())) this.#subscription.abort();
     }
   }
@@ -173,6 +175,8 @@ export class Ingress {
 
   async #scrape(signal: AbortSignal): Promise<readonly TrafficSample[]> {
     try {
+      // Traefik starts only once it has routes, so its silence means nothing before.
+      if (!this.#hasConfig) return [];
       const samples = (await this.#metrics?.scrape(this.#targets, signal)) ?? [];
       this.#failedScrapes = 0;
       return samples;
@@ -208,7 +212,8 @@ export class Ingress {
       ? this.#certificates?.certificates.flatMap(({ hosts }) => hosts)
       : undefined;
     const middlewares = this.#extraConfig?.middlewares;
-    return { name, httpPort, httpsPort, listen, certificates, certificateHosts, middlewares, judgesReleases };
+    const state = { judgesReleases, isProxyDown: this.#isProxyDown };
+    return { name, httpPort, httpsPort, listen, certificates, certificateHosts, middlewares, ...state };
   }
 
   #write(): Promise<void> {

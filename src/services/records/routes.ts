@@ -26,6 +26,8 @@ export interface IngressInfo {
   /** The middlewares that it defines. Undefined if unknown. */
   readonly middlewares?: readonly string[] | undefined;
   readonly judgesReleases?: boolean | undefined;
+  /** True while it follows the routes, but its proxy does not respond. */
+  readonly isProxyDown?: boolean | undefined;
 }
 
 export interface IngressReport extends IngressInfo {
@@ -49,9 +51,9 @@ export interface KnownIngress extends IngressPorts {
   readonly holdsRollouts?: boolean | undefined;
   /**
    * Set while it is disconnected, since `at` in Unix ms. `stopped` means that it closed its stream, and `silent` that its
-   * lease expired or that it has not subscribed since a takeover.
+   * lease expired or that it has not subscribed since a takeover. With `proxy-down`, it is connected but serves nothing.
    */
-  readonly loss?: { readonly cause: 'rejected' | 'silent' | 'stopped'; readonly at: number };
+  readonly loss?: { readonly cause: 'proxy-down' | 'rejected' | 'silent' | 'stopped'; readonly at: number };
 }
 
 export type LostIngress = KnownIngress & Required<Pick<KnownIngress, 'loss'>>;

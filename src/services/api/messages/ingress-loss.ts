@@ -9,6 +9,7 @@ const TEXTS = {
     'Start the ingress again. If it is running, read its log: it may need a new token.',
   ],
   silent: ['has stopped or cannot connect', 'Check the machine, the network and the log of the ingress.'],
+  'proxy-down': ['is running, but its proxy does not respond', 'Read the log of the ingress, and restart it.'],
   rejected: [
     'is disconnected, because its credential was rejected',
     'Give the ingress a new token. Until then, it serves its last known routes.',

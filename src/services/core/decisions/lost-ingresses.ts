@@ -17,7 +17,7 @@ const DAY_MS = 24 * 60 * MINUTE_MS;
  */
 const LAST_HOLD_MS = 7 * DAY_MS;
 /** The same if another remains. The failure of a redundant ingress must not stop all rollouts. */
-const REDUNDANT_HOLD_MS = { rejected: DAY_MS, silent: 5 * MINUTE_MS, stopped: 0 } as const;
+const REDUNDANT_HOLD_MS = { rejected: DAY_MS, silent: 5 * MINUTE_MS, stopped: 0, 'proxy-down': 0 } as const;
 
 export interface IngressLoss {
   readonly ingress: LostIngress;

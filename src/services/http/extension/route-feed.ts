@@ -77,7 +77,7 @@ class RouteFeed {
     const describe = ({ route, spec }: RouteEntry) => {
       const receivers = all.filter(({ permissions }) => permissions.maySee(spec));
       for (const receiver of receivers) visible.add(receiver);
-      const ingresses = receivers.map(({ ingress }) => ingress);
+      const ingresses = receivers.flatMap(({ ingress }) => (ingress.isProxyDown ? [] : ingress));
       const [loss] = findRouteLosses(this.#services.view, route, route.role, Date.now());
       return { ...route, ...evaluateServing(route, ingresses, loss?.ingress) };
     };
@@ -130,7 +130,7 @@ class RouteFeed {
 
   #markConnected(subscriber: Subscriber): void {
     if (subscriber.ingress === undefined || this.#services.termEnded.aborted) return;
-    const { address, httpPort, httpsPort, judgesReleases, listen, name } = subscriber.ingress;
+    const { address, httpPort, httpsPort, isProxyDown, judgesReleases, listen, name, since } = subscriber.ingress;
     const { caller, seesAll } = subscriber.permissions;
     const fields = { name, httpPort, httpsPort, listen, principal: caller.principal };
     subscriber.knownId ??= createHash('sha256')
@@ -144,7 +144,9 @@ class RouteFeed {
     // Earlier releases have neither that level nor the flag, so an upgrade alone makes no deployment wait.
     const holdsRollouts =
       caller.isIngress === true || (judgesReleases === true && subscriber.permissions.mayJudgeReleases(undefined));
-    this.#services.ingresses?.markConnected({ ...fields, id: subscriber.knownId, roles, holdsRollouts });
+    // A proxy that is down needs no hold, because it gets the current routes when it returns.
+    const state = isProxyDown ? ({ loss: { cause: 'proxy-down', at: since } } as const) : { holdsRollouts };
+    this.#services.ingresses?.markConnected({ ...fields, id: subscriber.knownId, roles, ...state });
   }
 
   #markLost(subscriber: Subscriber, isRejected: boolean): void {

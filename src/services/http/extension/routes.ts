@@ -25,6 +25,7 @@ const ingressSchema = z.object({
     .default([]),
   certificateHosts: names,
   middlewares: names,
+  isProxyDown: z.boolean().optional(),
   judgesReleases: z.boolean().optional(),
 });
 
