@@ -21,7 +21,7 @@ const USAGE = `npm run release -- [--out DIR] [--only npm,libraries,deb,file,arc
 const FOR_EACH_ARCHITECTURE = { deb: makeDeb, file: makeSingleExecutable, archive: makeArchive };
 const KINDS = ['npm', 'libraries', ...Object.keys(FOR_EACH_ARCHITECTURE)];
 /** Matches artifacts of an earlier release, which may be deleted. */
-const OURS = /^(mesoctl(-client)?[-_]\d.*|SHA256SUMS.*)$/;
+const OURS = /^((dask_)?mesoctl(-client|-spark|_openmpi)?[-_]\d.*|SHA256SUMS.*)$/;
 
 function readOptions() {
   const options = { out: { type: 'string' }, only: { type: 'string' }, arch: { type: 'string' } };

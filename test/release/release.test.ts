@@ -75,18 +75,22 @@ if (isLong)
 test('SHA256SUMS covers every file', async () => {
   const { directory } = release();
   const { stdout } = await execa('sha256sum', ['--check', '--strict', 'SHA256SUMS'], { cwd: directory });
-  assert.equal(stdout.split('\n').length, 5 + 3 * architectures.length);
-  assert.equal(readdirSync(directory).length, 6 + 3 * architectures.length);
+  assert.equal(stdout.split('\n').length, 8 + 3 * architectures.length);
+  assert.equal(readdirSync(directory).length, 9 + 3 * architectures.length);
 });
 
-test('the wheel and the jars have the version of the release, and contain the libraries', async () => {
-  const { version } = release();
+test('the wheels and jars have the version of the release, and contain the libraries and integrations', async () => {
+  const { directory, version } = release();
+  const wheelOf = (name: string) => `${name}-${version.replace('-dev.', '.dev')}-py3-none-any.whl`;
   for (const [file, entry] of [
-    [`mesoctl-${version.replace('-dev.', '.dev')}-py3-none-any.whl`, 'mesoctl/py.typed'],
+    [wheelOf('mesoctl'), 'mesoctl/py.typed'],
+    [wheelOf('dask_mesoctl'), 'dask_mesoctl/__init__.py'],
+    [wheelOf('mesoctl_openmpi'), 'gang_mpirun.py'],
+    [`mesoctl-spark-${version}.jar`, 'mesoctl/spark/MesoctlClusterManager.class'],
     [`mesoctl-client-${version}.jar`, 'mesoctl/Client.class'],
     [`mesoctl-client-${version}-sources.jar`, 'mesoctl/Client.java'],
   ] as const) {
-    const { stdout } = await execa('python3', ['-m', 'zipfile', '--list', release().file(file)]);
+    const { stdout } = await execa('python3', ['-m', 'zipfile', '--list', `${directory}/${file}`]);
     assert.ok(stdout.includes(entry), `${file} lacks ${entry}`);
   }
 });

@@ -1,42 +1,43 @@
-// Builds the wheel of the Python library, and the jars of the Java library. The C++ library is built by its users.
-import { readFileSync } from 'node:fs';
+// Builds the wheels and jars of the libraries and the integrations. The C++ library is built by its users.
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { copy, normalizeTree, root, run, write } from './shell.mjs';
 
 const BUILD_OUTPUT = /\/(target|__pycache__)$/;
+const PYTHON_PROJECTS = ['clients/python', 'integrations/dask', 'integrations/openmpi'];
+/** The library comes first, because the Spark jar includes its sources. */
+const JAVA_PROJECTS = ['clients/java', 'integrations/spark'];
 
 export async function makeLibraries(job) {
-  await makeWheel(job);
-  await makeJars(job);
+  await makeWheels(job);
+  for (const project of JAVA_PROJECTS) await makeJars(job, project);
 }
 
-async function makeWheel(job) {
+async function makeWheels(job) {
   const version = job.version.replace('-dev.', '.dev');
-  const tree = copySources(job, 'python', 'pyproject.toml', (text) =>
-    text.replace(/(?<=^version = ").*(?=")/m, version),
-  );
+  // An integration requires the library of its own build. A development version would not satisfy the final one.
+  const setVersions = (text) => text.replace(/(?<=^version = "|"mesoctl>=)[^"]+/gm, version);
+  const trees = PYTHON_PROJECTS.map((project) => copySources(job, project, 'pyproject.toml', setVersions));
   const venv = join(job.scratch, 'venv');
   await run('python3', ['-m', 'venv', venv]);
   const pip = (...args) => run(join(venv, 'bin/pip'), args, { env: { SOURCE_DATE_EPOCH: String(job.unixSeconds) } });
   // The constraints pin the build backend, which writes its version into the wheel.
-  await pip('install', '--constraint', join(tree, 'requirements-dev.txt'), 'flit-core');
-  await pip('wheel', '--no-deps', '--no-build-isolation', '--wheel-dir', job.out, tree);
+  await pip('install', '--constraint', join(root, 'clients/python/requirements-dev.txt'), 'flit-core');
+  await pip('wheel', '--no-deps', '--no-build-isolation', '--wheel-dir', job.out, ...trees);
 }
 
-async function makeJars(job) {
-  const tree = copySources(job, 'java', 'pom.xml', (text) => text.replace(/(?<=<version>)[^<]+/, job.version));
+async function makeJars(job, project) {
+  const tree = copySources(job, project, 'pom.xml', (text) => text.replace(/(?<=<version>)[^<]+/, job.version));
   // The build is too short to gain from the optimizing compiler.
   const env = { MAVEN_OPTS: `-XX:TieredStopAtLevel=1 ${process.env.MAVEN_OPTS ?? ''}` };
   await run('sh', ['-c', 'mvn --batch-mode --quiet -Dmaven.test.skip package >&2'], { cwd: tree, env });
-  for (const suffix of ['.jar', '-sources.jar']) {
-    const name = `mesoctl-client-${job.version}${suffix}`;
-    copy(join(tree, 'target', name), join(job.out, name));
-  }
+  const target = join(tree, 'target');
+  for (const name of readdirSync(target)) if (name.endsWith('.jar')) copy(join(target, name), join(job.out, name));
 }
 
-function copySources({ scratch, unixSeconds }, language, manifest, setVersion) {
-  const tree = join(scratch, 'clients', language);
-  copy(join(root, 'clients', language), tree, (path) => !BUILD_OUTPUT.test(path));
+function copySources({ scratch, unixSeconds }, project, manifest, setVersion) {
+  const tree = join(scratch, project);
+  copy(join(root, project), tree, (path) => !BUILD_OUTPUT.test(path));
   write(join(tree, manifest), setVersion(readFileSync(join(tree, manifest), 'utf8')));
   normalizeTree(tree, unixSeconds);
   return tree;
