@@ -2,10 +2,11 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync } from 'node:fs';
-import { createServer, type ServerResponse } from 'node:http';
+import { createServer, get, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect } from 'vitest';
 import type { TrafficReport } from '../../src/services/records/traffic.js';
 import { parseRouteUrl } from '../../src/services/spec/network/routes.js';
@@ -15,7 +16,7 @@ import { sendHttps } from './https.js';
 import { IngressRun, SITE_CA, writeCertificate } from './ingress.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
-const [SCHEDULER, GOOD, BAD, CLOSED] = [7000, 7001, 7002, 7003];
+const [SCHEDULER, GOOD, BAD, CLOSED, HUNG] = [7000, 7001, 7002, 7003, 7004];
 const routeTo = (key: string, ...ports: number[]) => ({
   ...parseRouteUrl(key),
   ...{ key, app: '/web', role: 'a', stripPath: false, middlewares: [] },
@@ -28,6 +29,7 @@ const routes = [
   routeTo('https://tls.test', GOOD),
   routeTo('http://retry.test', GOOD, CLOSED),
   routeTo('http://empty.test'),
+  routeTo('http://hung.test', HUNG),
 ];
 const step = createSteps();
 const reports: TrafficReport[] = [];
@@ -35,7 +37,9 @@ let reportStatus = 200;
 let feed: ServerResponse | undefined;
 let ingress: IngressRun;
 
+const hung = createServer().listen(HUNG, '127.0.0.1');
 const servers = [
+  hung,
   createServer((_, response) => response.writeHead(200).end()).listen(GOOD, '127.0.0.1'),
   createServer((_, response) => response.writeHead(500).end()).listen(BAD, '127.0.0.1'),
   createServer(async (request, response) => {
@@ -99,6 +103,17 @@ step('counts by route and backend, including failed connections and routes witho
   // Traefik starts the rotation at a random backend.
   expect(['2/2', '3/3']).toContain(await reported('http://retry.test', CLOSED));
   expect(ingress.stdout).not.toContain('"level":"error"');
+});
+
+step('counts a request whose client gives up on a hung backend', async () => {
+  const request = get('http://127.0.0.1', { headers: { Host: 'hung.test' } });
+  await once(hung, 'request');
+  await delay(1_300);
+  await once(request.destroy(), 'error');
+  const sample = await until('the request is reported', () =>
+    reports.flatMap(({ samples }) => samples).find(({ backend }) => backend?.port === HUNG),
+  );
+  expect(sample).toMatchObject({ requests: 1, failures: 0, abandoned: 1 });
 });
 
 step('reports the dates of certificates, and warns that its account may not judge releases', async () => {

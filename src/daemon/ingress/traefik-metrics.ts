@@ -2,6 +2,7 @@
 import { getOrInsert } from '../../base/get-or-insert.js';
 import {
   addCounts,
+  areCountsConsistent,
   LATENCY_BOUNDS_MS,
   type RequestCounts,
   type TrafficSample,
@@ -14,6 +15,10 @@ const BUCKET_LINE =
   /^traefik_service_request_duration_seconds_bucket\{code="(\d+)",method="\w+",protocol="([\w-]+)",service="([\w-]+)@file",le="([^"]+)"\} (\S+)$/gm;
 /** The duration of a stream is no latency. */
 const STREAM_PROTOCOLS = ['websocket', 'sse'];
+/** Traefik records this status if the client leaves before the response begins. */
+const CLIENT_CLOSED = 499;
+/** A client that leaves sooner has not given up, but has moved on. */
+const MIN_ABANDONED_SECONDS = 1;
 
 export class RequestCounter {
   #previous = new Map<string, { readonly target: CountedTarget | undefined; readonly total: RequestCounts }>();
@@ -28,8 +33,7 @@ export class RequestCounter {
       const target = targets.get(service) ?? before?.target;
       this.#previous.set(service, { target, total });
       const added = addCounts(total, before?.total, -1);
-      const wasReset = Math.min(added.failures, added.requests - added.failures, ...added.latency) < 0;
-      const counts = wasReset ? total : added;
+      const counts = areCountsConsistent(added) ? added : total;
       return target === undefined || counts.requests === 0 ? [] : { ...target, ...counts };
     });
   }
@@ -37,17 +41,23 @@ export class RequestCounter {
 
 /** The operator may have chosen other buckets. Each is then added to the first of ours that contains its upper bound. */
 function parseTotals(metrics: string): ReadonlyMap<string, RequestCounts> {
-  const totals = new Map<string, { requests: number; failures: number; latency: number[] }>();
-  const zero = () => ({ requests: 0, failures: 0, latency: new Array<number>(LATENCY_BOUNDS_MS.length + 1).fill(0) });
+  const none = { requests: 0, failures: 0, gatewayErrors: 0, abandoned: 0, rejected: 0 };
+  const zero = () => ({ ...none, latency: new Array<number>(LATENCY_BOUNDS_MS.length + 1).fill(0) });
+  const totals = new Map<string, ReturnType<typeof zero>>();
   // The buckets of a histogram are cumulative, in ascending order, and end with +Inf.
-  let faster = 0;
-  for (const [, status, protocol = '', service = '', bound, value] of metrics.matchAll(BUCKET_LINE)) {
-    const count = Number(value) - faster;
-    faster = bound === '+Inf' ? 0 : Number(value);
+  let faster = { count: 0, seconds: 0 };
+  for (const [, code, protocol = '', service = '', bound, value] of metrics.matchAll(BUCKET_LINE)) {
+    const count = Number(value) - faster.count;
+    const hasWaited = faster.seconds >= MIN_ABANDONED_SECONDS && !STREAM_PROTOCOLS.includes(protocol);
+    faster = bound === '+Inf' ? { count: 0, seconds: 0 } : { count: Number(value), seconds: Number(bound) };
     if (count === 0) continue;
     const total = getOrInsert(totals, service, zero);
     total.requests += count;
-    if (Number(status) >= 500) total.failures += count;
+    const status = Number(code);
+    if (status >= 500) total.failures += count;
+    if (status === 502 || status === 504) total.gatewayErrors += count;
+    if (status === CLIENT_CLOSED && hasWaited) total.abandoned += count;
+    if (status >= 400 && status < CLIENT_CLOSED) total.rejected += count;
     const bucket = LATENCY_BOUNDS_MS.filter((ms) => bound === '+Inf' || ms / 1000 < Number(bound)).length;
     if (!STREAM_PROTOCOLS.includes(protocol)) total.latency[bucket] = (total.latency[bucket] ?? 0) + count;
   }

@@ -1,5 +1,6 @@
 /** Decides when the failed requests of a route become a problem, and when that problem ends. Pure; times are Unix ms. */
 
+import type { RequestCounts } from '../records/traffic.js';
 import {
   clearlyExceeds,
   failureRateOf,
@@ -8,8 +9,12 @@ import {
   TOLERATED_RATE,
   takeLatest,
 } from './failure-rate.js';
+import { type Harm, outcomesOf } from './request-harm.js';
 
-export interface RouteIncident {
+/** It keeps the expected rate from its start, so that a long outage does not become usual. */
+export interface RouteIncident extends Harm {
+  /** The factor by which the traffic had grown at the start, if that was a surge. */
+  readonly surge?: number | undefined;
   readonly since: number;
   /** The last time at which too many requests were failing, and the recent requests at that time. */
   readonly seenAt: number;
@@ -18,7 +23,7 @@ export interface RouteIncident {
 }
 
 /** The requests of five seconds. */
-type Bucket = Outcomes & { readonly at: number };
+type Bucket = RequestCounts & { readonly at: number };
 
 /** Requests must fail in this many consecutive slices. A slice is 10 s, or longer if it would have too few requests. */
 const SLICES = 4;
@@ -26,6 +31,8 @@ const SLICE = { buckets: 2, requests: 4 };
 /** The first rate is below a half, so that one broken instance of two is critical from the start. */
 const CRITICAL_RATE = { enter: 0.4, leave: 0.2 };
 const RECOVERY_MS = 30_000;
+/** A change is a likely cause of the failures that begin within this time. */
+export const RECENT_CHANGE_MS = 600_000;
 
 /**
  * Returns the route's incident after the latest buckets, which are ordered oldest first. No failures are tolerated while
@@ -33,23 +40,25 @@ const RECOVERY_MS = 30_000;
  */
 export function reviewIncident(
   open: RouteIncident | undefined,
-  series: readonly Bucket[],
+  { expectedRate, kind }: Harm,
+  counts: readonly Bucket[],
   hasBrokenInstance: boolean,
   now: number,
 ): RouteIncident | undefined {
+  const series = counts.map((bucket) => ({ at: bucket.at, ...outcomesOf(kind, bucket) }));
   const rest = [...series];
   const slices = Array.from({ length: SLICES }, () =>
     rest.splice(rest.length - takeLatest(rest, SLICE.requests, SLICE.buckets).length),
   );
-  const tolerated = hasBrokenInstance ? 0 : TOLERATED_RATE;
-  const isFailing = (buckets: readonly Bucket[]) => failureRateOf(sumOutcomes(buckets)) > tolerated;
+  const tolerated = hasBrokenInstance ? 0 : expectedRate + TOLERATED_RATE;
+  const isFailing = (buckets: readonly Outcomes[]) => failureRateOf(sumOutcomes(buckets)) > tolerated;
   // The oldest slice is left out, because the failures may have begun within it.
   const outcomes = sumOutcomes(slices.slice(0, -1).flat());
   const rate = failureRateOf(outcomes);
-  if (slices.every(isFailing) && (hasBrokenInstance || clearlyExceeds(outcomes, 0))) {
+  if (slices.every(isFailing) && (hasBrokenInstance || clearlyExceeds(outcomes, expectedRate))) {
     const onset = series.slice(rest.length).find((bucket) => isFailing([bucket]));
     const isCritical = rate >= (open?.isCritical ? CRITICAL_RATE.leave : CRITICAL_RATE.enter);
-    return { since: open?.since ?? onset?.at ?? now, seenAt: now, outcomes, isCritical };
+    return { kind, expectedRate, since: open?.since ?? onset?.at ?? now, seenAt: now, outcomes, isCritical };
   }
   if (open === undefined) return undefined;
   if (rate > tolerated) return { ...open, seenAt: now, outcomes };

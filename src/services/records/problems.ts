@@ -92,6 +92,8 @@ export interface ServiceProblem {
   readonly ingress?: string | undefined;
   /** The agents to which failing requests are traced. */
   readonly agentIds?: readonly string[] | undefined;
+  /** The task whose log is the likeliest to explain failing requests. */
+  readonly taskId?: string | undefined;
   /** Replaces the general advice for the code. */
   readonly advice?: Advice | undefined;
 }

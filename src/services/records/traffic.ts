@@ -13,6 +13,12 @@ export interface RequestCounts {
   readonly requests: number;
   /** The requests with a status of 500 or above, or whose connection to the backend failed. */
   readonly failures: number;
+  /** The failures with status 502 or 504, which a proxy sends if it gets no response. */
+  readonly gatewayErrors?: number | undefined;
+  /** The requests whose client waited for over a second, and left before the response began. */
+  readonly abandoned?: number | undefined;
+  /** The requests to which the app responded with a status from 400 to 499. */
+  readonly rejected?: number | undefined;
   /** The requests in each latency bucket, not cumulative. WebSockets and event streams are in none. */
   readonly latency: readonly number[];
 }
@@ -46,11 +52,22 @@ export interface TrafficReport {
   readonly certificates?: readonly RouteCertificate[] | undefined;
 }
 
+/** Whether no count is negative, or exceeds the count of which it is a part. */
+export function areCountsConsistent(counts: RequestCounts): boolean {
+  const { abandoned = 0, failures, gatewayErrors = 0, latency, rejected = 0, requests } = counts;
+  const rest = [requests - failures - abandoned - rejected, failures - gatewayErrors];
+  return Math.min(abandoned, gatewayErrors, rejected, ...rest, ...latency) >= 0;
+}
+
 /** Returns `a + sign * b`. */
 export function addCounts(a: RequestCounts, b: RequestCounts | undefined, sign: 1 | -1 = 1): RequestCounts {
+  const add = (key: Exclude<keyof RequestCounts, 'latency'>) => (a[key] ?? 0) + sign * (b?.[key] ?? 0);
   return {
-    requests: a.requests + sign * (b?.requests ?? 0),
-    failures: a.failures + sign * (b?.failures ?? 0),
+    requests: add('requests'),
+    failures: add('failures'),
+    gatewayErrors: add('gatewayErrors'),
+    abandoned: add('abandoned'),
+    rejected: add('rejected'),
     latency: a.latency.map((count, i) => count + sign * (b?.latency[i] ?? 0)),
   };
 }

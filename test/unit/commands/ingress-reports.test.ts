@@ -47,6 +47,16 @@ test('counts statuses from 500 as failures, maps other buckets to ours, and give
   ]);
 });
 
+test('counts gateway errors, rejections, and the clients that gave up after more than a second', () => {
+  const metrics =
+    histogram(499, { 0.3: 1, 1.2: 3, 5.5: 7, '+Inf': 15 }) +
+    histogram(499, { 1.2: 0, '+Inf': 100 }, 'sse') +
+    [302, 400, 403, 429, 500, 502, 503, 504].map((code) => histogram(code, { 1.2: 0, '+Inf': 1 })).join('');
+  expect(new RequestCounter().advance(metrics, TARGETS)).toMatchObject([
+    { failures: 4, gatewayErrors: 2, abandoned: 12, rejected: 3 },
+  ]);
+});
+
 test('reports increases, also of a counter that was reset and of a service that was just removed', () => {
   const counter = new RequestCounter();
   const advance = (total: number, targets = TARGETS) =>

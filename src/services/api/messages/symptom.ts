@@ -22,6 +22,7 @@ export function toSymptom(problem: ServiceProblem): Symptom {
     title: `${kind} ${id} ${summary}`,
     since: since / 1000,
     reason: cause,
+    task_id: problem.taskId,
     ...(problem.ingress && {
       id: `ingress-of${id}`,
       shared_cause: { subject: { kind: 'ingress', id: problem.ingress }, title: cause ?? summary },

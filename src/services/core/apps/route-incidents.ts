@@ -1,7 +1,8 @@
 /** Tracks which routes of an app fail too many requests. Nothing is stored, so a takeover detects them again. */
 
 import { failureRateOf, TOLERATED_RATE } from '../../diagnosis/failure-rate.js';
-import { reviewIncident } from '../../diagnosis/route-incident.js';
+import { findSurge, type Harm, listHarms, mayBeHarmed, outcomesOf } from '../../diagnosis/request-harm.js';
+import { RECENT_CHANGE_MS, type RouteIncident, reviewIncident } from '../../diagnosis/route-incident.js';
 import type { TrafficSample } from '../../records/traffic.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { backendsOf } from '../decisions/backends.js';
@@ -12,6 +13,11 @@ import type { ServicesContext } from '../step/context.js';
 const REVIEW_INTERVAL_MS = 5_000;
 /** An instance is broken if it fails more than this share of its requests in each of the latest periods. */
 const BROKEN = { rate: 0.5, periods: 3, periodMs: 15_000, minFailures: 4 };
+/** The age of the requests that show what is usual. The latest are left out, because an incident may have begun. */
+const USUAL = { fromMs: 1_800_000, toMs: 60_000 };
+const RECENT_MS = 20_000;
+/** This covers one failed health check at the default interval, and is too short to begin an incident. */
+const MAX_FLAP_MS = 25_000;
 
 /** Starts to watch the app's routes if a report has many failures. Other apps cost nothing. */
 export function noteFailedRequests(
@@ -19,8 +25,7 @@ export function noteFailedRequests(
   appEntry: AppEntry,
   samples: readonly TrafficSample[],
 ): void {
-  if (appEntry.routeIncidents === undefined && samples.some((sample) => failureRateOf(sample) > TOLERATED_RATE))
-    review(context, appEntry);
+  if (appEntry.routeIncidents === undefined && samples.some(mayBeHarmed)) review(context, appEntry);
 }
 
 function review(context: ServicesContext, appEntry: AppEntry): void {
@@ -29,16 +34,12 @@ function review(context: ServicesContext, appEntry: AppEntry): void {
   const { spec } = appEntry.app;
   const before = appEntry.routeIncidents;
   // An app without backends is down, stopped or being replaced, and the rules for instances decide whether that is expected.
-  if (!state.hasReadyInstance(spec.id) && backendsOf(state, spec.id).length === 0) appEntry.unservedAt = now;
+  const isUnserved = !state.hasReadyInstance(spec.id) && backendsOf(state, spec.id).length === 0;
+  if (isUnserved && !mayBeFlapping(appEntry, now)) appEntry.unservedAt = now;
   const isBroken = hasBrokenInstance(context, appEntry);
   const incidents = (spec.requestCheck === false || appEntry.unservedAt === now ? [] : routesOf(spec)).flatMap(
     ({ key }) => {
-      const filter = { app: spec.id, route: key };
-      const open = before?.get(key);
-      const recent = state.traffic.total(filter, now - 2 * REVIEW_INTERVAL_MS, now);
-      if (!open && !isBroken && failureRateOf(recent) <= TOLERATED_RATE) return [];
-      const series = state.traffic.series(filter, now, 'fine').filter(({ at }) => at > appEntry.unservedAt);
-      const incident = reviewIncident(open, series, isBroken, now);
+      const incident = reviewRoute(context, appEntry, key, isBroken);
       return incident === undefined ? [] : [[key, incident] as const];
     },
   );
@@ -46,6 +47,42 @@ function review(context: ServicesContext, appEntry: AppEntry): void {
   appEntry.revision++;
   appEntry.routeIncidents = incidents.length === 0 ? undefined : new Map(incidents);
   if (incidents.length > 0) context.after(REVIEW_INTERVAL_MS, () => review(context, appEntry));
+}
+
+/** Whether a failing health check has passed recently. Such gaps must not restart the count, or it would never finish. */
+function mayBeFlapping({ instances }: AppEntry, now: number): boolean {
+  return [...instances.values()]
+    .flatMap(({ health, phase }) => (phase === 'running' ? health : []))
+    .some(({ isAlive, lastSuccessAt }) => !isAlive && now - (lastSuccessAt ?? 0) < MAX_FLAP_MS);
+}
+
+function reviewRoute(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  route: string,
+  isBroken: boolean,
+): RouteIncident | undefined {
+  const { traffic } = context.state;
+  const now = context.now.unixMs;
+  const filter = { app: appEntry.app.spec.id, route };
+  const open = appEntry.routeIncidents?.get(route);
+  const recent = traffic.period(filter, now - RECENT_MS, now, 'fine');
+  const usual = traffic.period(filter, now - USUAL.fromMs, now - USUAL.toMs, 'coarse');
+  const wasChanged = now - Date.parse(appEntry.app.lastConfigChangeAt) < RECENT_CHANGE_MS;
+  const isOfInstance = ({ kind }: Harm) => isBroken && kind === 'failed';
+  const others = listHarms(usual, recent, wasChanged)
+    .filter(({ kind }) => kind !== open?.kind)
+    .filter(
+      (one) => isOfInstance(one) || failureRateOf(outcomesOf(one.kind, recent)) > one.expectedRate + TOLERATED_RATE,
+    );
+  if (open === undefined && others.length === 0) return undefined;
+  const series = traffic.series(filter, now, 'fine').filter(({ at }) => at > appEntry.unservedAt);
+  const found = [
+    open && reviewIncident(open, open, series, isOfInstance(open), now),
+    ...others.map((harm) => reviewIncident(undefined, harm, series, isOfInstance(harm), now)),
+  ];
+  const incident = found.find((one) => one?.isCritical) ?? found.find(Boolean);
+  return incident && { ...incident, surge: open ? open.surge : findSurge(usual, recent) };
 }
 
 function hasBrokenInstance({ now, state }: ServicesContext, { app, instances, routeIncidents }: AppEntry): boolean {

@@ -2,8 +2,8 @@
 
 import { LATENCY_BOUNDS_MS, type RequestCounts } from '../../records/traffic.js';
 
-/** A row has the number of its bucket, the requests, the failures and the latency buckets. */
-const COLUMNS = 3 + LATENCY_BOUNDS_MS.length + 1;
+/** A row has the number of its bucket, the five counts of `RequestCounts` and the latency buckets. */
+const COLUMNS = 6 + LATENCY_BOUNDS_MS.length + 1;
 const MAX_COUNT = 2 ** 32 - 1;
 
 export class CountRing {
@@ -28,17 +28,20 @@ export class CountRing {
         for (let i = 1; i < COLUMNS; i++) sums[i] = (sums[i] ?? 0) + (ring.#cells[row + i] ?? 0);
       }
     }
-    const [, requests = 0, failures = 0, ...latency] = sums;
-    return { requests, failures, latency };
+    const [, requests = 0, failures = 0, gatewayErrors, abandoned, rejected, ...latency] = sums;
+    return { requests, failures, gatewayErrors, abandoned, rejected, latency };
   }
 
-  add({ failures, latency, requests }: RequestCounts, atMs: number): void {
+  add(
+    { abandoned = 0, failures, gatewayErrors = 0, latency, rejected = 0, requests }: RequestCounts,
+    atMs: number,
+  ): void {
     const cells = this.#cells;
     const bucket = Math.floor(atMs / this.bucketMs);
     let cell = (bucket % this.buckets) * COLUMNS;
     if (cells[cell] !== bucket) cells.fill(0, cell, cell + COLUMNS);
     cells[cell] = bucket;
-    for (const count of [requests, failures, ...latency]) {
+    for (const count of [requests, failures, gatewayErrors, abandoned, rejected, ...latency]) {
       cell++;
       cells[cell] = Math.min((cells[cell] ?? 0) + count, MAX_COUNT);
     }

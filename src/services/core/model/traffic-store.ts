@@ -97,6 +97,14 @@ export class TrafficStore {
     return CountRing.sum(this.#select(filter, resolution), fromMs, toMs);
   }
 
+  /** Like `total`, but without the incomplete bucket at `toMs`, and with the time that the counts cover. */
+  period(filter: TrafficFilter, fromMs: number, toMs: number, resolution: Resolution) {
+    const startOf = (ms: number) => ms - (ms % TRAFFIC_BUCKET_MS[resolution]);
+    const coveredMs = startOf(toMs) - Math.max(startOf(fromMs), this.firstReportAt(filter.app) ?? 0);
+    const seconds = Math.max(coveredMs, TRAFFIC_BUCKET_MS.fine) / 1000;
+    return { ...this.total(filter, fromMs, startOf(toMs) - 1, resolution), seconds };
+  }
+
   /** Returns all buckets with their start times, oldest first. The last one contains `nowMs`, so it is incomplete. */
   series(filter: TrafficFilter, nowMs: number, resolution: Resolution): (RequestCounts & { readonly at: number })[] {
     const rings = this.#select(filter, resolution);

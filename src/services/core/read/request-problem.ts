@@ -4,6 +4,8 @@ import { formatAge, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { taskLogsCommand } from '../../api/messages/failure-remedy.js';
 import { clearlyExceeds, failureRateOf, MIN_REQUESTS, sumOutcomes } from '../../diagnosis/failure-rate.js';
+import { type Harm, outcomesOf } from '../../diagnosis/request-harm.js';
+import { RECENT_CHANGE_MS } from '../../diagnosis/route-incident.js';
 import { withVersionNumbers } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
 import { taskIdOf } from '../../records/instances.js';
@@ -15,8 +17,11 @@ import type { ServicesView } from '../model/view.js';
 
 const MAX_NAMES = 3;
 const INSTANCE_WINDOW_MS = 60_000;
-/** A change is a likely cause of the failures that begin within this time. */
-const RECENT_CHANGE_MS = 600_000;
+const HARM_TEXTS: Readonly<Record<Harm['kind'], string>> = {
+  failed: 'failed',
+  abandoned: 'failed or got no response before the client gave up',
+  rejected: 'got a 4xx status',
+};
 
 /** The likeliest cause. Its `clause` is part of the summary, because notifications omit a problem's `cause`. */
 interface Suspect {
@@ -30,31 +35,45 @@ export function findRequestProblem(view: ServicesView, app: App, now: number): S
   const incidents = routes && view.routeIncidentsOf(id);
   if (incidents === undefined || requestCheck === false || app.isDeleting) return undefined;
   const all = [...incidents.values()];
+  const { kind, surge } = all.reduce((a, b) => (b.outcomes.failures > a.outcomes.failures ? b : a));
   const since = Math.min(...all.map((incident) => incident.since));
-  const { failures, requests } = sumOutcomes(all.map(({ outcomes }) => outcomes));
-  const { failing, areOthersServing } = findFailingInstances(view, id, Math.max(since, now - INSTANCE_WINDOW_MS), now);
+  const { failures, requests } = sumOutcomes(all.filter((one) => one.kind === kind).map(({ outcomes }) => outcomes));
+  const from = Math.max(since, now - INSTANCE_WINDOW_MS);
+  const { failing, areOthersServing, sampleTaskId } = findFailingInstances(view, id, kind, from, now);
+  const { gatewayErrors = 0, ...counts } = view.traffic.total({ app: id }, from, now);
+  const isUnanswered = gatewayErrors > outcomesOf(kind, counts).failures / 3;
   const change = findLastChange(view, app, since);
   const logs = sh`mesoctl app logs ${workloadName(id)}`;
-  const { advice, agentIds, clause }: Suspect = suspectDependency(view, app, since, now) ??
+  const dependency = suspectDependency(view, app, since, now);
+  const { advice, agentIds, clause }: Suspect =
+    dependency ??
     (areOthersServing ? suspectInstances(failing) : undefined) ??
-    (change && suspectChange(change, logs)) ?? {
-      clause: '',
-      advice: { text: 'Check its logs, and the services that it uses.', commands: [logs] },
-    };
+    (change && suspectChange(change, logs)) ??
+    suspectTraffic(surge !== undefined, isUnanswered, logs);
   const cause = [
-    `${failures} of the last ${requests} requests failed`,
+    `${failures} of the last ${requests} requests ${HARM_TEXTS[kind]}`,
+    isUnanswered &&
+      "many got 502 or 504, so the ingress's connections to the instances fail, unless the app sends that status",
+    surge && `the traffic had risen to ${surge} times its usual rate`,
     failing.length > 0 && `failing instances: ${listSome(failing.map(({ host, taskId }) => `${taskId} on ${host}`))}`,
     change && `the last change was ${change.text}, ${formatAge(change.leadMs / 1000)} before the failures began`,
   ];
   const code = all.some(({ isCritical }) => isCritical) ? 'requests-failing' : 'requests-degraded';
   const summary = `fails ${code === 'requests-failing' ? '' : 'some '}requests to ${listSome([...incidents.keys()])}${clause}`;
-  const details = { summary, cause: cause.filter(Boolean).join('; '), since, advice, agentIds };
-  return { kind: 'app', id, code, severity: SEVERITIES[code], ...details };
+  const commands = [...(dependency ? [] : [sh`mesoctl why app ${workloadName(id)}`]), ...(advice.commands ?? [])];
+  // The log of a task that has crashed explains more than that of its replacement.
+  const crash = view.lastFailureOf(id);
+  const taskId = crash?.state === 'TASK_FAILED' && crash.at >= from ? crash.taskId : sampleTaskId;
+  const details = { summary, cause: cause.filter(Boolean).join('; '), since, agentIds, taskId };
+  return { kind: 'app', id, code, severity: SEVERITIES[code], advice: { ...advice, commands }, ...details };
 }
 
-function findFailingInstances(view: ServicesView, appId: string, from: number, now: number) {
+function findFailingInstances(view: ServicesView, appId: string, kind: Harm['kind'], from: number, now: number) {
   const instances = view.instancesOf(appId);
-  const counts = view.traffic.byInstance(appId, from, now).filter((one) => instances.get(one.instanceId)?.isReady);
+  const counts = view.traffic
+    .byInstance(appId, from, now)
+    .filter((one) => instances.get(one.instanceId)?.isReady)
+    .map((one) => ({ ...one, ...outcomesOf(kind, one) }));
   const bad = counts.filter((one) => clearlyExceeds(one, 0, 1));
   const others = sumOutcomes(counts.filter((one) => !clearlyExceeds(one, 0, 1)));
   const failing = bad.flatMap(({ agentId, instanceId }) => {
@@ -67,7 +86,11 @@ function findFailingInstances(view: ServicesView, appId: string, from: number, n
     others.requests >= MIN_REQUESTS &&
     !clearlyExceeds(others, 0) &&
     clearlyExceeds(sumOutcomes(bad), failureRateOf(others));
-  return { failing, areOthersServing };
+  // Not every ingress counts by instance.
+  const sample =
+    instances.get(counts.find((one) => one.failures > 0)?.instanceId ?? '') ??
+    [...instances.values()].find((one) => one.isReady);
+  return { failing, areOthersServing, sampleTaskId: failing[0]?.taskId ?? (sample && taskIdOf(sample)) };
 }
 
 /** Returns the newest version of the app or of a dependency that precedes the failures. `since` is the start of a bucket. */
@@ -113,6 +136,13 @@ function suspectChange(change: NonNullable<ReturnType<typeof findLastChange>>, l
     clause: `, after ${change.text}`,
     advice: { text, commands: [logs, sh`mesoctl app history ${change.name}`] },
   };
+}
+
+function suspectTraffic(isSurge: boolean, isUnanswered: boolean, logs: string): Suspect {
+  const suspect = (clause: string, text: string) => ({ clause, advice: { text, commands: [logs] } });
+  if (isSurge) return suspect(', after a surge of traffic', 'Add instances, or limit the rate of requests.');
+  if (isUnanswered) return suspect('', 'Check its logs, and that no firewall blocks the ingress from its ports.');
+  return suspect('', 'Check its logs, and the services that it uses.');
 }
 
 function listSome(names: readonly string[]): string {

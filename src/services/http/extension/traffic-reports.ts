@@ -1,7 +1,7 @@
 /** `POST /mesoctl/v1/routes/reports`: validates and authorizes the report of an ingress. */
 import { z } from 'zod';
 import { groupBy } from '../../../base/group-by.js';
-import { LATENCY_BOUNDS_MS, MAX_SAMPLES_PER_REPORT } from '../../records/traffic.js';
+import { areCountsConsistent, LATENCY_BOUNDS_MS, MAX_SAMPLES_PER_REPORT } from '../../records/traffic.js';
 import { routesOf } from '../../spec/network/routes.js';
 import type { ApiRequest } from '../api-request.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
@@ -16,9 +16,12 @@ const sampleSchema = z
     backend: z.object({ host: z.string(), port: z.int() }).optional(),
     requests: count,
     failures: count,
+    gatewayErrors: count.optional(),
+    abandoned: count.optional(),
+    rejected: count.optional(),
     latency: z.array(count).length(LATENCY_BOUNDS_MS.length + 1),
   })
-  .refine(({ failures, requests }) => failures <= requests, 'it has more failures than requests');
+  .refine(areCountsConsistent, 'it has more outcomes than requests, or more gateway errors than failures');
 /** Unknown keys are dropped, so that an ingress of a later release can report. */
 const reportSchema = z.object({
   ingress: z.string().regex(/^[\w.:-]{1,253}$/),

@@ -13,6 +13,7 @@ import { routesOf } from '../../../../src/services/spec/network/routes.js';
 import type { ServiceSpec } from '../../../../src/services/spec/project-spec.js';
 import { explainAppState } from '../../../../src/views/explain/explain-app.js';
 import { ROLE } from '../reserving-cluster.js';
+import { httpCheck } from '../specs.js';
 import { app, job, ProjectSimulation, shop } from './project-simulation.js';
 
 const WEB = '/shop/web';
@@ -36,6 +37,8 @@ class Site extends ProjectSimulation {
   badCommand = 'serve bad';
   /** The share of requests that fail on every instance. */
   sharedRate = 0;
+  /** The shares of the other outcomes. */
+  shares: { abandoned?: number; gatewayErrors?: number; rejected?: number } = {};
   brokenInstance: string | undefined;
   /** The highest share of the backends that the version `bad` has had. */
   badShare = 0;
@@ -82,7 +85,10 @@ class Site extends ProjectSimulation {
       const isBroken =
         bad.includes(one) || one.instance.id === this.brokenInstance || this.commands.includes('serve bad-db');
       this.#owedFailures = (this.#owedFailures % 1) + requests * (isBroken ? 1 : this.sharedRate);
-      return { ...common, backend: backendEndpointOf(one, 0), failures: Math.floor(this.#owedFailures) };
+      const others = Object.fromEntries(
+        Object.entries(this.shares).map(([key, share]) => [key, Math.round(share * requests)]),
+      );
+      return { ...common, ...others, backend: backendEndpointOf(one, 0), failures: Math.floor(this.#owedFailures) };
     });
     if (samples.length === 0) samples.push({ ...common, backend: undefined, failures: requests });
     this.post({
@@ -354,6 +360,17 @@ describe('the problem of failing requests', () => {
     expect(site.severities).toEqual([undefined, 'WARNING', undefined]);
   });
 
+  test('opens and stays open while the health checks flap', () => {
+    const site = serving({ healthChecks: [httpCheck({ protocol: 'COMMAND', command: { value: 'true' } })] });
+    const tasks = site.taskIds.filter((id) => id.includes('web'));
+    site.sharedRate = 1;
+    for (const healthy of [false, true, false, true, false, true, false, true]) {
+      for (const id of tasks) site.cluster.update(id, 'TASK_RUNNING', { healthy });
+      site.run(10);
+    }
+    expect(site.severities).toEqual([undefined, 'CRITICAL']);
+  });
+
   test('appears in why app and why route', async () => {
     const site = serving({}, { sharedRate: 1 });
     const report = buildAppReport(site.core.view, assertPresent(site.core.view.apps.get(WEB), WEB));
@@ -384,5 +401,67 @@ describe('the problem of failing requests', () => {
     site.perSecond = 0;
     site.run(340);
     expect(site.symptom).toBeUndefined();
+  });
+});
+
+describe('requests that go wrong without a status of 500', () => {
+  function disturbed(seconds: number, change: Partial<Site>, usual: Partial<Site> = {}): Site {
+    const site = serving({}, usual);
+    site.run(120);
+    Object.assign(site, change).run(seconds);
+    return site;
+  }
+
+  test.for([
+    [0.2, 'WARNING'],
+    [1, 'CRITICAL'],
+  ] as const)('are a problem for as long as a share of %d hangs', ([abandoned, severity]) => {
+    const site = disturbed(45, { shares: { abandoned } });
+    expect(site.symptom).toMatchObject({
+      reason: expect.stringContaining('no response before the client gave up'),
+      task_id: expect.stringContaining('shop_web'),
+      advice: { commands: ['mesoctl why app shop/web', 'mesoctl app logs shop/web'] },
+    });
+    site.run(900);
+    expect(site.severities).toEqual([undefined, severity]);
+    site.shares = {};
+    site.run(70);
+    expect(site.symptom).toBeUndefined();
+  });
+
+  test('are a problem if the hang is older than the counts', () => {
+    expect(serving({}, { shares: { abandoned: 1 } }).symptom?.severity).toBe('CRITICAL');
+  });
+
+  test('are critical if a hang follows a minority of failures', () => {
+    const site = disturbed(45, { shares: { abandoned: 0.8 } }, { sharedRate: 0.2 });
+    expect(site.severities).toEqual([undefined, 'WARNING', 'CRITICAL']);
+  });
+
+  test('are no problem if they are the usual long polls, or a burst among those', () => {
+    const site = disturbed(15, { shares: { abandoned: 1 } }, { shares: { abandoned: 0.4 } });
+    site.shares = { abandoned: 0.4 };
+    site.run(90);
+    expect(site.severities).toEqual([undefined]);
+  });
+
+  test('name a surge, but do not take the retries of failed connections for one', () => {
+    expect(disturbed(45, { perSecond: 50, shares: { abandoned: 0.8 } }).symptom?.reason).toContain('5 times its usual');
+    const { symptom } = disturbed(45, { perSecond: 50, sharedRate: 1, shares: { gatewayErrors: 1 } });
+    expect(symptom?.advice?.text).toContain('firewall');
+  });
+
+  test.for([{ rejected: 1 }, { abandoned: 1 }])('name the release, and do not roll it back: %j', (shares) => {
+    const site = disturbed(0, { shares });
+    expect(site.release(project(web('v2')))).toBe('succeeded');
+    site.run(40);
+    expect(site.symptom?.title).toContain('after version 2 of shop/web');
+  });
+
+  test('are no problem if a scanner is rejected while visitors are served, or long after a change', () => {
+    const site = disturbed(600, { perSecond: 200, shares: { rejected: 0.95 } });
+    site.shares = { rejected: 1 };
+    site.run(90);
+    expect(site.severities).toEqual([undefined]);
   });
 });

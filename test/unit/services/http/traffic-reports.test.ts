@@ -36,14 +36,18 @@ it.each<[Partial<Caller>, boolean, 'judges' | 'informs' | 'is ignored']>([
   expect(reports.flatMap(({ certificates = [] }) => certificates)).toHaveLength(effects.length);
 });
 
-it.each([{ requests: 3.5 }, { failures: -1 }, { failures: 4 }, { latency: [3] }])(
-  'refuses a sample with %j',
-  async (change) => {
-    const { ask } = await startPort();
-    const response = await ask('POST', PATH, { ...REPORT, samples: [{ ...SAMPLE, ...change }] });
-    expect(response).toMatchObject({ status: 422, text: expect.stringContaining('samples.0') });
-  },
-);
+it.each([
+  { requests: 3.5 },
+  { failures: -1 },
+  { failures: 4 },
+  { abandoned: 2, rejected: 1 },
+  { gatewayErrors: 2 },
+  { latency: [3] },
+])('refuses a sample with %j', async (change) => {
+  const { ask } = await startPort();
+  const response = await ask('POST', PATH, { ...REPORT, samples: [{ ...SAMPLE, ...change }] });
+  expect(response).toMatchObject({ status: 422, text: expect.stringContaining('samples.0') });
+});
 
 it("attributes counts to the backend's instance, ignores unknown routes, and forgets all after half an hour", async () => {
   const { ask, get, report, world } = await startSimulatedPort();

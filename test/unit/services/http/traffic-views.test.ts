@@ -108,7 +108,9 @@ async function startTwoTeams() {
     fill(10, { app, route, failures }, services.view.traffic as TrafficStore);
   }
   vi.spyOn(services.view, 'routeIncidentsOf').mockReturnValue(
-    new Map([['http://b.test', { since: START, outcomes: { requests: 20, failures: 15 } } as RouteIncident]]),
+    new Map([
+      ['http://b.test', { kind: 'failed', since: START, outcomes: { requests: 20, failures: 15 } } as RouteIncident],
+    ]),
   );
   return (authorization: string, path: string) => ask('GET', path, undefined, { authorization });
 }
