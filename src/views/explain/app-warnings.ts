@@ -29,7 +29,8 @@ function explainProblem({ problem, rollout, spec, verdict }: AppReport): WhyExpl
   if (problem === undefined || (verdict.state !== 'ok' && !isRequestProblem(problem))) return undefined;
   const { name } = verdict.subject;
   const summary = `It ${problem.summary}${problem.cause ? `: ${simplifyFailureMessage(problem.cause)}` : '.'}`;
-  if (problem.advice !== undefined) return toEvidence(summary, problem.advice);
+  const commands = problem.advice?.commands?.filter((command) => command !== sh`mesoctl why app ${name}`) ?? [];
+  if (problem.advice !== undefined) return toEvidence(summary, { ...problem.advice, commands });
   const logs = sh`mesoctl app logs ${name} --previous`;
   // The task that ended last may be a healthy one that the rollback stopped.
   const failedTask = rollout?.failure?.taskId;

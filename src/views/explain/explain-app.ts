@@ -14,7 +14,7 @@ import { describePrivatePorts, explainBlockedBridge } from './blocked-bridge.js'
 import { explainAppPlacement } from './explain-placement.js';
 import { type ExplainClient, explainVerdict, withEvidence } from './explanation.js';
 import { explainForeignReservations } from './foreign-reservations.js';
-import { explainImpairedTasks } from './impaired-tasks.js';
+import { describeActivity, explainImpairedTasks } from './impaired-tasks.js';
 import { explainOccupiedReservation } from './occupied-reservation.js';
 import { explainSilentAgents } from './silent-agents.js';
 
@@ -23,11 +23,13 @@ export async function explainApp(
   client: ExplainClient,
   signal: AbortSignal,
 ): Promise<WhyExplanation> {
-  const { instances = [], spec, verdict } = report;
+  const { instances = [], problem, spec, verdict } = report;
   const taskIds = instances
     .filter(({ isAgentAway, phase }) => phase === 'running' && !isAgentAway)
     .flatMap(liveTaskIds);
-  const [ofPorts, ofMaster, ...ofAgents] = await Promise.all([
+  const taskId = findUnhealthyTask(report) ?? (problem?.code === 'restarted' ? taskIds[0] : problem?.taskId);
+  const [activity, ofPorts, ofMaster, ...ofAgents] = await Promise.all([
+    taskId && taskIds.includes(taskId) && describeActivity(client, { reservedCpus: spec.cpus, taskId }, signal),
     describePrivatePorts(client, report, signal),
     explainAppPlacement(client, report, signal),
     explainOccupiedReservation(client, report, signal),
@@ -38,7 +40,11 @@ export async function explainApp(
   ]);
   const ofReservations = await explainForeignReservations(client, report, ofMaster, signal);
   const ofAgent = ofAgents.find((one) => one?.first_step) ?? ofAgents.find(Boolean);
-  return withEvidence(explainAppState(report), ofMaster, ofReservations, ofAgent, ofPorts);
+  return withEvidence(explainAppState(report), ofMaster, ofReservations, ofAgent, activity, ofPorts);
+}
+
+export function findUnhealthyTask({ instances = [] }: AppReport): string | undefined {
+  return instances.find(({ health }) => health.some((check) => !check.isAlive && check.lastFailureCause))?.taskId;
 }
 
 /** Explains an app from its report alone. Pure. */

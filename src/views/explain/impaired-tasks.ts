@@ -2,6 +2,7 @@
  * Queries agents for problems that produce no status update. A task stays TASK_RUNNING when it reaches its pids or CPU
  * limit, or its Docker Engine stops.
  */
+import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
@@ -23,6 +24,8 @@ const MAX_TASKS = 20;
 /** This exceeds the agent's own timeout for Docker Engine statistics. */
 const AGENT_TIMEOUT_MS = 6_000;
 const MIN_THROTTLED_SHARE = 0.75;
+/** A task is busy if it uses its reservation, or most of the one core to which many runtimes are limited. */
+const BUSY_CPUS = 0.8;
 const THROTTLING_REMEDY =
   'If it is too slow, raise "limits.cpus" ("cpus" in Compose), or --cpus if it has no such limit.';
 const SYMPTOMS: Readonly<Record<LabelledCause, string>> = {
@@ -56,7 +59,30 @@ export async function explainImpairedTasks(
   };
 }
 
+/** Describes what a task that fails requests or health checks is doing, if it is busy or waits for a server. */
+export async function describeActivity(
+  client: Client,
+  { reservedCpus, taskId }: { readonly reservedCpus: number; readonly taskId: string },
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const found = await queryAgent(client, taskId, true, signal).catch(() => undefined);
+  if (found === undefined) return undefined;
+  const { awaited_peers = [], cpus = 0, host } = found;
+  const peers = awaited_peers.map((one) => `${one.address} on ${formatCountWithNoun(one.connections, 'connection')}`);
+  const clauses = [
+    cpus > Math.min(reservedCpus, BUSY_CPUS) && `is busy, using ${cpus.toFixed(2)} CPUs with ${reservedCpus} reserved`,
+    peers.length > 0 && `is waiting for a response from ${peers.join(', ')}`,
+  ].filter(Boolean);
+  return clauses.length === 0 ? undefined : `Its task on ${host} ${clauses.join(', and ')}.`;
+}
+
 async function diagnose(client: Client, taskId: string, signal: AbortSignal) {
+  const { host, problem, throttled_share = 0 } = (await queryAgent(client, taskId, false, signal)) ?? {};
+  const cause = throttled_share >= MIN_THROTTLED_SHARE ? ('cpu-limit' as const) : parseLabelledCause(problem);
+  return cause && host ? { cause, host } : undefined;
+}
+
+async function queryAgent(client: Client, taskId: string, activity: boolean, signal: AbortSignal) {
   const { matches: [match] = [] } = await client.find({ kind: 'TASKS', reference: taskId, limit: 1 }, { signal });
   const container_id = match && taskContainerId(match);
   const agent = match?.agent;
@@ -67,12 +93,9 @@ async function diagnose(client: Client, taskId: string, signal: AbortSignal) {
     { timeoutMs: AGENT_TIMEOUT_MS },
   );
   try {
-    const { problem, throttled_share = 0 } = await connection.callExtension(
-      { type: 'CONTAINER_USAGE', container_usage: { container_id, diagnose: true } },
-      signal,
-    );
-    const cause = throttled_share >= MIN_THROTTLED_SHARE ? ('cpu-limit' as const) : parseLabelledCause(problem);
-    return cause && { cause, host: agent.hostname ?? agent.ip };
+    const container_usage = { container_id, activity, diagnose: true };
+    const response = await connection.callExtension({ type: 'CONTAINER_USAGE', container_usage }, signal);
+    return { ...response, host: agent.hostname ?? agent.ip };
   } finally {
     connection.close();
   }

@@ -50,10 +50,13 @@ export interface Call_ContainerUsage {
   container_id: mesos.ContainerID;
   /** also return `problem` */
   diagnose?: boolean | undefined;
+  /** with `diagnose`: also return `cpus` and `awaited_peers` */
+  activity?: boolean | undefined;
 }
 export const Call_ContainerUsage: MessageType<Call_ContainerUsage> = messageType('mesoctl.agent.v1.Call.ContainerUsage', () => [
   { no: 1, name: "container_id", label: 'required', kind: 'message', message: mesos.ContainerID },
   { no: 2, name: "diagnose", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 3, name: "activity", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface Call_ListSandboxes {
@@ -117,6 +120,10 @@ export interface Response {
   working_set_bytes?: Int64 | undefined;
   /** CONTAINER_USAGE with `diagnose`: the share of current periods that reach the CPU limit */
   throttled_share?: number | undefined;
+  /** CONTAINER_USAGE with `activity`: the cores in use now */
+  cpus?: number | undefined;
+  /** the same: the three with the most connections; none on the host's network */
+  awaited_peers?: AwaitedPeer[] | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.agent.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -130,6 +137,19 @@ export const Response: MessageType<Response> = messageType('mesoctl.agent.v1.Res
   { no: 9, name: "log_offset", label: 'optional', kind: 'scalar', scalar: 'uint64' },
   { no: 10, name: "working_set_bytes", label: 'optional', kind: 'scalar', scalar: 'uint64' },
   { no: 11, name: "throttled_share", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 12, name: "cpus", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 13, name: "awaited_peers", label: 'repeated', kind: 'message', message: AwaitedPeer },
+]);
+
+/** A server that has not accepted a container's TCP connections, or has not responded to their last data for 2 s. */
+export interface AwaitedPeer {
+  /** IP:PORT, or NAME:PORT for a service of the container's scope */
+  address: string;
+  connections: number;
+}
+export const AwaitedPeer: MessageType<AwaitedPeer> = messageType('mesoctl.agent.v1.AwaitedPeer', () => [
+  { no: 1, name: "address", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "connections", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 /** The latest run of an executor. The executor id of a command task is its task id. */

@@ -2,7 +2,7 @@
 
 import type { AppReport } from '../../../services/api/reports.js';
 import { GRACE_MS } from '../../../services/records/grace-periods.js';
-import { explainApp } from '../../../views/explain/explain-app.js';
+import { explainApp, findUnhealthyTask } from '../../../views/explain/explain-app.js';
 import { findApp } from '../../../views/fields/services/app-name.js';
 import { printExplanation } from '../../shared/logs/print-explanation.js';
 import { resolveOutputFormat } from '../../shared/output/output-format.js';
@@ -38,16 +38,15 @@ function whyApp(name: string, flags: WhyAppFlags): Promise<void> {
 }
 
 /** Returns the task whose output explains the app's verdict, or the failure from which it has recently recovered. */
-function findFailedTask(
-  { instances = [], lastFailure, problem, rollout, verdict }: AppReport,
-  nowMs: number,
-): string | undefined {
+function findFailedTask(report: AppReport, nowMs: number): string | undefined {
+  const { lastFailure, problem, rollout, verdict } = report;
   const { code, state, subject } = verdict;
   if (state === 'failed' && subject.task !== undefined) return subject.task;
-  const unhealthy = instances.find(({ health }) => health.some((check) => !check.isAlive && check.lastFailureCause));
-  if (unhealthy !== undefined) return unhealthy.taskId;
+  const unhealthy = findUnhealthyTask(report);
+  if (unhealthy !== undefined) return unhealthy;
   const isRolledBack = code === 'rolling-back' || problem?.code === 'rolled-back';
   if (isRolledBack && rollout?.failure?.taskId !== undefined) return rollout.failure.taskId;
+  if (problem?.taskId !== undefined) return problem.taskId;
   if (state !== 'ok') return subject.task;
   const isRecent = lastFailure?.state === 'TASK_FAILED' && nowMs - lastFailure.at < GRACE_MS.recentOutcome;
   return isRecent || problem?.code === 'restarted' ? lastFailure?.taskId : undefined;

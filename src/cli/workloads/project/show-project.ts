@@ -116,7 +116,8 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
     );
     if (format === 'name') return session.console.print(`${verdict.code}\n`);
     const subject = { kind: 'project', id, state: release.state } as const;
-    const explained = { subject, explanation, verdict, task: verdict.subject.task };
+    const task = verdict.subject.task ?? problems.findLast(({ task_id }) => task_id)?.task_id;
+    const explained = { subject, explanation, verdict, task };
     return printExplanation(explained, { agents: false, format }, session);
   });
 }

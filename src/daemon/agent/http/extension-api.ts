@@ -1,7 +1,6 @@
 /** Handles `POST /api/mesoctl/v1`, the agent calls that the Mesos API lacks. See docs/extension-api.md. */
 
 import { lstat, realpath } from 'node:fs/promises';
-import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { entriesOf } from '../../../base/system/optional-files.js';
@@ -17,11 +16,9 @@ import { authorizeContainerAction } from '../auth/container-rules.js';
 import type { ImageProgress } from '../images/container-images.js';
 import { pruneImages } from '../images/prune-images.js';
 import type { UsagePoint } from '../usage/usage-curve.js';
+import { diagnoseContainer } from './container-diagnosis.js';
 import type { AgentHandlerContext } from './handler-context.js';
 import { NOT_RECOVERED_REJECTION } from './operator-api.js';
-
-/** Five periods of a CPU quota. */
-const THROTTLING_WINDOW_MS = 500;
 
 export function createAgentExtensionApi(context: AgentHandlerContext): CallApiDefinition<api.Call, api.Response> {
   return {
@@ -62,7 +59,7 @@ async function answer(
         type,
         usage: findUsage(id.value).map(describePoint),
         working_set_bytes: await context.readWorkingSetBytes?.(id.value),
-        ...(container_usage?.diagnose === true && (await diagnose(context, id.value))),
+        ...(container_usage?.diagnose === true && (await diagnoseContainer(context, container_usage))),
       }
     );
   }
@@ -83,20 +80,6 @@ async function answer(
   } catch (error) {
     return reject('conflict', getErrorMessage(error));
   }
-}
-
-async function diagnose(
-  context: AgentHandlerContext,
-  containerId: string,
-): Promise<Pick<api.Response, 'problem' | 'throttled_share'>> {
-  const problem = await context.diagnose?.(containerId);
-  const before = problem === undefined ? await context.usage(containerId) : undefined;
-  if (!before?.cpus_nr_throttled) return { problem };
-  // The counters cover the container's whole life, so only their growth describes the present.
-  await delay(THROTTLING_WINDOW_MS);
-  const { cpus_nr_periods = 0, cpus_nr_throttled = 0 } = (await context.usage(containerId)) ?? {};
-  const periods = cpus_nr_periods - (before.cpus_nr_periods ?? 0);
-  return periods > 0 ? { throttled_share: (cpus_nr_throttled - before.cpus_nr_throttled) / periods } : {};
 }
 
 function answerLogCall(
