@@ -702,6 +702,7 @@ export class ClusterStream {
       offered: { ...role.offered },
       dominant_share: this.#share(role.allocated),
       fair_share: fairShare,
+      framework_fair_share: fairShare / Math.max(1, role.frameworks),
       ...(role.hasQuota ? { guarantee: quota, limit: { cpus: this.#clusterTotal.cpus } } : {}),
     };
   }

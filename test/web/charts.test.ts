@@ -53,6 +53,17 @@ test('the bars of the overview have the lengths that their numbers and axes stat
   await checkAppearance(page, 'overview-charts');
 });
 
+test('the offers page charts shares beside fair shares, and filters recent offers by outcome', async ({ web }) => {
+  const { errors, page } = await visit(web.browser, urlOf(await web.startLive(), '/offers?filter=outcome%3Ddeclined'));
+  const chart = page.getByRole('img', { name: /now \d+%, fair \d+%$/ }).first();
+  await chart.locator('path.chart-allocated[d*=" "]').first().waitFor({ state: 'attached' });
+  await page.getByRole('cell', { name: 'declined', exact: true }).first().waitFor();
+  expect(await page.getByRole('cell', { name: 'held', exact: true }).count()).toBe(0);
+  await page.getByRole('button', { name: 'Pause', exact: true }).click();
+  await checkAppearance(page, 'offer-shares');
+  expect(errors).toEqual([]);
+});
+
 test('the usage page charts teams and projects, and exports names as text', async ({ web }) => {
   const { errors, page } = await visit(web.browser, urlOf(await web.startStatic(), '/usage'));
   const shop = page.getByRole('region', { name: 'By team' }).locator('.usage-rank', { hasText: 'shop' });

@@ -284,6 +284,8 @@ export interface RoleUsage {
    * inactive.
    */
   readonly fairShare: number | undefined;
+  /** The part of `fairShare` for each of the role's own active frameworks. Undefined if it has none. */
+  readonly frameworkFairShare?: number | undefined;
   /** Quota consumption: unreserved resources in use, plus all reservations. */
   readonly consumed: ReadonlyMap<string, number>;
   /** The unreserved, non-revocable part of `offered` and `held`, which counts against quota. */

@@ -31,6 +31,7 @@ export function describeRoles(ledger: Ledger): RoleUsage[] {
     offeredQuota: amounts(ledger, (index) => node.chargedQuota.get(index) - node.allocatedQuota.get(index)),
     dominantShare: ledger.dominantShare((index) => node.allocated.get(index)),
     fairShare: fairShareOf.get(node),
+    frameworkFairShare: fairShareOfEachClient(node, fairShareOf.get(node)),
     ...describeQuota(ledger, node.quota),
     ...(onLoan.some(Boolean) && describeLoans(ledger, node, onLoan)),
   }));
@@ -83,6 +84,10 @@ function fairShares({ tree }: Ledger): ReadonlyMap<RoleNode, number> {
     shares.set(node, (ofParent * node.weight) / siblings);
   }
   return shares;
+}
+
+function fairShareOfEachClient(role: RoleNode, ofRole = 0): number | undefined {
+  return role.activeClients === 0 ? undefined : (ofRole * OWN_WEIGHT) / weightOfActive(role) / role.activeClients;
 }
 
 function weightOfActive(parent: RoleNode): number {

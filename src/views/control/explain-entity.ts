@@ -4,6 +4,7 @@ import { formatAgeSince, shortId } from '../../base/text/format.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { detailText } from '../fields/details/details.js';
 import { stateWithCause } from '../fields/details/values.js';
+import { describeOfferEnd } from '../fields/entities/offer.js';
 import { agentStateName } from '../fields/health/health.js';
 import type { AgentRow, FrameworkRow, OfferRow, RoleRow, TableName, TaskRow } from '../fields/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
@@ -73,7 +74,8 @@ function explainAgent({ agent, note, usage }: AgentRow, now: number): readonly s
   return lines;
 }
 
-function explainOffer({ offer, frameworkName }: OfferRow, now: number): readonly string[] {
+function explainOffer({ end, offer, frameworkName }: OfferRow, now: number): readonly string[] {
+  if (end !== undefined) return [`The offer to ${frameworkName} was ${describeOfferEnd(end, offer.made_at)}.`];
   const until =
     offer.expires_at === undefined ? '(no offer timeout)' : `(expires in ${formatAgeSince(now, offer.expires_at)})`;
   return [

@@ -2,6 +2,7 @@
  * The fields of `top` and the web UI, which show machine names, apps and jobs. List commands keep the advertised
  * hostname, the framework and the full task ID, because scripts read their output.
  */
+import { OFFER_OUTCOME_COLUMN } from './entities/offer.js';
 import { ownerOrFrameworkName, taskDisplayName } from './entities/task-owner.js';
 import { cellText, column, type Field, field, isColumn, sanitizeCell } from './field.js';
 import { getTableFields } from './index.js';
@@ -11,7 +12,7 @@ const FIELDS: { readonly [Name in TableName]: readonly Field<RowByTable[Name]>[]
   agents: getTableFields('agents').map(preferDisplayValue),
   frameworks: getTableFields('frameworks'),
   tasks: getTableFields('tasks').map(preferDisplayValue).map(toTaskDisplayField),
-  offers: getTableFields('offers').map(preferDisplayValue),
+  offers: [...getTableFields('offers').map(preferDisplayValue), OFFER_OUTCOME_COLUMN],
   roles: getTableFields('roles'),
 };
 
@@ -25,6 +26,7 @@ function preferDisplayValue<R>(base: Field<R>): Field<R> {
   const { value: _, ...options } = base;
   return column(key, kind, (row) => displayValue(row) ?? value(row), {
     ...options,
+    isMachine: true,
     alternateValue: (row) => value(row)?.toString(),
     text: (row, context) => sanitizeCell(displayValue(row) ?? cellText(base, row, context)),
   });

@@ -50,6 +50,8 @@ export interface Column<R> {
   readonly isState?: true;
   /** The column holds prose, so it is truncated at the end instead of in the middle. */
   readonly isProse?: true;
+  /** The column holds names such as `oak@10.0.0.1`. `top` omits the address if it does not fit. */
+  readonly isMachine?: true;
   /** Minimum width in terminal cells. Keeps columns from shifting as rows change. */
   readonly width: number;
   /** Maximum width on a terminal, for user-supplied names of arbitrary length. Undefined means no limit. */

@@ -50,6 +50,34 @@ export interface OfferRow extends Row {
   readonly hostname: string;
   /** The agent's `displayName`. */
   readonly agentName?: string | undefined;
+  /** Undefined while the offer is outstanding. */
+  readonly end?: OfferEnd | undefined;
+}
+
+export interface OfferEnd {
+  readonly outcome: api.Event_OfferEnded_Outcome;
+  readonly at: number;
+  /** The number of tasks that were launched on the offer. */
+  readonly tasks: number;
+}
+
+/** The recent shares of the frameworks that have had resources or wanted offers. */
+export interface ShareHistory {
+  /** The sample times, oldest first. Each series ends at the last of them, and may begin after the first. */
+  readonly times: readonly number[];
+  readonly frameworks: readonly FrameworkShares[];
+  /** The number of such frameworks, including the small ones that are omitted. */
+  readonly total: number;
+}
+
+export interface FrameworkShares {
+  readonly key: string;
+  /** The sanitized name. */
+  readonly name: string;
+  /** Dominant shares, from 0 to 1. */
+  readonly shares: readonly number[];
+  /** A fair share is 0 while the framework wants no offers, and with a leader before 0.4.0. */
+  readonly fairShares: readonly number[];
 }
 
 export interface RoleRow extends Row {

@@ -8,7 +8,7 @@
 
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { ClusterSums } from '../fields/amounts.js';
-import type { EventRow, ProblemList, RowByTable, TableName } from '../fields/rows.js';
+import type { EventRow, ProblemList, RowByTable, ShareHistory, TableName } from '../fields/rows.js';
 import type { ServicesOverview, ServicesStatus } from '../fields/services/service-rows.js';
 import type { AgentNameLookup } from './agent-display-names.js';
 
@@ -23,6 +23,8 @@ export interface ClusterModel {
   readonly cluster: ClusterSummary;
   readonly totals: ClusterTotals;
   readonly history: ClusterHistory;
+  /** One sample per 2 s for up to five minutes, with the largest framework first. Empty in list commands. */
+  readonly shares: ShareHistory;
   /** The event log, newest first, with at most 1,000 entries. */
   readonly events: readonly EventRow[];
   readonly tables: { readonly [Name in TableName]: Table<RowByTable[Name]> };

@@ -1,16 +1,25 @@
-/** Maintains the offer rows and each framework's oldest offer. Re-evaluates an offer once it is held too long. Pure. */
+/**
+ * Maintains the rows of outstanding and recently ended offers, and each framework's oldest outstanding offer.
+ * Re-evaluates an offer once it is held too long. Pure.
+ */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { assessOfferHealth } from '../fields/health/health.js';
-import type { OfferRow } from '../fields/rows.js';
+import { type OfferRow, taskRowKey } from '../fields/rows.js';
 import { DueQueue } from './due-queue.js';
 import type { ModelState } from './model-state.js';
 import { deepEqualIgnoringUndefined } from './same-value.js';
+
+const MAX_ENDED_OFFERS = 1000;
+const ENDED = { severity: 'normal', note: '' } as const;
 
 export class OfferRowTracker {
   /** Offers ordered by the time at which they will have been held too long. */
   readonly #held = new DueQueue();
   /** Each framework's offers, ordered by creation time. */
   readonly #byFramework = new Map<string, DueQueue>();
+  /** The keys of the ended offers, oldest first. */
+  readonly #ended: string[] = [];
+  #lastAccepted = '';
 
   /** `onOldestChanged` is called when a framework's oldest offer may have changed. */
   constructor(
@@ -24,6 +33,36 @@ export class OfferRowTracker {
     const row = this.#rowOf(old !== undefined && deepEqualIgnoringUndefined(old.offer, offer) ? old.offer : offer, old);
     if (row !== old) this.#track(old, row);
     offers.put(row, this.state.generation);
+  }
+
+  /** Records an offer's outcome, and evicts the oldest ended offer if there are too many. */
+  end({ offer_id: { value: key }, outcome }: api.Event_OfferEnded, at: number): void {
+    if (outcome === 'ACCEPTED') this.#lastAccepted = key;
+    const old = this.state.tables.offers.get(key);
+    if (old === undefined) return;
+    const row = { ...old, ...ENDED, end: { outcome, at, tasks: 0 } };
+    this.#track(old, row);
+    this.state.tables.offers.replace(row);
+    if (this.#ended.push(key) > MAX_ENDED_OFFERS) this.remove(this.#ended.shift() ?? '');
+  }
+
+  /**
+   * Counts the tasks that were launched on the last accepted offer. The master publishes them in the same step as the
+   * offer's end, and omits those that it refused or that the subscriber may not see.
+   */
+  countLaunches(updated: readonly api.Task[], at: number): void {
+    const { offers, tasks: known } = this.state.tables;
+    const row = offers.get(this.#lastAccepted);
+    if (row?.end?.at !== at) return;
+    const { end, offer } = row;
+    const launched = updated.filter(
+      ({ agent_id, framework_id, launched_at, task_id }) =>
+        launched_at === at &&
+        framework_id.value === offer.framework_id.value &&
+        agent_id?.value === offer.agent_id.value &&
+        known.get(taskRowKey(framework_id.value, task_id.value))?.task.launched_at !== at,
+    );
+    if (launched.length > 0) offers.replace({ ...row, end: { ...end, tasks: end.tasks + launched.length } });
   }
 
   remove(key: string): void {
@@ -58,7 +97,8 @@ export class OfferRowTracker {
 
   /** Builds the current row for `offer`. Returns `old` if nothing changed. */
   #rowOf(offer: api.Offer, old: OfferRow | undefined): OfferRow {
-    const { severity, note } = assessOfferHealth(offer, this.state.clock.now);
+    const end = old?.end;
+    const { severity, note } = end ? ENDED : assessOfferHealth(offer, this.state.clock.now);
     const frameworkName = this.state.frameworkName(offer.framework_id.value);
     const hostname = this.state.agentNames.nameOf(offer.agent_id.value);
     const agentName = this.state.agentNames.displayNameOf(offer.agent_id.value);
@@ -68,14 +108,14 @@ export class OfferRowTracker {
       old.frameworkName === frameworkName &&
       old.hostname === hostname &&
       old.agentName === agentName;
-    return isSame ? old : { key: offer.offer_id.value, severity, note, offer, frameworkName, hostname, agentName };
+    return isSame ? old : { key: offer.offer_id.value, severity, note, offer, frameworkName, hostname, agentName, end };
   }
 
   /** Updates all derived data for a row change. `old` is undefined for an insert, and `row` for a removal. */
   #track(old: OfferRow | undefined, row: OfferRow | undefined): void {
     this.#trackReferences(old, row);
-    if (old !== undefined) this.#trackGone(old);
-    if (row !== undefined) this.#trackNew(row);
+    if (old !== undefined && old.end === undefined) this.#trackGone(old);
+    if (row !== undefined && row.end === undefined) this.#trackNew(row);
     const [before, after] = [old?.offer.framework_id.value, row?.offer.framework_id.value];
     if (before !== undefined) this.onOldestChanged(before);
     if (after !== undefined && after !== before) this.onOldestChanged(after);

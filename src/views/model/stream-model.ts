@@ -8,7 +8,7 @@ import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { ProblemList as LeaderProblemList } from '../../wire/gen/mesoctl-problems.js';
 import { formatClusterName } from '../fields/cluster/cluster-name.js';
 import { listProblems } from '../fields/health/problems.js';
-import { type EventRow, type ProblemList, taskRowKey } from '../fields/rows.js';
+import { type EventRow, type ProblemList, type ShareHistory, taskRowKey } from '../fields/rows.js';
 import type { ServicesOverview, ServicesStatus } from '../fields/services/service-rows.js';
 import { replaceControlChars } from '../text/width.js';
 import type { AgentNameLookup } from './agent-display-names.js';
@@ -28,6 +28,7 @@ import { ModelState, type Naming } from './model-state.js';
 import type { NameIndex } from './name-index.js';
 import { OfferRowTracker } from './offer-tracker.js';
 import { RoleRowTracker } from './role-tracker.js';
+import { NO_SHARES, sampleShares } from './share-history.js';
 import { MAX_COMPLETED_TASKS, TaskRowTracker } from './task-tracker.js';
 
 /** Largest drop in clock offset that is ignored as delivery delay. A larger drop is applied as a clock adjustment. */
@@ -54,6 +55,9 @@ class StreamModel implements ClusterModel {
   #staleSinceUnixMs: number | undefined;
   #serviceProblems: ServicesStatus | undefined;
   #leaderProblems: LeaderProblemList | undefined;
+  #shares = NO_SHARES;
+  /** Whether to keep ended offers and past shares. List commands show only the present. */
+  readonly #keepsPast: boolean;
   readonly #state: ModelState;
   readonly displayNames: AgentNameLookup | undefined;
   readonly #log = new EventLog();
@@ -70,6 +74,7 @@ class StreamModel implements ClusterModel {
   ) {
     const state = new ModelState(naming);
     this.#state = state;
+    this.#keepsPast = naming === 'display';
     this.displayNames = naming === 'display' ? state.displayNames : undefined;
     this.#tasks = new TaskRowTracker(state);
     this.#offers = new OfferRowTracker(state, (id) => this.#frameworks.refreshOldest(id));
@@ -125,6 +130,10 @@ class StreamModel implements ClusterModel {
     return this.#history.value;
   }
 
+  get shares(): ShareHistory {
+    return this.#shares;
+  }
+
   problems(limit: number, services = this.#serviceProblems): ProblemList {
     const list = listProblems(this.#leaderProblems, services, limit);
     const { kind } = this.#connection;
@@ -150,7 +159,7 @@ class StreamModel implements ClusterModel {
 
   apply(event: api.Event, nowUnixMs: number): void {
     this.#followClock(event, nowUnixMs);
-    // Offer events are not logged individually; they appear only as rates.
+    // Offer events are not logged individually; they appear as rates and in the table of offers.
     if (event.type !== 'OFFERS_MADE' && event.type !== 'OFFERS_ENDED')
       for (const line of formatEventLines(this, event, this.#log.wantsRoutine)) this.#log.add(line);
     this.#dispatch(event, nowUnixMs);
@@ -184,6 +193,9 @@ class StreamModel implements ClusterModel {
     if (this.#connection.kind === 'live') {
       changed = this.#historyRecorder.maybeSample(this.totals, clock.now) || changed;
       this.#history = undefined;
+      const shares = this.#keepsPast ? sampleShares(this.#shares, this.#state) : NO_SHARES;
+      changed ||= shares !== this.#shares;
+      this.#shares = shares;
     }
     if (changed) this.#version++;
   }
@@ -231,6 +243,7 @@ class StreamModel implements ClusterModel {
         for (const usage of event.frameworks_used ?? []) this.#frameworks.updateUsage(usage);
         break;
       case 'TASKS_UPDATED':
+        this.#offers.countLaunches(event.tasks_updated ?? [], event.time);
         this.#putTasks(event.tasks_updated ?? []);
         break;
       case 'TASKS_REMOVED':
@@ -241,7 +254,9 @@ class StreamModel implements ClusterModel {
         for (const offer of event.offers_made ?? []) this.#offers.put(offer);
         break;
       case 'OFFERS_ENDED':
-        for (const { offer_id } of event.offers_ended ?? []) this.#offers.remove(offer_id.value);
+        for (const ended of event.offers_ended ?? [])
+          if (this.#keepsPast) this.#offers.end(ended, event.time);
+          else this.#offers.remove(ended.offer_id.value);
         break;
       case 'ROLES_UPDATED':
         for (const role of event.roles_updated?.roles ?? []) this.#roles.put(role);
@@ -289,7 +304,8 @@ class StreamModel implements ClusterModel {
 
   #onSnapshotEnd(nowUnixMs: number): void {
     const { tables, generation } = this.#state;
-    for (const key of tables.offers.staleKeys(generation)) this.#offers.remove(key);
+    for (const key of tables.offers.staleKeys(generation))
+      if (tables.offers.get(key)?.end === undefined) this.#offers.remove(key);
     for (const key of tables.tasks.staleKeys(generation)) this.#tasks.remove(key);
     for (const key of tables.agents.staleKeys(generation)) this.#agents.remove(key);
     for (const key of tables.frameworks.staleKeys(generation)) this.#frameworks.remove(key);

@@ -1,6 +1,6 @@
 /**
  * One table of the model: immutable rows by key, and the views that are open on it. Changes reach the views one row at
- * a time. Only opening a view and `staleKeys`, at the end of a snapshot, scan all rows. Pure.
+ * a time. Only opening a view, `rows` and `staleKeys` scan all rows. Pure.
  */
 import type { Field } from '../fields/field.js';
 import type { SortedView, Table, ViewOptions } from './cluster-model.js';
@@ -22,6 +22,10 @@ export class RowTable<R extends AnyRow> implements Table<R> {
 
   get(key: string): R | undefined {
     return this.#slots.get(key)?.row;
+  }
+
+  *rows(): Iterable<R> {
+    for (const { row } of this.#slots.values()) yield row;
   }
 
   /** Inserts or replaces a row, and marks it as reported in `generation`. */

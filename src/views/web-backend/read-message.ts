@@ -17,6 +17,7 @@ const part = z.discriminatedUnion('part', [
   z.object({ part: z.literal('cluster') }),
   z.object({ part: z.literal('totals') }),
   z.object({ part: z.literal('history') }),
+  z.object({ part: z.literal('shares') }),
   z.object({ part: z.literal('problems'), count }),
   z.object({
     part: z.literal('events'),

@@ -15,7 +15,7 @@ import type * as mesoctl from '../../wire/gen/mesoctl-api.js';
 import type { Amounts, ClusterSums } from '../fields/amounts.js';
 import type { Details } from '../fields/details/details.js';
 import type { FieldKind } from '../fields/field.js';
-import type { EventRow, Problem, Severity, TableName } from '../fields/rows.js';
+import type { EventRow, Problem, Severity, ShareHistory, TableName } from '../fields/rows.js';
 import type {
   AppChange,
   AppUsage,
@@ -133,6 +133,7 @@ export type SubscriptionRequest =
   | { readonly part: 'cluster' }
   | { readonly part: 'totals' }
   | { readonly part: 'history' }
+  | { readonly part: 'shares' }
   | { readonly part: 'problems'; readonly count: number }
   | EventsSubscriptionRequest
   | TableSubscriptionRequest
@@ -157,6 +158,7 @@ export interface PayloadByName extends OperationPayloads {
   readonly cluster: ClusterPayload;
   readonly totals: TotalsPayload;
   readonly history: ActivityHistoryPayload;
+  readonly shares: ShareHistory;
   readonly problems: ProblemsPayload;
   readonly events: EventsPayload;
   readonly table: TablePayload;

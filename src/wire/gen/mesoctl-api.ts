@@ -1212,6 +1212,8 @@ export interface Role {
   borrowed?: Amounts | undefined;
   /** in SUBSCRIBE: the team that has this role's name */
   team?: mesoctl_teams.Team | undefined;
+  /** 0 to 1: the fair share of each framework that wants offers for this role */
+  framework_fair_share?: number | undefined;
 }
 export const Role: MessageType<Role> = messageType('mesoctl.api.v1.Role', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -1228,6 +1230,7 @@ export const Role: MessageType<Role> = messageType('mesoctl.api.v1.Role', () => 
   { no: 12, name: "lent", label: 'optional', kind: 'message', message: Amounts },
   { no: 13, name: "borrowed", label: 'optional', kind: 'message', message: Amounts },
   { no: 14, name: "team", label: 'optional', kind: 'message', message: mesoctl_teams.Team },
+  { no: 15, name: "framework_fair_share", label: 'optional', kind: 'scalar', scalar: 'double' },
 ]);
 
 /** A role's quota and its usage, including descendant roles. The maps are keyed by resource name. */

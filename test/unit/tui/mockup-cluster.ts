@@ -33,7 +33,7 @@ export function frameworkId(number: number): string {
 
 /** Returns a connected model after the snapshot and five minutes of events. */
 export function mockupModel(): ClusterModel {
-  const model = createClusterModel();
+  const model = createClusterModel(undefined, 'display');
   for (const event of mockupEvents()) {
     const at = NOW_MS + (event.time - NOW) * 1000;
     model.apply(event, at);
@@ -268,7 +268,8 @@ function roles({ roles: entries }: UsageTotals): api.Role[] {
   const role = (name: string, weight: number, frameworks: number, more: Partial<api.Role> = {}): api.Role => {
     const { allocated, offered } = entries.get(name) ?? NOTHING;
     const fair_share = weight / (name.includes('/') ? 11 : 5.5);
-    return { name, weight, frameworks, dominant_share: allocated.cpus / 6400, fair_share, allocated, offered, ...more };
+    const shares = { dominant_share: allocated.cpus / 6400, fair_share, framework_fair_share: fair_share / frameworks };
+    return { name, weight, frameworks, ...shares, allocated, offered, ...more };
   };
   return [
     role('web', 2, 2, { guarantee: { cpus: 2200 }, limit: { cpus: 2400, mem_mb: 9 * GB * GB } }),

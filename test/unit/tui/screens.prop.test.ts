@@ -281,7 +281,7 @@ describe('top', () => {
         (size, shownIn, steps) => {
           let { columns, rows } = size;
           let nowMs = NOW_MS;
-          const model = createClusterModel();
+          const model = createClusterModel(undefined, 'display');
           model.apply(
             { type: 'SUBSCRIBED', time: at, subscribed: { info: infoOf(), heartbeat_interval_seconds: 1 } },
             nowMs,
@@ -348,7 +348,7 @@ describe('top', () => {
         ),
         (steps) => {
           const nowMs = NOW_MS;
-          const model = createClusterModel();
+          const model = createClusterModel(undefined, 'display');
           model.apply(
             { type: 'SUBSCRIBED', time: at, subscribed: { info: infoOf(), heartbeat_interval_seconds: 1 } },
             nowMs,

@@ -1,5 +1,5 @@
 /** Table and JSON fields of offers: framework, agent, resources, age and expiry. */
-import { formatAge, formatCpus } from '../../../base/text/format.js';
+import { formatAge, formatCount, formatCountWithNoun, formatCpus } from '../../../base/text/format.js';
 import { formatAmountList, formatSizeOrDash } from '../amounts.js';
 import {
   column,
@@ -13,7 +13,7 @@ import {
 } from '../field.js';
 import { SEVERITY_JSON_FIELDS } from '../health/severity-json.js';
 import { type JsonField, jsonField } from '../json.js';
-import type { OfferRow } from '../rows.js';
+import type { OfferEnd, OfferRow } from '../rows.js';
 
 export const OFFER_FIELDS: readonly Field<OfferRow>[] = [
   problemsFirstSortField(({ offer }) => offer.made_at),
@@ -53,12 +53,14 @@ export const OFFER_FIELDS: readonly Field<OfferRow>[] = [
   }),
   field('gpu', 'number', ({ offer }) => offer.resources?.gpus ?? 0, { aliases: ['gpus'] }),
   column('age', 'age', ({ offer }) => offer.made_at, { aliases: ['since'], priority: 3, width: 4 }),
-  column('timeout', 'left', ({ offer }) => offer.expires_at, {
+  column('timeout', 'left', ({ end, offer }) => (end ? undefined : offer.expires_at), {
     aliases: ['left'],
     priority: 8,
     width: 8,
-    text: ({ offer: { expires_at } }, { now }) =>
-      expires_at === undefined ? 'never' : `${formatAge(expires_at - now)} left`,
+    text: ({ end, offer: { expires_at } }, { now }) => {
+      if (end !== undefined) return '-';
+      return expires_at === undefined ? 'never' : `${formatAge(expires_at - now)} left`;
+    },
   }),
   column('ports', 'number', ({ offer }) => offer.ports ?? 0, { priority: 10, isWide: true, width: 6 }),
   column('reserved', 'number', ({ offer }) => offer.reserved?.cpus ?? 0, {
@@ -92,6 +94,28 @@ export const OFFER_FIELDS: readonly Field<OfferRow>[] = [
   hiddenField('framework_id', ({ offer }) => offer.framework_id.value),
   severityField,
 ];
+
+const OUTCOMES = ['HELD', 'LAUNCHED', 'ACCEPTED', 'DECLINED', 'RESCINDED', 'EXPIRED', 'RETURNED', 'UNKNOWN'];
+
+function outcomeOf({ end }: OfferRow): string {
+  if (end === undefined) return 'HELD';
+  return end.tasks > 0 ? 'LAUNCHED' : end.outcome;
+}
+
+/** The column of `top` and the web UI, which also list ended offers. */
+export const OFFER_OUTCOME_COLUMN = column('outcome', 'text', outcomeOf, {
+  enumValues: OUTCOMES,
+  priority: 3,
+  isState: true,
+  width: 11,
+  text: (row) => (row.end?.tasks ? `launched ${formatCount(row.end.tasks)}` : outcomeOf(row).toLowerCase()),
+});
+
+/** Returns a phrase such as `declined after 2s`. */
+export function describeOfferEnd({ at, outcome, tasks }: OfferEnd, madeAt: number): string {
+  const result = tasks > 0 ? `used to launch ${formatCountWithNoun(tasks, 'task')}` : outcome.toLowerCase();
+  return `${result} after ${formatAge(at - madeAt)}`;
+}
 
 export const OFFER_JSON_FIELDS: readonly JsonField<OfferRow>[] = [
   jsonField('id', 'text', ({ key }) => key),

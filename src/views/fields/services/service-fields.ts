@@ -157,7 +157,13 @@ function stateColumn<R>(
 }
 
 function hostColumn<R extends { readonly host: string }>(): Field<R> {
-  return column('agent', 'text', ({ host }) => host, { aliases: ['host'], priority: 4, width: 8, maxWidth: 24 });
+  return column('agent', 'text', ({ host }) => host, {
+    aliases: ['host'],
+    priority: 4,
+    width: 8,
+    maxWidth: 24,
+    isMachine: true,
+  });
 }
 
 export const APP_FIELDS: readonly Field<ListedApp>[] = [

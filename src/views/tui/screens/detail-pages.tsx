@@ -39,7 +39,11 @@ export function useEntity<Name extends TableName>(table: Name, key: string) {
     screen: {
       subject: { table, key },
       command: formatShowCommand(table, key),
-      status: detail?.kind === 'failed' ? <Label tone="bad">! details: {detail.reason}</Label> : undefined,
+      // The row of an offer is complete, and the master does not know an offer that has ended.
+      status:
+        detail?.kind === 'failed' && table !== 'offers' ? (
+          <Label tone="bad">! details: {detail.reason}</Label>
+        ) : undefined,
     },
   };
 }

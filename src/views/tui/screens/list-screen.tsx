@@ -12,6 +12,7 @@ import { confirmKillTasks, confirmTeardown } from '../overlays/confirmations.js'
 import { type List, ListStatus, ListView, REVERSE_SORT_HINT, useList } from '../tables/list-view.js';
 import { PROBLEMS_FIRST, RowList } from '../tables/row-list.js';
 import { formatListCommand, formatShowCommand } from './commands.js';
+import { SharePanel } from './share-panel.js';
 import { TABLE_SPECS } from './table-specs.js';
 import { openShellEffects } from './task-shell.js';
 
@@ -31,6 +32,7 @@ export function ListScreen<Name extends TableName>({ table }: { readonly table: 
   return (
     <Screen {...screen}>
       <Fill marginTop={rows >= TALL_MIN_ROWS ? 1 : 0}>
+        {table === 'offers' && <SharePanel />}
         <ListView
           list={list}
           title={isKnown ? `${title} ${formatCount(count)}` : title}

@@ -50,7 +50,7 @@ const FRAMEWORK_SPEC: TableSpec<'frameworks'> = {
 
 const OFFER_SPEC: TableSpec<'offers'> = {
   title: 'Offers',
-  empty: 'No outstanding offers.',
+  empty: 'No offers since top started.',
   hints: [FILTER_HINT, SORT_HINT, { key: 'f', label: 'by framework' }, { key: 'a', label: 'by agent' }, OPEN],
   summary: (model, { frameworksByOffers }) => [...heldBy(frameworksByOffers), ...acceptedPart(model.history)],
   nameOf: ({ offer }) => shortId(offer.offer_id.value),

@@ -106,7 +106,8 @@ function TableRow({ layout, texts, severity, isSelected, isMarked, isGone }: Tab
   );
 }
 
-function padCell(text: string, { column, width }: FittedColumn<never>): string {
+function padCell(whole: string, { column, width }: FittedColumn<never>): string {
+  const text = column.isMachine && displayWidth(whole) > width ? whole.replace(/@.*/, '') : whole;
   const cut = column.isProse ? truncateEnd(text, width) : truncateMiddle(text, width);
   return column.align === 'right' ? padStartTo(cut, width) : padEndTo(cut, width);
 }

@@ -22,6 +22,7 @@ import { subscribeToJob, subscribeToJobs } from './jobs-subscription.js';
 import {
   buildActivityHistoryPayload,
   buildClusterPayload,
+  buildSharesPayload,
   buildTotalsPayload,
   createModelSubscription,
 } from './model-subscriptions.js';
@@ -47,6 +48,8 @@ export function createSubscription(
       return createModelSubscription(model, () => buildTotalsPayload(model));
     case 'history':
       return createModelSubscription(model, () => buildActivityHistoryPayload(model));
+    case 'shares':
+      return createModelSubscription(model, () => buildSharesPayload(model));
     case 'problems':
       return subscribeToProblems(context, request.count);
     case 'events':

@@ -1,5 +1,7 @@
 /** Subscriptions that are derived directly from the model and recomputed when its version changes. Pure. */
+import type { ShareHistory } from '../../fields/rows.js';
 import type { ClusterModel, ModelConnectionState } from '../../model/cluster-model.js';
+import { largestShares } from '../../model/share-history.js';
 import type {
   ActivityHistoryPayload,
   ClusterPayload,
@@ -10,6 +12,7 @@ import type { BrowserClientContext, BrowserSubscription } from './subscription.j
 import type { SubscriptionValue } from './subscription-diff.js';
 
 const SECONDS_PER_POINT = 5;
+const MAX_SHARE_CHARTS = 6;
 
 export function createModelSubscription<Value extends object>(
   model: ClusterModel,
@@ -75,6 +78,10 @@ export function buildTotalsPayload({ hasSnapshot, totals }: ClusterModel): Total
 
 function countsOf(counts: ReadonlyMap<string, number>): Readonly<Record<string, number>> {
   return Object.fromEntries([...counts].filter(([, count]) => count > 0));
+}
+
+export function buildSharesPayload({ shares }: ClusterModel): ShareHistory {
+  return { ...shares, frameworks: largestShares(shares, MAX_SHARE_CHARTS) };
 }
 
 export function buildActivityHistoryPayload({ history }: ClusterModel): ActivityHistoryPayload {

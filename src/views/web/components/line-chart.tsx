@@ -12,9 +12,11 @@ export interface LineChartPoint {
 
 interface LineChartProps {
   readonly name: string;
-  /** The samples, oldest first. At least two are required. */
+  /** The samples, oldest first. */
   readonly points: readonly LineChartPoint[];
   readonly threshold?: ChartThreshold | undefined;
+  /** A value that the metric should follow, drawn as a dashed line. It does not affect the scale. */
+  readonly target?: readonly LineChartPoint[];
   /** Replaces the description of the threshold. */
   readonly note?: string;
   /** The lowest value of the upper edge. */
@@ -34,17 +36,19 @@ export interface ChartThreshold {
 const WIDTH = 1000;
 const HEIGHT = 100;
 
-export function LineChart({ name, points, threshold, format, note, minTop = 0, isBad, marks = [] }: LineChartProps) {
+export function LineChart(props: LineChartProps) {
+  const { name, points, threshold, target = [], format, note, minTop = 0, isBad, marks = [] } = props;
   const [from, until] = [points[0]?.at ?? 0, points.at(-1)?.at ?? 0];
   const peak = Math.max(...points.map(({ value }) => value ?? 0));
   const top = Math.max(peak, minTop, threshold?.value ?? 0) || 1;
   const fractionOf = (at: number) => Math.min(1, (at - from) / (until - from || 1));
   const x = (at: number) => (fractionOf(at) * WIDTH).toFixed(1);
   const y = (value: number) => (HEIGHT - (value / top) * HEIGHT).toFixed(1);
-  const segments = splitAtGaps(points).map((segment) => ({
-    left: x(segment[0]?.at ?? 0),
-    line: segment.map(({ at, value = 0 }) => `${x(at)},${y(value)}`).join(' '),
-  }));
+  const segmentsOf = (series: readonly LineChartPoint[]) =>
+    splitAtGaps(series).map((segment) => ({
+      left: x(segment[0]?.at ?? 0),
+      line: segment.map(({ at, value = 0 }) => `${x(at)},${y(value)}`).join(' '),
+    }));
   const remark = note ?? (threshold === undefined ? 'no limit' : `${threshold.kind} ${format(threshold.value)}`);
   const labels = marks.map(({ at, label }) => ({ label, percent: 100 * fractionOf(at) }));
   const times = [from, (from + until) / 2, until].map((at) => timeText(at, until - from));
@@ -64,12 +68,15 @@ export function LineChart({ name, points, threshold, format, note, minTop = 0, i
           role="img"
           aria-label={`${name} from ${formatTimeOfDay(from)} to ${formatTimeOfDay(until)}: peak ${format(peak)}, ${remark}`}
         >
-          {segments.map(({ left, line }) => (
+          {segmentsOf(points).map(({ left, line }) => (
             <g key={left}>
               <path className="chart-area" d={`M${line} V${HEIGHT} H${left}`} />
               {/* The step of length zero draws a single sample as a dot. */}
               <path className="chart-line" d={`M${line} h0`} />
             </g>
+          ))}
+          {segmentsOf(target).map(({ left, line }) => (
+            <path key={left} className="chart-allocated" fill="none" d={`M${line}`} />
           ))}
           {marks.map(({ at, label }) => (
             <line key={label} className="chart-mark" x1={x(at)} x2={x(at)} y1="0" y2={HEIGHT} />

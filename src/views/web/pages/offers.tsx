@@ -1,4 +1,4 @@
-/** Page of outstanding offers: their frameworks, agents, ages and time until expiry. */
+/** Page of the frameworks' shares, and of outstanding and recent offers with their outcomes. */
 import { formatAgeSince, formatCount, formatCountWithNoun } from '../../../base/text/format.js';
 import { formatAmountList } from '../../fields/amounts.js';
 import { CapacityBar } from '../components/capacity-bar.js';
@@ -23,14 +23,17 @@ import { FilterBar } from '../table/filter-bar.js';
 import { Grid } from '../table/grid.js';
 import { LiveTable, RowCount, useLiveTable } from '../table/live-table.js';
 import { NoFilterMatches } from '../table/no-filter-matches.js';
+import { ShareCharts } from './offers/share-charts.js';
 
 const MAX_FRAMEWORKS = 8;
+/** Most offers are answered at once. The page would jump if its heading and panels followed each of those. */
+const MIN_HELD_SECONDS = 1;
 
 const COLUMNS: readonly LiveColumn[] = [
   fieldColumn('offer', 'Offer', 'title', {
     cell: (row) => <span className="id">{renderCellContent(row, 'offer')}</span>,
   }),
-  fieldColumn('framework', 'Held by', 'left', {
+  fieldColumn('framework', 'Framework', 'left', {
     style: 'name',
     cell: (row) => (
       <EntityLink table="frameworks" id={String(row.facts.framework_id)}>
@@ -50,13 +53,19 @@ const COLUMNS: readonly LiveColumn[] = [
   fieldColumn('mem', 'Memory', 'hidden', { style: 'num' }),
   fieldColumn('disk', 'Disk', 'hidden', { style: 'num low-priority' }),
   fieldColumn('role', 'Role', 'hidden', { style: 'low-priority name' }),
-  fieldColumn('age', 'Held for', 'status', {
+  fieldColumn('outcome', 'Outcome', 'status'),
+  fieldColumn('age', 'Age', 'hidden', {
     style: 'num',
     // Use only bold text here, because the table above already flags the framework.
     cell: (row) =>
       row.severity === 'normal' ? renderCellContent(row, 'age') : <strong>{renderCellContent(row, 'age')}</strong>,
   }),
-  { heading: 'Timeout elapsed', cardSlot: 'detail', style: 'bar', cell: (row) => <TimeoutBar row={row} /> },
+  {
+    heading: 'Timeout elapsed',
+    cardSlot: 'detail',
+    style: 'bar',
+    cell: (row) => typeof row.cells.timeout === 'number' && <TimeoutBar row={row} />,
+  },
   fieldColumn('timeout', 'Expires in', 'hidden', { style: 'num', cell: (row) => timeRemainingCell(row, 'timeout') }),
 ];
 const JSON_FIELDS = ['framework_id', 'agent_id', 'made_at', 'expires_at'];
@@ -74,17 +83,21 @@ function TimeoutBar({ row }: { readonly row: TableRow }) {
 
 export default function Offers() {
   const totals = useSubscription({ part: 'totals' });
+  const oldest = useOldestHeld(totals);
   const [filter, setFilter] = useQueryParam('filter');
   const view = useLiveTable({ table: 'offers', columns: COLUMNS, facts: JSON_FIELDS, filter });
   return (
-    <Page {...useHead(totals)} command="mesoctl offer list">
-      {totals !== undefined && totals.offerCount > 0 && <OffersByFramework offered={totals.offered} />}
+    <Page {...useHead(totals, oldest)} command="mesoctl offer list">
+      <ShareCharts />
+      {totals !== undefined && oldest !== null && <OffersByFramework offered={totals.offered} />}
       <FilterBar
         table="offers"
         filter={filter}
         error={view.payload?.filterError ?? ''}
         choices={[
           { name: 'All', count: view.payload?.total, filter: '' },
+          { name: 'Launched', filter: 'outcome=launched' },
+          { name: 'Held', filter: 'outcome=held' },
           { name: 'Held for too long', filter: 'severity!=normal' },
         ]}
         onChange={setFilter}
@@ -102,11 +115,17 @@ export default function Offers() {
   );
 }
 
-function useHead(totals: TotalsPayload | undefined) {
+/** Returns the oldest outstanding offer, once it has been held for a noticeable time. */
+function useOldestHeld(totals: TotalsPayload | undefined): TotalsPayload['oldestOffer'] {
   const oldest = totals?.oldestOffer ?? null;
+  const isHeld = () => oldest !== null && masterNowSeconds() - oldest.madeAt >= MIN_HELD_SECONDS;
+  return useTickingText(() => (isHeld() ? 'held' : '')) === '' ? null : oldest;
+}
+
+function useHead(totals: TotalsPayload | undefined, oldest: TotalsPayload['oldestOffer']) {
   const age = useTickingText(() => (oldest === null ? '' : formatAgeSince(oldest.madeAt, masterNowSeconds())));
   if (totals === undefined) return { title: 'Offers' };
-  if (oldest === null) return { title: 'No offers are held' };
+  if (oldest === null) return { title: 'No offers are waiting for an answer' };
   const { offerCount, offered } = totals;
   const are = offerCount === 1 ? 'is' : 'are';
   return {
@@ -189,8 +208,8 @@ function OffersByFramework({ offered }: { readonly offered: Amounts }) {
 
 function NoOffers() {
   return (
-    <EmptyState title="No offers are held">
-      All offers were accepted or declined, or no resources are free. Open a framework to see why it receives none.
+    <EmptyState title="No recent offers">
+      Offers are recorded while the web UI is open. Open a framework to see why it receives none.
     </EmptyState>
   );
 }

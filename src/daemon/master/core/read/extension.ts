@@ -334,6 +334,7 @@ export function toApiRole(role: RoleUsage): api.Role {
     reserved: role.reserved.size === 0 ? undefined : named(role.reserved),
     dominant_share: role.dominantShare,
     fair_share: role.fairShare,
+    framework_fair_share: role.frameworkFairShare,
     guarantee: role.guarantee === undefined ? undefined : named(role.guarantee),
     limit: role.limit === undefined ? undefined : named(role.limit),
     quota: role.guarantee === undefined && role.limit === undefined ? undefined : toApiQuota(role),

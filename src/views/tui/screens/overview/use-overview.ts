@@ -10,7 +10,9 @@ const BY_SHARE = { order: { column: 'share', descending: true } };
 export function useOverview() {
   const { model, now, rows, state } = useTop();
   const roles = useRetained('roles', () => model.tables.roles.open(BY_SHARE));
-  const frameworks = useRetained('frameworks', () => model.tables.frameworks.open(BY_SHARE));
+  const frameworks = useRetained('frameworks', () =>
+    model.tables.frameworks.open({ ...BY_SHARE, filter: 'state!=COMPLETED' }),
+  );
   const live = {
     now,
     isRestricted: model.cluster.visibility !== '',
