@@ -231,8 +231,6 @@ test('an MPI program runs as a gang, with one process in the member on each agen
   execFileSync('mpicc.mpich', ['-o', program, join(projectRoot, 'examples/mpi/allreduce.c')]);
   // The hosts share a kernel, so MPICH would otherwise use shared memory instead of the network.
   const flags = ['--nodes', '3', '--mem', '256', '--env', 'UCX_TLS=tcp,self', '--kill-after', '2mins'];
-  // UCX could also choose the container bridge, which has the same address on every agent.
-  flags.push('--env', 'UCX_NET_DEVICES=eth0');
   const output = await cluster.output('ann', 'job', 'run', 'sum', ...flags, '--', launcher, program);
   expect(output.trim().split('\n').sort()).toEqual(
     [0, 1, 2].map((rank) => `0 | process ${rank} of 3 in member ${rank}: sum 6`),
