@@ -96,7 +96,7 @@ async function addReceiver(cluster: MultihostCluster): Promise<MockReceiver> {
 test('releases, renames, drains, mistyped commands and 1% of errors send nothing, but a lost agent does', {
   timeout: DURATION_MS + 1_200_000,
   tags: ['no-rerun'],
-}, async ({ annotate, skip }) => {
+}, async ({ skip }) => {
   skip(!isLong, 'only in the long form, because it takes over half an hour');
   const cluster = new MultihostCluster({ masters: 3 });
   onTestFinished(() => cluster.stop());
@@ -120,7 +120,7 @@ test('releases, renames, drains, mistyped commands and 1% of errors send nothing
   const history = await cluster.output('admin', 'problem', 'list', '--since', '14d', '--json');
   const { changes = [], problems = [] } = JSON.parse(history) as History;
   const listed = problems.map(({ problem }) => problem.title).join('; ');
-  await annotate(`${changes.length} changes, ${visits.errors} errors in ${visits.total} requests; listed: ${listed}`);
+  log(`${changes.length} changes, ${visits.errors} errors in ${visits.total} requests; listed: ${listed}`);
   expect(mock.texts()).toEqual([]);
   expect.soft(visits.unexpected).toBe(0);
   expect(changes.map(({ kind }) => kind)).toEqual(
