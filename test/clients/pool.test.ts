@@ -4,6 +4,7 @@ import { cpSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { pause } from '../../src/base/system/pause.js';
 import { openSessionOutput } from '../../src/client/container-session.js';
 import type { Access, OperatorClient } from '../../src/client/index.js';
 import type { Task } from '../../src/wire/gen/mesos.js';
@@ -62,10 +63,14 @@ function runCase(args: readonly string[], account = 'owner') {
   return program;
 }
 
-/** Starts a client whose only worker is busy, and resolves with a function that ends it with a signal. */
-async function startBusyClient(where: string) {
-  const program = runCase(['hang', where]);
-  await Promise.race([program, new Promise((resolve) => program.stdout.once('data', resolve))]);
+async function firstOutput(program: ReturnType<typeof runCase>): Promise<string> {
+  return String(await Promise.race([program, new Promise((resolve) => program.stdout.once('data', resolve))]));
+}
+
+/** Starts a client with a busy worker, and resolves with a function that ends it with a signal. */
+async function startBusyClient(...args: readonly string[]) {
+  const program = runCase(['hang', ...args]);
+  await firstOutput(program);
   return (signal: NodeJS.Signals) => {
     process.kill(program.pid ?? Number.NaN, signal);
     return program.catch((error: unknown) => error);
@@ -91,6 +96,7 @@ describe('the Python pool', { timeout: TIMEOUT_MS }, () => {
     ['says why all or some of its workers are waiting', 'unplaced'],
     ['supports map, as_completed, asyncio, cancellation and shutdown', 'executor'],
     ['fails only the call that crashes its worker, and repeats it only if retries allow', 'crashes'],
+    ['runs in its workdir, and takes arguments and batches of results above 64 MiB from joblib', 'large_data'],
     ['gives GridSearchCV on two agents the same result as locally', 'search'],
     ...(isLong
       ? [
@@ -103,7 +109,7 @@ describe('the Python pool', { timeout: TIMEOUT_MS }, () => {
     expect(await liveTasks()).toEqual([]);
   });
 
-  it('keeps its worker after unpicklable and oversized values, and forwards its output to stderr', async () => {
+  it('keeps its worker after unpicklable values, and forwards its output to stderr', async () => {
     const stderr = expect.stringContaining('from a subprocess\ngrößer');
     expect(await runCase(['values'])).toMatchObject({ stdout: '', stderr });
   });
@@ -175,13 +181,21 @@ describe('the Python pool', { timeout: TIMEOUT_MS }, () => {
     expect(leader?.running).toBe(false);
   });
 
-  it('frees a busy worker within 90 seconds after its client is killed', async () => {
-    const end = await startBusyClient('body');
-    const [task = expect.unreachable()] = await liveTasks();
+  // The two pools share the minute that a lease lasts.
+  it('frees the whole run of a killed client, and keeps that of a live one through an agent outage', async () => {
+    const live = runCase(['agent_outage']);
+    const taskId = (await firstOutput(live)).trim();
+    const end = await startBusyClient('body', '30');
+    const agent = await agentOf(taskId);
+    await agent.kill();
+    const outage = pause(65_000);
     await end('SIGKILL');
-    const hasFinished = async () =>
-      (await owner.find({ kind: 'TASKS', reference: task.task_id.value })).matches?.[0]?.task?.state ===
-      'TASK_FINISHED';
-    await until('the task exits with 0, and so is not retried', hasFinished, { deadlineMs: 90_000, pollMs: 2_000 });
+    await outage;
+    await agent.restart();
+    const others = async () => (await liveTasks()).filter(({ task_id }) => task_id.value !== taskId);
+    await until('the abandoned pool has no task', async () => (await others()).length === 0, { deadlineMs: 45_000 });
+    live.stdin.end('\n');
+    await live;
+    expect(await liveTasks()).toEqual([]);
   });
 });

@@ -1,14 +1,19 @@
 """The parts of the pool that need no cluster. test/clients/pool.test.ts covers the others."""
 
 import enum
+import io
+import pickle
 import subprocess
 import sys
 from concurrent.futures import Future
+from unittest.mock import patch
 
 import cloudpickle
 import pytest
 from scripted import DEADLINE
 
+from mesoctl.pool import worker
+from mesoctl.pool.calls import CallWriter
 from mesoctl.pool.dispatcher import Call
 
 RATE = 1
@@ -70,6 +75,41 @@ def test_a_reply_leaves_the_classes_of_the_client_unchanged(monkeypatch, is_rais
     monkeypatch.setitem(globals(), "RATE", 2)
     assert (type(value), value.args) == (ModelError, (Color.RED,))
     assert (value.rate(), Color.RED.rate(), ModelError.limit, subclasses) == (2, 2, 2, [ModelError])
+
+
+def test_a_large_argument_travels_again_only_if_it_has_changed_or_was_dropped():
+    sent, named = bytearray(), {}
+    writer, data = CallWriter(sent.extend), bytearray(2**20 - 1) + b"a"
+
+    def call(*args):
+        """Return the result and the MiB sent."""
+        sent.clear()
+        writer.add((bytearray.pop, args, {}))
+        writer.send()
+        (parts,) = worker._read_batch(io.BytesIO(sent), named)
+        return chr(complete(worker._execute(parts, pickle.dumps)).result()), len(sent) >> 20
+
+    assert [call(data), call(data), call(pickle.PickleBuffer(data))] == [("a", 1), ("a", 0), ("a", 0)]
+    data[-1:] = b"b"
+    assert call(data) == ("b", 1)
+    with pytest.raises(TypeError):
+        call(data, memoryview(b""))
+    assert (call(bytearray(b"c")), named) == (("c", 0), {})
+    assert call(data) == ("b", 1)
+
+
+@pytest.mark.parametrize("has_leases", [False, True])
+def test_tasks_exit_by_themselves_only_in_a_cluster_without_leases(client, server, tmp_path, has_leases):
+    server.script("info", {"features": ["pools", "leases"] if has_leases else ["pools"]})
+    server.script("runs", {"name": "r"})
+    with patch("mesoctl.pool.Dispatcher"), patch.object(client, "keep_alive") as keep_alive:
+        client.pool(image="python")
+    body = server.received("runs")[0].body
+    assert ("lease" in body, keep_alive.called) == (has_leases, has_leases)
+    # Without sleeping, the idle timer ends at once. Waiting for a signal ends the program too.
+    hurry = "import os, signal, time; time.sleep = int; signal.pause = exit; os.environ['MESOS_SANDBOX'] = "
+    output = python("-c", hurry + repr(str(tmp_path)) + body["document"]["args"][1])
+    assert (b"without a client" in output) != has_leases
 
 
 def test_a_reply_can_define_a_class():

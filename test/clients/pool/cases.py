@@ -153,13 +153,25 @@ def values():
             (TypeError, "pickle", id, threading.Lock()),
             (TypeError, "pickle", lambda: threading.Lock()),
             (TypeError, "second", UnloadableError, "a", "b"),
-            (ValueError, "the call.*64 MiB", len, bytes(64 * MIB)),
-            (ValueError, "the result.*64 MiB", bytes, 64 * MIB),
         ]:
             check.assertRaisesRegex(kind, text, pool.submit(*call).result)
         assert pool.submit(os.getpid).result() == pid
+        check.assertIn("workdir=", pool.submit(open, "data.csv").exception().__notes__[0])
         pool.submit(subprocess.call, ["echo", "from a subprocess"])
         pool.submit(print, "größer", end="")
+
+
+def large_data():
+    import joblib
+    import numpy
+
+    matrix = numpy.asfortranarray(numpy.arange(9 * MIB).reshape(-1, 2))
+    with client.pool(1, workdir=os.getcwd()) as pool, joblib.parallel_config(backend=pool.joblib_backend()):
+        assert pool.submit(os.getcwd).result() == os.getcwd()
+        assert joblib.Parallel(batch_size=70)([joblib.delayed(bytes)(MIB)] * 140) == [bytes(MIB)] * 140
+        # Each call changes its own copy.
+        add_one = joblib.delayed(lambda array: operator.iadd(array, 1)[-1, 0])
+        assert joblib.Parallel(batch_size=1)([add_one(matrix)] * 3) == [matrix[-1, 0] + 1] * 3
 
 
 def executor():
@@ -218,8 +230,8 @@ def no_shutdown():
     client.kept.submit(print, "ran before the exit")
 
 
-def hang(where):
-    pool = client.pool(1)
+def hang(where, workers="1"):
+    pool = client.pool(int(workers))
     future = Gate("gate").occupy(pool)
     pool.submit(print, "queued call ran")
     if where == "outside":
@@ -272,6 +284,13 @@ def lost_tasks():
         pool.run.stop()
         assert running.exception() is not None
         assert queued.exception().verdict["code"] == "cancelled"
+
+
+def agent_outage():
+    with client.pool(1, retries=3) as pool:
+        print(pool.submit(task_id).result(), flush=True)
+        input()
+        assert pool.submit(abs, -1).result() == 1
 
 
 def failover(leader_pid):

@@ -9,7 +9,7 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any, ParamSpec, SupportsIndex, TypeVar
 
 from .. import types
-from ..connection import Connection
+from ..connection import Connection, unsupported
 from ..errors import InvalidError
 from .dispatcher import Call, Dispatcher
 from .launch import define_job, pack_worker
@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from ..client import Client
 
 _MAX_WORKERS = 256
+_LEASE = "60s"
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
 
@@ -41,14 +42,19 @@ class Pool(Executor):
             raise InvalidError(f"Cannot start a pool with {retries} retries. Pass 0 or more.")
         if not isinstance(workers, SupportsIndex) or not 1 <= workers <= _MAX_WORKERS:
             raise InvalidError(f"Cannot start {workers!r} workers. Pass an integer from 1 to {_MAX_WORKERS}.")
-        setup = pack_worker(modules)
-        job, command = define_job(connection, workers, python, keys)
-        client.require("pools")
+        setup = pack_worker(modules, None if "image" in keys else keys.get("workdir"))
+        info = client.api.get_info()
+        if "pools" not in info["features"]:
+            raise unsupported("pools", info["release"])
+        has_lease = "leases" in info["features"]
+        job, command = define_job(connection, workers, python, keys, has_lease=has_lease)
         self.workers = workers
         """The requested number of workers."""
-        self.run = client.run(job)
+        self.run = client.run(job, lease=_LEASE) if has_lease else client.run(job)
         """The run whose tasks hold the workers."""
-        self._dispatcher = Dispatcher(connection, self.run.id, workers, command, setup)
+        # The dispatcher learns of a lost lease from the run's verdict.
+        lease = client.keep_alive("run", self.run.id, on_lost=lambda _: None) if has_lease else None
+        self._dispatcher = Dispatcher(connection, self.run.id, workers, command, setup, lease=lease)
         weakref.finalize(self, self._dispatcher.close).atexit = False
 
     def __repr__(self) -> str:

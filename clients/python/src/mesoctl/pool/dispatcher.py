@@ -14,19 +14,20 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-import cloudpickle
-
 from .. import types
 from ..connection import Connection
 from ..errors import ConflictError, DeniedError, MesoctlError, NotFoundError, RemoteError, VerdictError, WorkerLost
 from ..generated.api import Api
+from ..lease import Lease
+from .calls import CallWriter
 from .results import load_result
 from .session import SESSION_ERRORS, Session
-from .worker import FAST, LENGTH, READY, RETURNED, frame
+from .worker import FAST, LENGTH, READY, RETURNED
 
 _logger = logging.getLogger("mesoctl.pool")
 _EXPLAIN_AFTER_SECONDS = 5
 _UNPLACED_SECONDS = 30
+_UNREACHED_SECONDS = 60
 _ABORT_SECONDS = 10
 _MAX_BATCH_CALLS = 64
 _MAX_BATCH_BYTES = 256 * 1024
@@ -86,10 +87,19 @@ class Dispatcher:
     Futures are resolved without the lock, because they run the user's callbacks.
     """
 
-    def __init__(self, connection: Connection, run_id: str, workers: int, command: list[str], setup: bytes) -> None:
+    def __init__(
+        self,
+        connection: Connection,
+        run_id: str,
+        workers: int,
+        command: list[str],
+        setup: bytes,
+        *,
+        lease: Lease | None = None,
+    ) -> None:
         self._connection, self._api = connection, Api(connection.request)
         self._run_id, self._workers, self._command, self._setup = run_id, workers, command, setup
-        self._pid = os.getpid()
+        self._lease, self._pid = lease, os.getpid()
         self._lock = threading.RLock()
         self._has_calls = threading.Condition(self._lock)
         self._has_tasks = threading.Condition(self._lock)
@@ -100,6 +110,7 @@ class Dispatcher:
         self._sessions: set[Session] = set()
         self._was_ready = self._is_closed = self._cancels_queued = False
         self._failure: BaseException | None = None
+        self._failing_since: float | None = None
         self._failed_indexes: set[int] = set()
         self._warnings: deque[str] = deque(maxlen=2 * workers + 10)
         self._started_at = self._placeable_at = time.monotonic()
@@ -221,6 +232,8 @@ class Dispatcher:
         except MesoctlError as error:
             _logger.warning("mesoctl pool: Cannot stop run %s: %s", self._run_id, error)
         finally:
+            if self._lease:
+                self._lease.close()
             atexit.unregister(self._at_exit)
             self._finished.set()
 
@@ -306,7 +319,10 @@ class Dispatcher:
             output = session.stderr.decode(errors="replace")
             problem = f"Cannot start a worker. {cause} {output}".strip()
             # Docker Engine reports a signal as an exit code above 128.
-            if code is not None and 0 < code < 128 and not self._was_ready:
+            is_permanent = code is not None and 0 < code < 128
+            self._failing_since = self._failing_since or time.monotonic()
+            is_overdue = time.monotonic() - self._failing_since > _UNREACHED_SECONDS
+            if (is_permanent or is_overdue) and not self._was_ready:
                 raise BrokenExecutor(problem) from None
             return problem
         session.stdout.clear()
@@ -319,16 +335,16 @@ class Dispatcher:
             self._sessions.add(session)
         try:
             with suppress(OSError):
-                function, fast = None, 0
+                writer, function, fast = CallWriter(session.write), None, 0
                 while not self._is_over():
                     self._await_call(session)
-                    batch, messages = self._take_batch(function, 2 * fast)
+                    batch = self._take_batch(writer, function, 2 * fast)
                     if session.has_old_token():
                         self._return_unstarted(batch, len(batch))
                         break
                     if batch:
                         function = batch[0].function
-                        fast = self._run_batch(session, batch, messages)
+                        fast = self._run_batch(session, batch, writer)
                 session.finish()
         finally:
             with self._lock:
@@ -343,27 +359,27 @@ class Dispatcher:
             self._has_calls.wait(1)
         session.poll()  # A worker that was lost while idle must not fail a call.
 
-    def _take_batch(self, function: object, limit: int) -> tuple[deque[Call], bytearray]:
+    def _take_batch(self, writer: CallWriter, function: object, limit: int) -> deque[Call]:
         """Take one call, or up to `limit` calls of `function`. A round trip costs far more than a fast call."""
-        batch, messages = deque[Call](), bytearray()
-        while len(batch) < max(1, min(limit, _MAX_BATCH_CALLS)) and len(messages) < _MAX_BATCH_BYTES:
+        batch = deque[Call]()
+        while len(batch) < max(1, min(limit, _MAX_BATCH_CALLS)) and writer.size < _MAX_BATCH_BYTES:
             with self._lock:
                 if not self._queue or (batch and not (self._queue[0].function is batch[0].function is function)):
                     break
                 call = self._queue.popleft()
             if call.start():
                 try:
-                    messages += frame(cloudpickle.dumps((call.function, call.args, call.kwargs)), "the call")
+                    writer.add((call.function, call.args, call.kwargs))
                     batch.append(call)
                 except BaseException as error:
                     call.future.set_exception(error)
-        return batch, messages
+        return batch
 
-    def _run_batch(self, session: Session, batch: deque[Call], messages: bytearray) -> int:
+    def _run_batch(self, session: Session, batch: deque[Call], writer: CallWriter) -> int:
         """Return the number of calls that were fast. Raises OSError if the worker is lost."""
         fast = 0
         try:
-            session.write(LENGTH.pack(len(batch)) + messages)
+            writer.send()
             while batch:
                 kind, (size,) = session.read(1), LENGTH.unpack(session.read(LENGTH.size))
                 if kind == RETURNED:

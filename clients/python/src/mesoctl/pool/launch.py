@@ -23,10 +23,14 @@ _VERSION = f"{sys.version_info.major}.{sys.version_info.minor}"
 _LABEL = "python-pool"
 _RESERVED_KEYS = {"cmd", "args", "entrypoint", "array", "nodes", "schedule", "after"}
 
-# Both programs must run in any Python, so that a wrong version gets a clear error.
-_TASK_PROGRAM = f"""
+# These programs must run in any Python, so that a wrong version gets a clear error.
+_PREAMBLE = """
 import fcntl, os, signal, sys, time
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+"""
+_LEASED_TASK = f"{_PREAMBLE}while True: signal.pause()"
+# Release 0.3.0 has no leases, so each task must guess whether the client is alive.
+_UNLEASED_TASK = f"""{_PREAMBLE}
 lock = open(os.path.join(os.environ["MESOS_SANDBOX"], "{worker.LOCK_FILE}"), "a")
 idle = 0
 while idle < 60:
@@ -46,13 +50,13 @@ if version != "{_VERSION}":
     sys.exit("%s is Python %s, but the client runs Python {_VERSION}. "
              "Pass a matching image= or python=." % (sys.executable, version))
 read = sys.stdin.buffer.read
-exec(compile(read(int.from_bytes(read(4))), "<mesoctl worker>", "exec"))
+exec(compile(read(int.from_bytes(read({worker.LENGTH.size}))), "<mesoctl worker>", "exec"))
 main()
 """
 
 
 def define_job(
-    connection: Connection, workers: int, python: str | None, keys: types.RunDocument
+    connection: Connection, workers: int, python: str | None, keys: types.RunDocument, *, has_lease: bool
 ) -> tuple[types.RunDocument, list[str]]:
     """Return the array job with the user's `keys`, and the command of a worker."""
     if reserved := sorted(keys.keys() & _RESERVED_KEYS):
@@ -65,15 +69,16 @@ def define_job(
     job["array"], job["retries"] = f"0-{workers - 1}", "unlimited"
     # Numerical libraries would start a thread for each CPU of the machine.
     job["env"] = {"OMP_NUM_THREADS": str(math.ceil(job["cpus"])), **job.get("env", {})}
+    program = _LEASED_TASK if has_lease else _UNLEASED_TASK
     if "image" in job:
-        job["entrypoint"], job["args"] = python or "python3", ["-c", _TASK_PROGRAM]
+        job["entrypoint"], job["args"] = python or "python3", ["-c", program]
         return job, [job["entrypoint"], "-c", _BOOTSTRAP]
     if "user" not in job and _is_local(connection):
         job["user"] = getpass.getuser()  # The default user may not be able to read sys.prefix.
     preferred = shlex.join([sys.executable, f"python{_VERSION}", "python3"])
     search = f'for p in {preferred}; do [ -x "$(command -v "$p")" ] && break; done; exec "$p" "$@"'
     interpreter = [python] if python else ["/bin/sh", "-c", search, "sh"]
-    job["args"] = [*interpreter, "-c", _TASK_PROGRAM]
+    job["args"] = [*interpreter, "-c", program]
     return job, [*interpreter, "-c", _BOOTSTRAP]
 
 
@@ -85,8 +90,8 @@ def _is_local(connection: Connection) -> bool:
     return ip_address(master["address"]["ip"]).is_loopback
 
 
-def pack_worker(modules: Iterable[str | ModuleType]) -> bytes:
-    """Return a worker's first input: its source, and the top-level packages of the modules."""
+def pack_worker(modules: Iterable[str | ModuleType], workdir: str | None) -> bytes:
+    """Return a worker's first input: its source, the top-level packages of the modules, and its directory."""
     if isinstance(modules, str | ModuleType):
         modules = [modules]
     files: dict[str, bytes] = {}
@@ -103,5 +108,5 @@ def pack_worker(modules: Iterable[str | ModuleType]) -> bytes:
             files[Path(spec.origin).name] = Path(spec.origin).read_bytes()
         else:
             raise ModuleNotFoundError(f"Cannot send module {name}: it is not on sys.path.")
-    source = worker.frame(inspect.getsource(worker).encode(), "the worker")
-    return source + worker.frame(pickle.dumps(files), "the modules")
+    source = worker.frame(inspect.getsource(worker).encode())
+    return source + worker.frame(pickle.dumps((files, workdir)))

@@ -72,11 +72,11 @@ class Session:
         """Whether the token was replaced. The agent kills the process when the one that started it expires."""
         return self._token != self._connection.transport.read_token()
 
-    def write(self, data: bytes) -> None:
+    def write(self, data: bytes | memoryview) -> None:
         """Write to the process's stdin. Empty data closes it."""
         try:
             for start in range(0, len(data) or 1, _BLOCK_BYTES):
-                block = _union(_STDIN, 2, data[start : start + _BLOCK_BYTES])
+                block = _union(_STDIN, 2, bytes(data[start : start + _BLOCK_BYTES]))
                 self._send(_union(_PROCESS_IO, 3, _union(_DATA, 2, block)))
         except OSError:
             self._drain()  # If the process has exited, its output says why.
