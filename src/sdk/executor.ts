@@ -1,6 +1,5 @@
 /** The executor driver. It keeps a custom executor subscribed, and its updates in order until they are acknowledged. */
 import { randomUUID } from 'node:crypto';
-import { Agent } from 'node:http';
 import { getErrorMessage, MesoError } from '../base/error.js';
 import { isRejection, type Rejection } from '../base/rejection.js';
 import { pause } from '../base/system/pause.js';
@@ -11,6 +10,7 @@ import { type HttpResponse, sendRequest } from '../client/http-request.js';
 import { decodeMessage, mediaHeaders } from '../client/message-codec.js';
 import { readResponseError } from '../client/response-error.js';
 import { type Address, parseAddress } from '../net/address.js';
+import { createConnectionPool } from '../net/dial.js';
 import * as wire from '../wire/gen/executor.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import { encodeJson } from '../wire/json/json.js';
@@ -73,7 +73,7 @@ export class ExecutorTask {
  */
 export class Executor {
   readonly #settings: ReturnType<typeof readSettings>;
-  readonly #agent = new Agent({ keepAlive: true });
+  readonly #agent = createConnectionPool(Number.POSITIVE_INFINITY);
   readonly #queue: ExecutorEvent[] = [];
   readonly #live = new Map<string, ExecutorTask>();
   readonly #unacknowledgedTasks = new Map<string, mesos.TaskInfo>();
