@@ -130,7 +130,9 @@ function comparisonOf(exports: readonly Exported[], folder: string): string {
       `  : T extends (...args: infer A) => infer R ? (...args: A) => R : T;`,
       `type ${age}Members<T> = { [K in keyof T]: ${age}<T[K]> };`,
     ]),
-    "type Fits<A, B> = [A] extends [B] ? Has<A, B> : A extends string ? 'a value is gone' : [B] extends [A] ? Has<A, B> : 'its fields changed';",
+    "type Fits<A, B> = [A] extends [B] ? Has<A, B> : [Gone<A, B>] extends [never] ? Grown<A, B> : 'a value is gone or has changed';",
+    'type Gone<A, B> = A extends unknown ? ([Extract<B, A>] extends [never] ? A : never) : never;',
+    "type Grown<A, B> = [B] extends [A] ? Has<A, B> : 'its fields changed';",
     "type Has<A, B> = [Keys<A>] extends [Keys<B>] ? 'fits' : 'a field is gone';",
     'type Keys<T> = T extends unknown ? keyof T : never;',
     ...exports.map(({ name, kind }) => {
