@@ -22,7 +22,13 @@ export type SparkSettings = Readonly<Record<string, string | number | boolean | 
 
 /** Builds the jar. The linters and unit tests also run here, because test files cannot download Maven's plugins. */
 export async function build(): Promise<{ jar: string; log: string }> {
-  const inputs = [PROJECT, 'clients/java/src/main', 'clients/java/checkstyle.xml', 'test/engines/install-spark.ts'];
+  const inputs = [
+    `${PROJECT}/src`,
+    `${PROJECT}/pom.xml`,
+    'clients/java/src/main',
+    'clients/java/checkstyle.xml',
+    'test/engines/install-spark.ts',
+  ];
   const root = await buildOnce('spark', inputs, async (directory) => {
     const args = ['spotless:check', 'checkstyle:check', 'package', `-DargLine=${JVM_FLAGS.join(' ')}`];
     writeFileSync(join(directory, 'log'), await maven(join(directory, 'source', PROJECT), ...args));
