@@ -77,9 +77,9 @@ export const SYSTEM_TIERS = [
     summary: 'Spark, Dask, Open MPI and Snakemake, as published, run on a secured cluster of two agents',
     needs: [
       ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'openssl', 'python3-venv'],
-      ...['micromamba', 'openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev'],
+      ...['micromamba', 'openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'default-jdk-headless', 'maven'],
     ],
-    installers: ['engines/install-dask.ts', 'engines/install-openmpi.ts'],
+    installers: ['engines/install-dask.ts', 'engines/install-openmpi.ts', 'engines/install-spark.ts'],
     hasLongForm: true,
     hasPrivateNetwork: true,
   },

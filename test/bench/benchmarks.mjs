@@ -34,6 +34,7 @@ export const BENCHMARKS = {
   sharing: { summary: 'Spark, Dask and MPI on one cluster, under three policies' },
   'small-cluster': { summary: 'One master and one agent, beside Nomad' },
   'source-deploy': { summary: 'Deploying a one-line change, beside podman' },
+  'spark-sql': { summary: "A Spark SQL job, beside Spark's standalone manager" },
   startup: { summary: 'The startup time of commands' },
   top: { summary: '`top` in a large, busy cluster' },
   wire: { summary: 'The protobuf and JSON codecs', nodeFlags: ['--expose-gc'] },
