@@ -79,7 +79,7 @@ export const SYSTEM_TIERS = [
       ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'openssl', 'python3-venv'],
       ...['micromamba', 'openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'default-jdk-headless', 'maven'],
     ],
-    installers: ['engines/install-dask.ts', 'engines/install-openmpi.ts', 'engines/install-spark.ts'],
+    installers: ['dask', 'openmpi', 'snakemake', 'spark'].map((name) => `engines/install-${name}.ts`),
     hasLongForm: true,
     hasPrivateNetwork: true,
   },
