@@ -17,11 +17,18 @@ import sys
 import tempfile
 import threading
 import time
+from typing import NamedTuple
 
 USAGE = "usage: mesoctl job run --nodes N -- gang-mpirun [MPIRUN OPTION...] PROGRAM [ARG...]"
 # Another member may still be downloading its image.
 JOIN_SECONDS = 600
 SIOCGIFADDR, SIOCGIFNETMASK = 0x8915, 0x891B
+
+
+class Member(NamedTuple):
+    link: socket.socket
+    machine: str
+    interface: str
 
 
 def find_interface(ip: str) -> str:
@@ -62,38 +69,39 @@ def connect(leader: tuple[str, int]) -> socket.socket:
             time.sleep(0.2)
 
 
-def run_daemon(link: socket.socket, defaults: dict[str, str]) -> None:
+def run_daemon(link: socket.socket, interface: str, defaults: dict[str, str]) -> None:
     """Reports a failure only to mpirun. A failed member would stop the gang before member 0 has the exit status."""
     link.settimeout(None)
-    link.sendall(f"member-{os.environ['MESOCTL_RANK']}\n".encode())
+    link.sendall(f"member-{os.environ['MESOCTL_RANK']} {socket.gethostname()} {interface}\n".encode())
     command = link.makefile("rb").read()
     status = subprocess.call(["sh", "-c", command], env=defaults | os.environ, stdin=subprocess.DEVNULL)
     with contextlib.suppress(OSError):
         link.sendall(bytes([status % 256]))
 
 
-def accept_members(server: socket.socket, names: list[str]) -> dict[str, socket.socket]:
+def accept_members(server: socket.socket, names: list[str]) -> dict[str, Member]:
     deadline = time.monotonic() + JOIN_SECONDS
-    links: dict[str, socket.socket] = {}
+    members: dict[str, Member] = {}
     server.settimeout(1)
-    while missing := [name for name in names if name not in links]:
+    while missing := [name for name in names if name not in members]:
         if time.monotonic() > deadline:
             sys.exit(f"gang-mpirun: {missing[0]} did not connect in {JOIN_SECONDS} s. See mesoctl job logs --rank N")
-        with contextlib.suppress(OSError, UnicodeError):
+        with contextlib.suppress(OSError, ValueError):
             link, _ = server.accept()
             link.settimeout(10)
-            if (name := link.makefile().readline(32).strip()) in missing:
+            name, machine, interface = link.makefile().readline(512).split()
+            if name in missing:
                 link.settimeout(None)
-                links[name] = link
+                members[name] = Member(link, machine.partition(".")[0], interface)
     server.close()
-    return links
+    return members
 
 
-def lend_links(broker: socket.socket, links: dict[str, socket.socket]) -> None:
+def lend_links(broker: socket.socket, members: dict[str, Member]) -> None:
     while True:
         with broker.accept()[0] as shell:
-            if link := links.get(shell.recv(256).decode()):
-                socket.send_fds(shell, [b"."], [link.fileno()])
+            if member := members.get(shell.recv(256).decode()):
+                socket.send_fds(shell, [b"."], [member.link.fileno()])
 
 
 def remote_shell(broker_path: str, host: str, *command: str) -> int:
@@ -109,8 +117,15 @@ def remote_shell(broker_path: str, host: str, *command: str) -> int:
 
 def run_mpirun(mpirun: str, server: socket.socket, scratch: str, defaults: dict[str, str]) -> int:
     names = [f"member-{rank}" for rank in range(int(os.environ["MESOCTL_SIZE"]))]
-    broker = socket.create_server(f"{scratch}/broker", family=socket.AF_UNIX)  # type: ignore[arg-type]
-    threading.Thread(target=lend_links, args=(broker, accept_members(server, names)), daemon=True).start()
+    broker = socket.create_server(f"{scratch}/broker", family=socket.AF_UNIX)
+    members = accept_members(server, names)
+    threading.Thread(target=lend_links, args=(broker, members), daemon=True).start()
+    # Version 5 gives all daemons the same list of interfaces, and they refuse to use loopback.
+    if interfaces := {member.interface for member in members.values()} - {"lo"}:
+        defaults = defaults | interface_settings(",".join(interfaces), "PRTE_MCA_prte")
+    if len({member.machine for member in members.values()}) < len(names):
+        # Open MPI 5 confuses machines that have the same name, and hangs in components that rely on locality.
+        defaults = defaults | {"OMPI_MCA_btl": "self,tcp", "OMPI_MCA_coll": "^han,sm"}
     launcher = {
         "agent": f"{sys.executable} {os.path.abspath(__file__)} --remote-shell {scratch}/broker",
         "no_tree_spawn": "1",
@@ -146,8 +161,7 @@ def main() -> int:
         # Open MPI 4 reads OMPI_MCA_ variables, and the runtime of version 5 reads PRTE_MCA_ variables.
         defaults = {
             **interface_settings(interface, "OMPI_MCA_oob_tcp"),
-            # The daemons of version 5 refuse to use the loopback interface.
-            **({} if is_local else interface_settings(interface, "PRTE_MCA_prte")),
+            "SHELL": "/bin/sh",
             "OMPI_ALLOW_RUN_AS_ROOT": "1",
             "OMPI_ALLOW_RUN_AS_ROOT_CONFIRM": "1",
             "OMPI_MCA_if_base_do_not_resolve": "1",
@@ -165,10 +179,10 @@ def main() -> int:
             "OMPI_MCA_btl_vader_backing_directory": memory,
         }
         if os.environ["MESOCTL_RANK"] != "0":
-            run_daemon(connect(local if is_local else (host, int(port))), own)
+            run_daemon(connect(local if is_local else (host, int(port))), interface, own)
             return 0
         server = socket.create_server(local if is_local else ("", int(port)))
-        threading.Thread(target=run_daemon, args=(connect(local), own), daemon=True).start()
+        threading.Thread(target=run_daemon, args=(connect(local), interface, own), daemon=True).start()
         return run_mpirun(mpirun, server, scratch, defaults)
 
 
