@@ -5,7 +5,7 @@
   <groupId>mesoctl</groupId>
   <artifactId>mesoctl-client</artifactId>
   <version>0.4.0</version>
-  <description>A client of mesoctl's API for apps and jobs, and a scheduler driver.</description>
+  <description>A client of mesoctl's API for apps and jobs, with scheduler and executor drivers.</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>

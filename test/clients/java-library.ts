@@ -1,6 +1,6 @@
 /** Installs the Java library with Maven, and builds the test programs in a project that depends on it. */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { execa } from 'execa';
 import { TEST_CACHE } from '../harness/conda.js';
 import { projectRoot } from '../harness/process.mjs';
@@ -9,8 +9,9 @@ import { BUILD_TIMEOUT_MS, type Programs } from './libraries.js';
 
 /** These save CPU time in short-lived JVMs. */
 export const JVM_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xshare:auto'];
-const PROGRAMS = ['clients/java/src/test/java/conformance/Conformance.java', 'examples/java/RunTasks.java'];
+const PROGRAMS = ['clients/java/src/test/java/conformance', 'examples/java'];
 const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies';
+const IMPORT = /^import .*/gm;
 const SNIPPET_IMPORTS = ['java.nio.file', 'java.time', 'java.util', 'mesoctl', 'mesoctl.generated.Types'];
 
 /** Runs Maven with a local repository of its own, which keeps the library out of the developer's. */
@@ -32,14 +33,14 @@ function readmeBlocks(language: string): string[] {
 /** Writes a user's project, with the dependency and the examples of the README. */
 function writeProject(project: string, libraryPom: string): void {
   const sources = join(project, 'src/main/java');
-  for (const program of PROGRAMS) cpSync(join(projectRoot, program), join(sources, basename(program)));
+  for (const program of PROGRAMS) cpSync(join(projectRoot, program), sources, { recursive: true });
   const [hello, ...snippets] = readmeBlocks('java');
   writeFileSync(join(sources, 'Hello.java'), hello);
+  const imports = [...SNIPPET_IMPORTS.map((name) => `import ${name}.*;`), ...(snippets.join('').match(IMPORT) ?? [])];
+  const methods = snippets.map((code, i) => `void snippet${i}() {\n${code.replace(IMPORT, '')}}`);
   writeFileSync(
     join(sources, 'Snippets.java'),
-    `${SNIPPET_IMPORTS.map((name) => `import ${name}.*;`).join('\n')}
-    import mesoctl.generated.Mesos.FrameworkInfo;
-    class Snippets { ${snippets.map((code, i) => `void snippet${i}(Client client) {\n${code}}`).join('\n')} }`,
+    [...imports, 'class Snippets { Client client; Offer offer;', ...methods, '}'].join('\n'),
   );
   // The library's plugins are already downloaded, and its compiler flags then cover the examples too.
   const settings = libraryPom.match(/<(properties|build)>.*?<\/\1>/gs) ?? [];
@@ -70,5 +71,10 @@ export async function build() {
 
 export async function install(): Promise<Programs> {
   const { commandOf } = await build();
-  return { conformance: commandOf('conformance.Conformance'), example: commandOf('RunTasks') };
+  return {
+    conformance: commandOf('conformance.Conformance'),
+    example: commandOf('RunTasks'),
+    crawler: commandOf('Crawler'),
+    executor: commandOf('ShellExecutor'),
+  };
 }

@@ -80,3 +80,8 @@ test("a client rereads its CA and token, and sends the cluster's server name to 
   const { error } = await callWith(authority.certificate, 'secret\nsecret');
   expect(error).toMatchObject({ code: 'BAD_INPUT', message: expect.not.stringContaining('secret') });
 });
+
+test('the shell executor has at most 45 lines', () => {
+  const code = readFileSync(join(projectRoot, 'examples/java/ShellExecutor.java'), 'utf8');
+  expect(code.match(/\n/g)?.length).toBeLessThanOrEqual(45);
+});

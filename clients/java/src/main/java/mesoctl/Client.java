@@ -199,6 +199,11 @@ public final class Client implements AutoCloseable {
         return readAll(after -> services.listVolumes(new ListVolumesQuery().after(after)), VolumePage::items);
     }
 
+    /** Returns a namespace of the masters' key-value store, without sending a request. */
+    public Store store(String namespace) {
+        return new Store(masters, namespace, timeout);
+    }
+
     /**
      * Subscribes a framework, which needs only a name. By default it uses checkpointing, a failover timeout of one
      * hour, and the role and user to which the account is bound, or else {@code *} and the current user.
@@ -209,8 +214,13 @@ public final class Client implements AutoCloseable {
 
     /** Takes over the framework with {@code framework.id()}, and reconciles the tasks of its earlier scheduler. */
     public Scheduler scheduler(FrameworkInfo framework, Collection<CallReconcileTask> tasks) {
+        return scheduler(framework, tasks, null);
+    }
+
+    /** Subscribes with a lease. Once another process has taken it, the masters reject subscriptions and launches. */
+    public Scheduler scheduler(FrameworkInfo framework, Collection<CallReconcileTask> tasks, StoreLease lease) {
         transport.requireWritable("SUBSCRIBE");
-        var driver = new Driver(transport, masters, timeout, withDefaults(framework), tasks);
+        var driver = new Driver(transport, masters, timeout, withDefaults(framework), tasks, lease);
         var scheduler = new Scheduler(driver, schedulers::remove);
         schedulers.add(scheduler);
         driver.start();

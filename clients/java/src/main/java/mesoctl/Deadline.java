@@ -1,6 +1,8 @@
 package mesoctl;
 
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 
 /** A point on the monotonic clock. */
 record Deadline(long nanos) {
@@ -32,6 +34,17 @@ record Deadline(long nanos) {
     /** Returns the remaining time, but at most {@code limit}. */
     Duration remaining(Duration limit) {
         return min(limit, Duration.ofNanos(Math.max(0, nanos - System.nanoTime())));
+    }
+
+    /** Waits on a monitor, which the caller holds, until the condition is true or this deadline passes. */
+    void await(Object monitor, BooleanSupplier condition) {
+        try {
+            while (!condition.getAsBoolean() && !hasPassed()) {
+                TimeUnit.NANOSECONDS.timedWait(monitor, remaining(FOREVER).toNanos());
+            }
+        } catch (InterruptedException e) {
+            throw MesoctlException.interrupted(e);
+        }
     }
 
     /** Pauses before a retry, and returns whether time is left for it. */

@@ -1,18 +1,19 @@
 package mesoctl;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -49,11 +50,15 @@ final class Driver {
     private final Transport transport;
     private final Masters masters;
     private final Duration timeout;
+    private final StoreLease lease;
+    private final RunningExecutors executors;
     private final Thread thread = new Thread(this::run, "mesoctl-scheduler");
     private final Reconciler reconciler = new Reconciler();
     private final Set<Offer> unanswered = ConcurrentHashMap.newKeySet();
     /** Held during each call. It may be locked before this object's monitor, but never after it. */
     private final ReentrantLock sending = new ReentrantLock(true);
+
+    private volatile JsonNode account;
 
     // The monitor guards these fields.
     private final Queue<SchedulerEvent> events = new ArrayDeque<>();
@@ -68,10 +73,13 @@ final class Driver {
             Masters masters,
             Duration timeout,
             FrameworkInfo framework,
-            Collection<CallReconcileTask> tasks) {
+            Collection<CallReconcileTask> tasks,
+            StoreLease lease) {
         this.transport = transport;
         this.masters = masters;
         this.timeout = timeout;
+        this.lease = lease;
+        executors = new RunningExecutors(masters);
         subscribe = new CallSubscribe().frameworkInfo(framework);
         tasks.forEach(task -> reconciler.track(task.taskId(), task.agentId()));
     }
@@ -106,6 +114,43 @@ final class Driver {
         return events.poll();
     }
 
+    RunningExecutors executors() {
+        return executors;
+    }
+
+    /** Returns the principal that the framework's reservations and volumes must name, or null. */
+    String principal() {
+        var own = framework().principal();
+        if (own != null) return own;
+        if (account == null) account = masters.call("WHOAMI", Deadline.after(timeout));
+        return account.at("/whoami/principal").textValue();
+    }
+
+    /** Sends a call of the extension API with the framework's id and, by default, its first role. */
+    JsonNode callForRole(String type, JsonObject body, Map<String, ?> fields) {
+        var deadline = Deadline.after(timeout);
+        if (awaitSubscription(deadline) == null) throw notSubscribed(type);
+        var framework = framework();
+        body.set("framework_id", framework.id()).set("role", framework.json().at("/roles/0"));
+        fields.forEach(body::set);
+        return masters.call(Json.call(type, body), deadline);
+    }
+
+    private FrameworkInfo framework() {
+        return subscribeCall().subscribe().frameworkInfo();
+    }
+
+    void requireLease() {
+        if (lease == null || lease.isHeld() || isClosed()) return;
+        throw MesoctlException.of("REFUSED", "cannot schedule: the lease " + lease.id() + " is lost. Take it again");
+    }
+
+    private Map<String, String> withLease(Map<String, String> headers) {
+        var all = new HashMap<>(headers);
+        if (lease != null) all.put("Mesoctl-Lease", lease.id());
+        return all;
+    }
+
     void answerLater(Offer offer) {
         unanswered.add(offer);
     }
@@ -120,14 +165,15 @@ final class Driver {
         }
     }
 
-    /** Sends a task's launch now if it is still queued. */
-    void acceptOfferOf(String taskId) {
+    /** Tracks a task, and sends its launch now if that is still queued. */
+    void track(String taskId) {
         unanswered.stream().filter(offer -> offer.hasTask(taskId)).forEach(offer -> offer.flush(false));
+        reconciler.track(taskId);
     }
 
     void kill(String taskId) {
         // The KILL must not overtake the task's launch.
-        acceptOfferOf(taskId);
+        track(taskId);
         reconciler.onKill(taskId);
         call(killCall(taskId));
     }
@@ -151,8 +197,13 @@ final class Driver {
         }
         if (wasSent && isTeardown && isClosed()) return;
         if (wasSent) throw MesoctlException.outcomeUnknown(name, new IOException("the subscription was lost"));
-        if (isClosed()) throw new IllegalStateException("cannot send " + name + ": the scheduler is closed");
-        throw MesoctlException.of("NO_LEADER", "cannot send " + name + ": no master accepted the subscription in time");
+        throw notSubscribed(name);
+    }
+
+    private RuntimeException notSubscribed(String name) {
+        if (isClosed()) return new IllegalStateException("cannot send " + name + ": the scheduler is closed");
+        return MesoctlException.of(
+                "NO_LEADER", "cannot send " + name + ": no master accepted the subscription in time");
     }
 
     /** Sends a call once. Returns false if the subscription is lost, and throws if the master rejects the call. */
@@ -185,7 +236,8 @@ final class Driver {
         if (update != null && update.frameworkInfo() != null) {
             update.frameworkInfo().id(target.frameworkId());
         }
-        var message = new Transport.Message("POST", PATH, call, Map.of("Mesos-Stream-Id", target.streamId()));
+        var message =
+                new Transport.Message("POST", PATH, call, withLease(Map.of("Mesos-Stream-Id", target.streamId())));
         var isReplaced = successorCheck(target, Duration.ZERO);
         if (call.type() == CallType.TEARDOWN) setTeardownInFlight(true);
         HttpResponse<byte[]> response;
@@ -272,10 +324,15 @@ final class Driver {
     private void follow() throws IOException, InterruptedException {
         var attempts = new ArrayDeque<RecordStream>();
         Supplier<Transport.Message> message = () -> {
+            requireLease();
             if (!attempts.isEmpty()) attempts.remove().close("abandoned");
             attempts.add(new RecordStream());
             return new Transport.Message(
-                    "POST", PATH, subscribeCall(), Map.of(), attempts.element().handler());
+                    "POST",
+                    PATH,
+                    subscribeCall(),
+                    withLease(Map.of()),
+                    attempts.element().handler());
         };
         try {
             var reply = masters.send("SUBSCRIBE", message, true, Deadline.after(timeout));
@@ -303,6 +360,7 @@ final class Driver {
         var deadline = Deadline.after(heartbeat.multipliedBy(MAX_MISSED_HEARTBEATS));
         var isReplaced = successorCheck(current, heartbeat);
         while (true) {
+            requireLease();
             if (reconciler.isDue()) reconcile(current);
             var bytes = current.stream().poll(Deadline.TICK);
             if (bytes != null) return bytes;
@@ -343,6 +401,7 @@ final class Driver {
                 publish(new Rescind(event.rescindInverseOffer().inverseOfferId().value()));
             case UPDATE -> {
                 var update = new Update(event.update().status());
+                if (reconciler.withholds(update)) return;
                 if (reconciler.onUpdate(update)) sendOn(current, killCall(update.taskId()));
                 publish(update);
             }
@@ -353,7 +412,10 @@ final class Driver {
                 publish(new SchedulerEvent.Message(
                         message.agentId().value(), message.executorId().value(), message.data()));
             }
-            case FAILURE -> publish(new SchedulerEvent.Failure(event.failure()));
+            case FAILURE -> {
+                executors.forget(event.failure().agentId(), event.failure().executorId());
+                publish(new SchedulerEvent.Failure(event.failure()));
+            }
             default -> {
                 // Heartbeats and the events of later releases need no action.
             }
@@ -402,13 +464,6 @@ final class Driver {
 
     /** Waits until the condition holds, the deadline passes, or the driver stops. */
     private synchronized void await(BooleanSupplier condition, Deadline deadline) {
-        try {
-            while (!condition.getAsBoolean() && !isClosed && failure == null && !deadline.hasPassed()) {
-                TimeUnit.NANOSECONDS.timedWait(
-                        this, deadline.remaining(Deadline.FOREVER).toNanos());
-            }
-        } catch (InterruptedException e) {
-            throw MesoctlException.interrupted(e);
-        }
+        deadline.await(this, () -> condition.getAsBoolean() || isClosed || failure != null);
     }
 }

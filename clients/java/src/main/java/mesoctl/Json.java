@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.Collection;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 
 /** Converts bytes and Java values to JSON trees. */
@@ -44,6 +45,11 @@ final class Json {
         } catch (IOException e) {
             return MissingNode.getInstance();
         }
+    }
+
+    /** Returns a call whose body is in the field that is named after its type. */
+    static ObjectNode call(String type, Object body) {
+        return NODES.objectNode().put("type", type).set(type.toLowerCase(Locale.ROOT), toNode(body));
     }
 
     static List<String> strings(JsonNode array) {

@@ -55,7 +55,8 @@ final class Masters {
         if (!isRead) transport.requireWritable(type);
         var path = MESOS_CALL.matcher(type).matches() ? "/api/v1" : "/api/mesoctl/v1";
         var message = new Transport.Message("POST", path, call, Map.of());
-        var body = send(type, () -> message, isRead, deadline).response().body();
+        boolean isRepeatable = isRead || type.equals("CLAIM") || type.equals("RELEASE_CLAIM");
+        var body = send(type, () -> message, isRepeatable, deadline).response().body();
         return body.length == 0 ? new JsonObject().json() : Json.readResponse(type, body);
     }
 

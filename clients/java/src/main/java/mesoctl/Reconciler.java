@@ -9,11 +9,15 @@ import java.util.Set;
 import mesoctl.generated.Mesos.AgentID;
 import mesoctl.generated.Mesos.CallReconcileTask;
 import mesoctl.generated.Mesos.TaskID;
+import mesoctl.generated.Mesos.TaskState;
+import mesoctl.generated.Mesos.TaskStatusReason;
 
 /** Tracks a framework's active tasks, and decides which of them to reconcile and when. It is thread-safe. */
 final class Reconciler {
     private static final Duration FIRST_DELAY = Duration.ofSeconds(1);
     private static final Duration MAX_DELAY = Duration.ofSeconds(30);
+    private static final Set<TaskState> RESULT_STATES =
+            Set.of(TaskState.TASK_FINISHED, TaskState.TASK_FAILED, TaskState.TASK_KILLED);
 
     private final Map<String, CallReconcileTask> active = new LinkedHashMap<>();
     private final Set<String> unconfirmed = new LinkedHashSet<>();
@@ -25,8 +29,24 @@ final class Reconciler {
         active.put(task.value(), new CallReconcileTask().taskId(task).agentId(agent));
     }
 
-    synchronized void onKill(String task) {
+    synchronized void track(String task) {
         active.putIfAbsent(task, new CallReconcileTask().taskId(task));
+    }
+
+    /**
+     * Returns whether to withhold an update. The master reconciles a task as ended only while its real update, which
+     * has the result, is unacknowledged. Reconciliation continues until that update or the task's loss arrives.
+     */
+    synchronized boolean withholds(SchedulerEvent.Update update) {
+        var status = update.status();
+        boolean isReconciled = status.reason() == TaskStatusReason.REASON_RECONCILIATION && status.uuid() == null;
+        if (!isReconciled || !RESULT_STATES.contains(update.state())) return false;
+        if (active.containsKey(update.taskId())) unconfirmed.add(update.taskId());
+        return true;
+    }
+
+    synchronized void onKill(String task) {
+        track(task);
         killed.add(task);
     }
 

@@ -1,8 +1,10 @@
 package mesoctl;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import mesoctl.generated.Mesos.Call;
@@ -14,6 +16,8 @@ import mesoctl.generated.Mesos.CallReconcileTask;
 import mesoctl.generated.Mesos.CallRevive;
 import mesoctl.generated.Mesos.CallSuppress;
 import mesoctl.generated.Mesos.CallType;
+import mesoctl.generated.Mesos.CommandInfo;
+import mesoctl.generated.Mesos.ExecutorInfo;
 
 /**
  * The events and calls of a framework, whose subscription survives failovers.
@@ -31,6 +35,12 @@ public final class Scheduler implements Iterable<SchedulerEvent>, AutoCloseable 
         this.onClose = onClose;
     }
 
+    /** Describes a custom executor that a shell command starts, for {@link Offer#take(Needs, ExecutorInfo)}. */
+    public static ExecutorInfo executorInfo(String id, String command, double cpus, double mem) {
+        var resources = List.of(Resources.scalar("cpus", cpus), Resources.scalar("mem", mem));
+        return new ExecutorInfo().executorId(id).resources(resources).command(new CommandInfo().value(command));
+    }
+
     /** Returns an iterator that ends when the scheduler closes. Its {@code hasNext} requests the next event. */
     @Override
     public Iterator<SchedulerEvent> iterator() {
@@ -41,10 +51,12 @@ public final class Scheduler implements Iterable<SchedulerEvent>, AutoCloseable 
      * Responds to the previous event, and then waits for the next.
      *
      * @return nothing after {@code timeout}, or if the scheduler is closed
-     * @throws MesoctlException if the framework is rejected, removed or taken over, or a launch is malformed
+     * @throws MesoctlException if the framework is rejected, removed or taken over, its lease is lost, or a launch is
+     *     malformed
      */
     public Optional<SchedulerEvent> poll(Duration timeout) {
         if (Thread.interrupted()) throw MesoctlException.interrupted(new InterruptedException());
+        driver.requireLease();
         driver.answerOffers(true);
         acknowledge();
         var event = driver.nextEvent(Deadline.after(timeout));
@@ -77,10 +89,26 @@ public final class Scheduler implements Iterable<SchedulerEvent>, AutoCloseable 
     public void reconcile(String... taskIds) {
         var reconcile = new CallReconcile();
         for (var id : taskIds) {
-            driver.acceptOfferOf(id);
+            driver.track(id);
             reconcile.addTasks(new CallReconcileTask().taskId(id));
         }
         call(new Call().type(CallType.RECONCILE).reconcile(reconcile));
+    }
+
+    /**
+     * Makes the master collect resources, and returns the claim's status. Repeat it every 5 seconds.
+     *
+     * @param fields further fields of the call, such as {@code count}, {@code together} and {@code role}
+     */
+    public JsonNode claim(Map<String, ? extends Number> amounts, Map<String, ?> fields) {
+        var body = new JsonObject();
+        amounts.forEach((name, amount) -> body.appendItem("resources", Resources.scalar(name, amount.doubleValue())));
+        return driver.callForRole("CLAIM", body, fields).path("claim");
+    }
+
+    /** Removes a claim. The fields {@code role} and {@code id} select one of several. */
+    public void releaseClaim(Map<String, ?> fields) {
+        driver.callForRole("RELEASE_CLAIM", new JsonObject(), fields);
     }
 
     /** Sends a message to an executor. Delivery is not confirmed. */

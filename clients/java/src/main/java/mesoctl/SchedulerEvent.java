@@ -1,5 +1,6 @@
 package mesoctl;
 
+import java.util.Objects;
 import mesoctl.generated.Mesos;
 import mesoctl.generated.Mesos.EventFailure;
 import mesoctl.generated.Mesos.MasterInfo;
@@ -31,6 +32,11 @@ public sealed interface SchedulerEvent
         /** Returns the task's state. */
         public TaskState state() {
             return status.state();
+        }
+
+        /** Returns the data that a custom executor has attached, which may be empty. */
+        public byte[] data() {
+            return Objects.requireNonNullElse(status.data(), new byte[0]);
         }
 
         /** Returns whether the task has succeeded. */

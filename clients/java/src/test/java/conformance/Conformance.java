@@ -2,6 +2,7 @@ package conformance;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -11,7 +12,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import mesoctl.Client;
@@ -23,6 +28,7 @@ import mesoctl.Offer;
 import mesoctl.RemainingOffer;
 import mesoctl.SchedulerEvent.Subscribed;
 import mesoctl.SchedulerEvent.Update;
+import mesoctl.Store;
 import mesoctl.generated.Mesos;
 import mesoctl.generated.Mesos.FrameworkInfo;
 import mesoctl.generated.Types.AppDocument;
@@ -68,6 +74,7 @@ public final class Conformance {
             case "call" -> client().call(request.withObject("/call"));
             case "roundTrip" ->
                 request.path("type").asText().equals("Offer") ? new Mesos.Offer(value) : new AppDocument(value);
+            case "offer" -> useOffer(request);
             case "take" -> take(request);
             default -> {
                 perform(request, name);
@@ -89,6 +96,7 @@ public final class Conformance {
                     client().log(request.path("task").asText()).transferTo(file);
                 }
             }
+            case "standby" -> standby(request);
             case "framework" -> framework(request, name);
             default -> throw new IllegalArgumentException("unknown request " + request);
         }
@@ -105,15 +113,74 @@ public final class Conformance {
         return object("events", events, "reset", false);
     }
 
+    private static <T> Map<String, T> toMap(JsonNode object, Function<JsonNode, T> read) {
+        var map = new HashMap<String, T>();
+        object.fieldNames().forEachRemaining(key -> map.put(key, read.apply(object.get(key))));
+        return map;
+    }
+
+    private static Needs toNeeds(JsonNode need) {
+        var ports = new ArrayList<Integer>();
+        need.path("ports").forEach(port -> ports.add(port.asInt()));
+        Function<String, Double> get = key -> need.path(key).asDouble();
+        var needs = new Needs(get.apply("cpus"), get.apply("mem"), get.apply("disk"), get.apply("gpus"), ports);
+        return needs.withCustom(toMap(need.path("custom"), JsonNode::asDouble))
+                .withReservation(need.has("reservation") ? toMap(need.get("reservation"), JsonNode::asText) : null)
+                .withVolume(need.path("volume").textValue());
+    }
+
+    private static boolean applyStep(Offer offer, JsonNode step) {
+        var labels = toMap(step.path("labels"), JsonNode::asText);
+        var id = step.path("id").asText();
+        return switch (step.path("do").asText()) {
+            case "reserve" -> offer.reserve(labels, toNeeds(step.get("needs")));
+            case "unreserve" -> offer.unreserve(labels);
+            case "take" -> offer.take(toNeeds(step.get("needs"))).isPresent();
+            case "destroyVolume" -> offer.destroyVolume(id);
+            default ->
+                offer.createVolume(
+                        id, step.get("path").asText(), step.get("size").asDouble(), labels);
+        };
+    }
+
+    private static Object useOffer(ObjectNode request) {
+        var results = new ArrayList<Boolean>();
+        var info = new FrameworkInfo().name("offer").role(request.path("role").asText());
+        try (var scheduler = client().scheduler(info)) {
+            for (var event : scheduler) {
+                if (!(event instanceof Offer offer)) continue;
+                request.path("steps").forEach(step -> results.add(applyStep(offer, step)));
+                offer.accept();
+                scheduler.teardown();
+            }
+        }
+        return results;
+    }
+
+    private static void standby(ObjectNode request) {
+        var store = client().store(request.path("namespace").asText());
+        var info = new FrameworkInfo().name("standby").role(request.path("role").asText());
+        var lease = store.lease("scheduler", UUID.randomUUID().toString(), "", Duration.ofSeconds(60), WAIT);
+        store.get("framework").ifPresent(known -> info.id(new String(known.value(), UTF_8)));
+        try (lease;
+                var scheduler = client().scheduler(info, List.of(), lease)) {
+            for (var event : scheduler) {
+                if (!(event instanceof Subscribed subscribed)) continue;
+                var id = subscribed.frameworkId();
+                store.write(lease, new Store.Write("framework", id.getBytes(UTF_8)));
+                var claim = scheduler.claim(Map.of("cpus", 1), Map.of());
+                scheduler.releaseClaim(Map.of());
+                var keys = store.entries("").stream().map(Store.Entry::key).toList();
+                print("subscribed", id, "lease", lease.id(), "keys", keys, "claim", claim.get("state"));
+            }
+        }
+    }
+
     private static Object take(ObjectNode request) {
         var offer = new RemainingOffer(new Mesos.Offer(request).resources());
         var results = new ArrayList<Object>();
         for (var need : request.path("needs")) {
-            var ports = new ArrayList<Integer>();
-            need.path("ports").forEach(port -> ports.add(port.asInt()));
-            Function<String, Double> get = key -> need.path(key).asDouble();
-            var needs = new Needs(get.apply("cpus"), get.apply("mem"), get.apply("disk"), get.apply("gpus"), ports);
-            results.add(offer.take(needs)
+            results.add(offer.take(toNeeds(need))
                     .map(taken -> object("resources", taken.resources(), "ports", taken.ports()))
                     .orElse(null));
         }

@@ -5,12 +5,14 @@ import static mesoctl.FakeServer.start;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import mesoctl.SchedulerEvent.Disconnected;
@@ -18,8 +20,10 @@ import mesoctl.SchedulerEvent.OperationUpdate;
 import mesoctl.SchedulerEvent.Subscribed;
 import mesoctl.SchedulerEvent.Update;
 import mesoctl.generated.Mesos.CallReconcileTask;
+import mesoctl.generated.Mesos.ExecutorInfo;
 import mesoctl.generated.Mesos.FrameworkInfo;
 import mesoctl.generated.Mesos.TaskInfo;
+import mesoctl.generated.Mesos.TaskState;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -27,6 +31,8 @@ import org.junit.jupiter.api.Timeout;
 
 @Timeout(60)
 class SchedulerTest {
+    private static final ExecutorInfo EXECUTOR = Scheduler.executorInfo("e", "run", 1, 0);
+
     @AutoClose
     private final FakeServer master = new FakeServer();
 
@@ -212,6 +218,56 @@ class SchedulerTest {
         assertFalse(hasNext.get());
     }
 
+    @Test
+    void withholdsAReconciledEndUntilTheRealUpdateOrTheLossArrives() throws Exception {
+        var reason = ",'reason':'REASON_RECONCILIATION'";
+        var requested = CompletableFuture.runAsync(() -> scheduler.reconcile("a", "b"));
+        master.expect("RECONCILE").reply(202, "");
+        requested.get();
+        emitUpdate("a", "'state':'TASK_FINISHED'" + reason);
+        var repeated = master.expect("RECONCILE");
+        master.fixed.put("RECONCILE", "");
+        assertEquals("a", repeated.reply(202, "").at("/reconcile/tasks/0/task_id/value"));
+        emitUpdate("b", "'state':'TASK_FAILED'" + reason);
+        emitUpdate("b", "'state':'TASK_LOST'" + reason);
+        emitUpdate("a", "'state':'TASK_FINISHED','uuid':'AQI=','data':'AQI='");
+        assertEquals(TaskState.TASK_LOST, next(Update.class).state());
+        assertEquals(2, next(Update.class).data().length);
+    }
+
+    @Test
+    void chargesAnExecutorOnceAndRepeatsItsResourcesUntilItExits() throws Exception {
+        var first = offerThreeCpus("web", "");
+        assertNull(take(first, 3));
+        assertEquals("web", take(first, 1));
+        assertEquals("web", take(first, 1));
+        assertNull(take(first, 1));
+        assertEquals("web", take(offerThreeCpus("*", "'executor_ids':[{'value':'e'}],"), 3));
+        stream.emit("{'type':'FAILURE','failure':{'agent_id':{'value':'agent'},'executor_id':{'value':'e'}}}");
+        next(SchedulerEvent.Failure.class);
+        assertEquals("*", take(offerThreeCpus("*", ""), 2));
+    }
+
+    @Test
+    void skipsOneOfferWhileAnExecutorWithOtherResourcesMayBeStarting() throws Exception {
+        take(offerThreeCpus("web", ""), 1);
+        var second = offerThreeCpus("*", "");
+        assertNull(take(second, 1));
+        assertNull(take(second, 1));
+        assertTrue(second.take(3, 0).isPresent());
+        assertEquals("*", take(offerThreeCpus("*", ""), 1));
+    }
+
+    @Test
+    void sendsTheReservationOfAHeldOfferAndRequiresLabels() throws Exception {
+        var offer = offerThreeCpus("*", "'allocation_info':{'role':'web'},");
+        offer.hold();
+        assertThrows(MesoctlException.Invalid.class, () -> offer.reserve(Map.of(), Needs.of(1, 0)));
+        assertThrows(MesoctlException.Invalid.class, () -> offer.unreserve(Map.of()));
+        assertTrue(offer.reserve(Map.of("k", "v"), Needs.of(1, 0)));
+        assertEquals("web", pollSends("ACCEPT").at("/accept/operations/0/reserve/resources/0/reservations/0/role"));
+    }
+
     private void acceptSubscription(FakeServer leader, double heartbeatSeconds) throws Exception {
         stream = leader.expect("SUBSCRIBE").begin(200, "Mesos-Stream-Id", "s");
         stream.emit("{'type':'SUBSCRIBED','subscribed':{'framework_id':{'value':'f'},'master_info':{'id':'m'},"
@@ -230,9 +286,24 @@ class SchedulerTest {
     }
 
     private Offer offer(String id) throws IOException {
-        stream.emit(
-                "{'type':'OFFERS','offers':{'offers':[{'id':{'value':'" + id + "'},'agent_id':{'value':'agent'}}]}}");
+        return offer(id, "");
+    }
+
+    private Offer offer(String id, String fields) throws IOException {
+        var ids = "'id':{'value':'" + id + "'},'agent_id':{'value':'agent'},'framework_id':{'value':'f'}";
+        stream.emit("{'type':'OFFERS','offers':{'offers':[{" + fields + ids + "}]}}");
         return next(Offer.class);
+    }
+
+    private Offer offerThreeCpus(String role, String fields) throws IOException {
+        master.fixed.put("DECLINE", "");
+        return offer("o", fields + "'resources':[" + Resources.scalar("cpus", 3).role(role) + "],");
+    }
+
+    /** Returns the role of the executor's resources, or null if the task does not fit. */
+    private static String take(Offer offer, double cpus) {
+        var share = offer.take(Needs.of(cpus, 0), EXECUTOR);
+        return share.map(one -> one.executor().resources().get(0).role()).orElse(null);
     }
 
     private void emitUpdate(String id, String fields) throws IOException {
