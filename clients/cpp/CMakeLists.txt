@@ -14,8 +14,8 @@ if(NOT TARGET nlohmann_json::nlohmann_json)
 endif()
 
 add_library(mesoctl_client
-  src/client.cpp src/connection.cpp src/http.cpp src/json.cpp src/json_text.cpp src/offers.cpp src/scheduler.cpp
-  src/settings.cpp src/subscription.cpp src/support.cpp src/generated/types.cpp)
+  src/client.cpp src/connection.cpp src/executor.cpp src/http.cpp src/json.cpp src/json_text.cpp src/offers.cpp
+  src/scheduler.cpp src/settings.cpp src/store.cpp src/subscription.cpp src/support.cpp src/generated/types.cpp)
 add_library(mesoctl::client ALIAS mesoctl_client)
 target_compile_features(mesoctl_client PUBLIC cxx_std_20)
 target_include_directories(mesoctl_client PUBLIC

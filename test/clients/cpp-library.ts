@@ -52,5 +52,10 @@ export function buildLibrary(): Promise<string> {
 
 export async function install(): Promise<Programs> {
   const directory = await buildLibrary();
-  return { conformance: [join(directory, 'tests/conformance')], example: [join(directory, 'example/run-tasks')] };
+  return {
+    conformance: [join(directory, 'tests/conformance')],
+    example: [join(directory, 'example/run-tasks')],
+    crawler: [join(directory, 'example/crawler')],
+    executor: [join(directory, 'example/shell-executor')],
+  };
 }

@@ -52,7 +52,7 @@ test('clang-format changes nothing', async () => {
 });
 
 // Most of the time goes into the standard headers, so everything is checked as one translation unit.
-test("clang-tidy accepts the library, its tests, the example and the README's other examples", async () => {
+test("clang-tidy accepts the library, its tests, the examples and the README's other examples", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'mesoctl-tidy-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const sources = HAND_WRITTEN.filter((file) => file.endsWith('.cpp')).map(
@@ -60,10 +60,18 @@ test("clang-tidy accepts the library, its tests, the example and the README's ot
   );
   const examples = readmeBlocks('cpp')
     .slice(1)
-    .map((code, i) => `void example${i}(const mesoctl::Client& client) {\n${code}}`);
+    .map(
+      (code, i) =>
+        `void example${i}([[maybe_unused]] const mesoctl::Client& client, [[maybe_unused]] const mesoctl::Offer& offer) {\n${code}}`,
+    );
   const unit = join(folder, 'all.cpp');
   writeFileSync(unit, [...sources, 'using namespace std::chrono_literals;', ...examples, ''].join('\n'));
   // A renamed `main` has no implicit return. The build still reports this warning.
   const flags = ['-std=c++20', `-I${LIBRARY}/include`, ...WARNINGS, '-Wno-return-type'];
   await execa`clang-tidy --quiet --config-file=${LIBRARY}/.clang-tidy ${unit} -- ${flags}`;
+});
+
+test('the shell executor has at most 45 lines', () => {
+  const code = readFileSync(join(projectRoot, 'examples/cpp/shell_executor.cpp'), 'utf8');
+  expect(code.match(/\n/g)?.length).toBeLessThanOrEqual(45);
 });

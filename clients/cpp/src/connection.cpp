@@ -1,8 +1,5 @@
 #include "connection.hpp"
 
-#include <unistd.h>
-
-#include <system_error>
 #include <thread>
 
 namespace mesoctl::detail {
@@ -30,14 +27,6 @@ bool is_read_call(const std::string& type) {
 
 bool is_transient(int status) { return status == 0 || status == 429 || (status >= 502 && status <= 504); }
 
-std::string new_idempotency_key() {
-  Bytes key{std::string(18, '\0')};
-  if (getentropy(key.value.data(), key.value.size()) != 0) {
-    throw std::system_error(errno, std::generic_category(), "getentropy");
-  }
-  return key.to_json().string();
-}
-
 Duration wait_of(const RouteRequest& route) {
   return std::clamp(Duration(route.query["wait"].integer()), 0ms, kMaxWait);
 }
@@ -59,7 +48,7 @@ HttpRequest to_http(const RouteRequest& route) {
     const auto text = key == "wait" ? std::to_string(wait_of(route).count()) + "ms" : to_text(value);
     path += std::exchange(separator, '&') + percent_encode(key) + "=" + percent_encode(text);
   }
-  if (route.is_change) request.headers.push_back("Idempotency-Key: " + new_idempotency_key());
+  if (route.is_change) request.headers.push_back("Idempotency-Key: " + random_bytes(18).to_json().string());
   return request;
 }
 
@@ -144,7 +133,7 @@ Json Connection::call(const Json& call, Time deadline) {
   if (!is_read_call(type)) require_writable(type);
   const auto result = send_to_leader(type, {.path = is_mesos_call(type) ? "/api/v1" : "/api/mesoctl/v1",
                                             .body = call.dump(),
-                                            .is_repeatable = is_read_call(type),
+                                            .is_repeatable = is_read_call(type) || type.ends_with("CLAIM"),
                                             .deadline = deadline});
   return result.response.body.empty() ? Json::object() : parse_body(result.response);
 }

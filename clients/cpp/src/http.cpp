@@ -3,6 +3,7 @@
 #include <curl/curl.h>
 
 #include <array>
+#include <charconv>
 #include <fstream>
 #include <locale>
 #include <sstream>
@@ -186,6 +187,21 @@ HttpResult Http::send(const std::string& address, const HttpRequest& request) {
   const std::lock_guard lock(mutex_);
   if (idle_.size() < kMaxIdleChannels) idle_.push_back(std::move(channel));
   return result;
+}
+
+void consume_records(HttpResult& result, const std::function<void(const Json&)>& on_event) {
+  auto& buffer = result.response.body;
+  std::size_t start = 0;
+  for (auto end = buffer.find('\n'); end != std::string::npos; end = buffer.find('\n', start)) {
+    std::size_t size = 0;
+    const bool has_size = std::from_chars(&buffer[start], &buffer[end], size).ptr == &buffer[end];
+    if (has_size && size >= buffer.size() - end) break;
+    const auto event = has_size ? parse_or_null(std::string_view(buffer).substr(end + 1, size)) : Json();
+    if (event.is_null()) fail("PROTOCOL", "cannot read the events of " + result.address + ": invalid RecordIO record");
+    on_event(event);
+    start = end + 1 + size;
+  }
+  buffer.erase(0, start);
 }
 
 std::string percent_encode(std::string_view text) {

@@ -58,6 +58,8 @@ class Http {
   std::vector<std::unique_ptr<Channel>> idle_;
 };
 
+/// Consumes the complete RecordIO records. Each is a length, a newline and that many bytes.
+void consume_records(HttpResult& result, const std::function<void(const Json&)>& on_event);
 std::string percent_encode(std::string_view text);
 
 }  // namespace mesoctl::detail

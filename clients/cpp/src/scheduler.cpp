@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "codec.hpp"
+#include "offer_plan.hpp"
 #include "subscription.hpp"
 
 namespace mesoctl {
@@ -13,8 +14,6 @@ namespace {
 constexpr std::chrono::duration<double> kDefaultFailoverTimeout = 1h;
 
 Json to_id(const std::string& value) { return {{"value", value}}; }
-
-Json make_call(const std::string& type, const Json& body) { return {{"type", type}, {to_lower(type), body}}; }
 
 std::string current_user() {
   passwd entry{};
@@ -69,7 +68,7 @@ struct OfferState {
   std::weak_ptr<Driver> driver;
   std::string id;
   std::string stream_id;
-  RemainingResources remaining;
+  OfferPlan plan;
   Json tasks{};
   bool is_held = false;
   bool is_answered = false;
@@ -79,17 +78,37 @@ struct OfferState {
 class Driver : public std::enable_shared_from_this<Driver> {
  public:
   Driver(const std::shared_ptr<Connection>& connection, const mesos::FrameworkInfo& framework,
-         std::map<std::string, std::string> tasks)
-      : timeout_(connection->timeout()),
+         std::map<std::string, std::string> tasks, const std::optional<StoreLease>& lease)
+      : connection_(connection),
+        timeout_(connection->timeout()),
         account_(connection->call({{"type", "WHOAMI"}}, after(timeout_))["whoami"]),
         tasks_(std::move(tasks)),
-        subscription_(connection, with_defaults(framework, account_)) {
+        subscription_(connection, with_defaults(framework, account_), lease) {
     subscription_.await_stream("SUBSCRIBE", after(timeout_));
   }
 
   Subscription& subscription() { return subscription_; }
+  RunningExecutors& executors() { return executors_; }
+
+  /// Returns the principal that the framework's reservations and volumes must name.
+  std::optional<std::string> principal() {
+    for (const auto& name : {subscription_.framework()["principal"], account_["principal"]}) {
+      if (!name.is_null()) return name.string();
+    }
+    return std::nullopt;
+  }
+
+  /// Sends a call of the extension API with the framework's id and, by default, its first role.
+  Json call_for_role(const std::string& type, Json body) {
+    const auto deadline = after(timeout_);
+    subscription_.await_stream(type, deadline);
+    const auto framework = subscription_.framework();
+    if (!body.contains("role")) body.set("role", framework["roles"].items().front());
+    return connection_->call(make_call(type, body.set("framework_id", framework["id"])), deadline);
+  }
 
   std::optional<SchedulerEvent> poll(Time deadline) {
+    subscription_.require_lease();
     std::unique_lock lock(mutex_);
     consumer_ = std::this_thread::get_id();
     complete_event();
@@ -114,6 +133,9 @@ class Driver : public std::enable_shared_from_this<Driver> {
       if (type == "KILL") flush_launch(killed);
       for (const auto& task : call["reconcile"]["tasks"].items()) flush_launch(task["task_id"]);
       const auto outcome = send(call);
+      for (const auto& task : call["reconcile"]["tasks"].items()) {
+        tasks_.try_emplace(task["task_id"]["value"].string(), task["agent_id"]["value"].string());
+      }
       if (type == "KILL") {
         tasks_.try_emplace(killed["value"].string());
         kills_[killed["value"].string()] = call;
@@ -165,8 +187,10 @@ class Driver : public std::enable_shared_from_this<Driver> {
   }
 
   /// Accepts the offer, or declines it if there is nothing to do. The caller holds the lock.
-  void answer(OfferState& offer, Json operations = {}, const Json& filters = {}) {
+  void answer(OfferState& offer, const Json& further = {}, const Json& filters = {}) {
     offer.is_answered = true;
+    auto operations = offer.plan.operations();
+    for (const auto& operation : further.items()) operations.push_back(operation);
     if (!offer.tasks.is_null()) operations.push_back(make_call("LAUNCH", {{"task_infos", offer.tasks}}));
     Json body{{"offer_ids", Json::array({to_id(offer.id)})}, {"filters", filters}};
     const auto decline = make_call("DECLINE", body);
@@ -199,7 +223,8 @@ class Driver : public std::enable_shared_from_this<Driver> {
 
   void complete_event() {
     for (const auto& offer : offers_) {
-      const bool is_kept = offer->is_held && offer->tasks.is_null() && offer.use_count() > 1;
+      const bool is_unused = offer->tasks.is_null() && offer->plan.operations().is_null();
+      const bool is_kept = offer->is_held && is_unused && offer.use_count() > 1;
       if (!offer->is_answered && !is_kept) answer(*offer);
     }
     offers_.remove_if([](const auto& offer) { return offer->is_answered; });
@@ -243,7 +268,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
     return next_reconciliation_;
   }
 
-  /// Returns nothing for the event types of later releases.
+  /// Returns nothing for a withheld update, and for the event types of later releases.
   std::optional<SchedulerEvent> deliver(const Subscription::Entry& entry) {
     const auto& type = entry.event["type"].string();
     const auto& body = entry.event[to_lower(type)];
@@ -252,22 +277,35 @@ class Driver : public std::enable_shared_from_this<Driver> {
       return Subscribed::from_json(body);
     }
     if (type == "OFFERS") return deliver_offer(entry);
-    if (type == "UPDATE") return deliver_update(body["status"]);
+    if (type == "UPDATE" && !withhold(body["status"])) return deliver_update(body["status"]);
     if (type == "UPDATE_OPERATION_STATUS") return deliver_operation_update(body["status"]);
     if (type == "INVERSE_OFFERS") return InverseOffer::from_json(entry.event["offer"]);
     if (type == "RESCIND") return Rescind{mesos::OfferID::from_json(body["offer_id"]), false};
     if (type == "RESCIND_INVERSE_OFFER") return Rescind{mesos::OfferID::from_json(body["inverse_offer_id"]), true};
     if (type == "MESSAGE") return Message::from_json(body);
-    if (type == "FAILURE") return Failure::from_json(body);
+    if (type == "FAILURE") {
+      executors_.forget(body);
+      return Failure::from_json(body);
+    }
     if (type == "DISCONNECTED") return Disconnected{entry.event["reason"].string()};
     return std::nullopt;
   }
 
   Offer deliver_offer(const Subscription::Entry& entry) {
     auto offer = mesos::Offer::from_json(entry.event["offer"]);
-    offers_.push_back(std::make_shared<OfferState>(
-        OfferState{weak_from_this(), offer.id.value, entry.stream_id, RemainingResources(offer.resources)}));
+    offers_.push_back(
+        std::make_shared<OfferState>(OfferState{weak_from_this(), offer.id.value, entry.stream_id, OfferPlan(offer)}));
     return {std::move(offer), offers_.back()};
+  }
+
+  /// The master reconciles a task as ended only while its real update, which has the result, is unacknowledged.
+  /// Reconciliation therefore continues until that update or the task's loss arrives.
+  bool withhold(const Json& status) {
+    const bool is_reconciled = status["reason"] == "REASON_RECONCILIATION" && !status.contains("uuid");
+    if (!is_reconciled || !is_result_state(status["state"].string())) return false;
+    const auto& task_id = status["task_id"]["value"].string();
+    if (tasks_.contains(task_id)) unreconciled_.insert(task_id);
+    return true;
   }
 
   Update deliver_update(const Json& status) {
@@ -297,6 +335,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
     return OperationUpdate::from_json(status);
   }
 
+  const std::shared_ptr<Connection> connection_;
   const Duration timeout_;
   const Json account_;
   /// It is held during each call, so that the master receives calls in order.
@@ -306,8 +345,9 @@ class Driver : public std::enable_shared_from_this<Driver> {
   std::map<std::string, Json> kills_;
   std::set<std::string> unreconciled_;
   Time next_reconciliation_;
-  Duration backoff_{};
+  Duration backoff_ = 1s;
   std::list<std::shared_ptr<OfferState>> offers_;
+  RunningExecutors executors_{connection_};
   Json acknowledgement_;
   std::thread::id consumer_;
   Subscription subscription_;
@@ -322,7 +362,36 @@ Offer::Offer(mesos::Offer offer, std::shared_ptr<detail::OfferState> state)
     : mesos::Offer(std::move(offer)), state_(std::move(state)) {}
 
 std::optional<Taken> Offer::take(const Needs& needs) const {
-  return Driver::with_offer(*state_, [&](Driver&) { return state_->remaining.take(needs); });
+  return Driver::with_offer(*state_, [&](Driver&) { return state_->plan.take(needs); });
+}
+
+std::optional<ExecutorShare> Offer::take(const Needs& needs, const mesos::ExecutorInfo& executor) const {
+  const auto take = [&](Driver& driver) { return state_->plan.take(needs, executor, *this, driver.executors()); };
+  return Driver::with_offer(*state_, take);
+}
+
+bool Offer::reserve(const ReservationLabels& labels, const Needs& needs) const {
+  const auto role = allocation_info.value_or({}).role;
+  return Driver::with_offer(*state_, [&](Driver& driver) {
+    return state_->plan.reserve(labels, needs, {.principal = driver.principal(), .role = role});
+  });
+}
+
+bool Offer::unreserve(const ReservationLabels& labels) const {
+  return Driver::with_offer(*state_, [&](Driver&) { return state_->plan.unreserve(labels); });
+}
+
+bool Offer::create_volume(const std::string& id, const std::string& path, double size,
+                          const ReservationLabels& labels) const {
+  return Driver::with_offer(*state_, [&](Driver& driver) {
+    const mesos::ResourceDiskInfoPersistence persistence{.id = id, .principal = driver.principal()};
+    const mesos::Volume volume{.container_path = path, .mode = "RW"};
+    return state_->plan.create_volume({.persistence = persistence, .volume = volume}, size, labels);
+  });
+}
+
+bool Offer::destroy_volume(const std::string& id) const {
+  return Driver::with_offer(*state_, [&](Driver&) { return state_->plan.destroy_volume(id); });
 }
 
 void Offer::launch(const mesos::TaskInfo& task) const {
@@ -355,10 +424,10 @@ bool Update::is_terminal() const {
               State::kTaskDropped, State::kTaskGone, State::kTaskGoneByOperator, State::kTaskUnknown});
 }
 
-Scheduler Client::scheduler(const mesos::FrameworkInfo& framework,
-                            const std::map<std::string, std::string>& tasks) const {
+Scheduler Client::scheduler(const mesos::FrameworkInfo& framework, const std::map<std::string, std::string>& tasks,
+                            const std::optional<StoreLease>& lease) const {
   connection_->require_writable("SUBSCRIBE");
-  return Scheduler(std::make_shared<Driver>(connection_, framework, tasks));
+  return Scheduler(std::make_shared<Driver>(connection_, framework, tasks, lease));
 }
 
 Scheduler::Scheduler(std::shared_ptr<Driver> driver) : driver_(std::move(driver)) {}
@@ -405,6 +474,12 @@ void Scheduler::reconcile(const std::vector<std::string>& task_ids) {
   for (const auto& task_id : task_ids) tasks.push_back(driver_->locate(task_id));
   driver_->call(make_call("RECONCILE", {{"tasks", tasks}}));
 }
+
+Json Scheduler::claim(const std::map<std::string, double>& amounts, Json fields) {
+  return driver_->call_for_role("CLAIM", fields.set("resources", detail::write(detail::to_scalars(amounts))))["claim"];
+}
+
+void Scheduler::release_claim(const Json& fields) { driver_->call_for_role("RELEASE_CLAIM", fields); }
 
 void Scheduler::message(const Message& message) { driver_->call(make_call("MESSAGE", message)); }
 

@@ -9,7 +9,6 @@
 
 #include <array>
 #include <csignal>
-#include <cstdlib>
 #include <sstream>
 #include <system_error>
 
@@ -17,11 +16,6 @@
 
 namespace mesoctl::detail {
 namespace {
-
-std::string environment(const char* name) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
 
 /// Collects one output stream of a child process.
 class Pipe {

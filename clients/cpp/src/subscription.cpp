@@ -1,7 +1,5 @@
 #include "subscription.hpp"
 
-#include <charconv>
-
 namespace mesoctl::detail {
 namespace {
 
@@ -14,8 +12,11 @@ constexpr std::size_t kMaxQueuedEvents = 100'000;
 
 }  // namespace
 
-Subscription::Subscription(std::shared_ptr<Connection> connection, Json framework)
-    : connection_(std::move(connection)), framework_(std::move(framework)), thread_([this] { run(); }) {}
+Subscription::Subscription(std::shared_ptr<Connection> connection, Json framework, std::optional<StoreLease> lease)
+    : connection_(std::move(connection)),
+      lease_(std::move(lease)),
+      framework_(std::move(framework)),
+      thread_([this] { run(); }) {}
 
 Subscription::~Subscription() {
   close();
@@ -34,9 +35,19 @@ bool Subscription::is_closed() {
   return is_closed_;
 }
 
-std::string Subscription::framework_id() {
+Json Subscription::framework() {
   const std::lock_guard lock(mutex_);
-  return framework_["id"]["value"].string();
+  return framework_;
+}
+
+void Subscription::require_lease() {
+  if (!lease_ || lease_->is_held() || is_closed()) return;
+  fail("REFUSED", "cannot schedule: the lease " + lease_->id() + " is lost. Take it again");
+}
+
+std::vector<std::string> Subscription::with_lease(std::vector<std::string> headers) const {
+  if (lease_) headers.push_back("Mesoctl-Lease: " + lease_->id());
+  return headers;
 }
 
 std::optional<Subscription::Entry> Subscription::next(Time deadline) {
@@ -71,7 +82,7 @@ Subscription::Outcome Subscription::send(Json call, const std::string& stream_id
   const auto address = address_;
   const auto is_lost = [&] { return stream_id_ != stream; };
   const HttpRequest request{.path = kSchedulerPath,
-                            .headers = {"Mesos-Stream-Id: " + stream},
+                            .headers = with_lease({"Mesos-Stream-Id: " + stream}),
                             .body = call.set("framework_id", framework_["id"]).dump(),
                             .is_repeatable = false,
                             .connect_timeout = kCallTimeout,
@@ -166,6 +177,7 @@ std::string Subscription::subscribe() {
   lock.unlock();
   try {
     const auto result = connection_->send_to_leader("SUBSCRIBE", {.path = kSchedulerPath,
+                                                                  .headers = with_lease({}),
                                                                   .body = call.dump(),
                                                                   .deadline = after(60s),
                                                                   .is_cancelled = [&] { return should_disconnect(); },
@@ -176,20 +188,8 @@ std::string Subscription::subscribe() {
   }
 }
 
-/// Consumes the complete RecordIO records. Each is a length, a newline and that many bytes.
 void Subscription::on_data(HttpResult& result) {
-  auto& buffer = result.response.body;
-  std::size_t start = 0;
-  for (auto end = buffer.find('\n'); end != std::string::npos; end = buffer.find('\n', start)) {
-    std::size_t size = 0;
-    const bool has_size = std::from_chars(&buffer[start], &buffer[end], size).ptr == &buffer[end];
-    if (has_size && size >= buffer.size() - end) break;
-    const auto event = has_size ? parse_or_null(std::string_view(buffer).substr(end + 1, size)) : Json();
-    if (event.is_null()) fail("PROTOCOL", "cannot read the events of " + result.address + ": invalid RecordIO record");
-    on_event(event, result);
-    start = end + 1 + size;
-  }
-  buffer.erase(0, start);
+  consume_records(result, [&](const Json& event) { on_event(event, result); });
   std::unique_lock lock(mutex_);
   changed_.wait(lock, [&] { return stream_id_.empty() || queue_.size() < kMaxQueuedEvents; });
   last_data_ = Clock::now();
@@ -228,6 +228,7 @@ void Subscription::on_event(const Json& event, HttpResult& result) {
 
 /// Detects a frozen or partitioned leader, which does not close its connections.
 bool Subscription::should_disconnect() {
+  require_lease();
   std::unique_lock lock(mutex_);
   const bool is_silent = has_passed(last_data_ + kMaxMissedHeartbeats * heartbeat_);
   if (!is_established_) return is_closed_ || is_silent;

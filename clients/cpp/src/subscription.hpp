@@ -20,7 +20,7 @@ class Subscription {
   };
   enum class Outcome { kConfirmed, kNotSent, kUnknown };
 
-  Subscription(std::shared_ptr<Connection> connection, Json framework);
+  Subscription(std::shared_ptr<Connection> connection, Json framework, std::optional<StoreLease> lease);
   ~Subscription();
 
   /// Returns nothing at the deadline, or once closed. Throws the error that has ended the subscription.
@@ -33,9 +33,13 @@ class Subscription {
   void close();
 
   bool is_closed();
-  std::string framework_id();
+  Json framework();
+  std::string framework_id() { return framework()["id"]["value"].string(); }
+  /// Throws REFUSED if the lease is lost.
+  void require_lease();
 
  private:
+  std::vector<std::string> with_lease(std::vector<std::string> headers) const;
   void run();
   std::string subscribe();
   void on_data(HttpResult& result);
@@ -46,6 +50,7 @@ class Subscription {
   void remember(const Json& call);
 
   const std::shared_ptr<Connection> connection_;
+  const std::optional<StoreLease> lease_;
   std::mutex mutex_;
   std::condition_variable changed_;
   Json framework_;

@@ -1,5 +1,10 @@
 #include "support.hpp"
 
+#include <unistd.h>
+
+#include <cstdlib>
+#include <system_error>
+
 namespace mesoctl {
 
 Error::Error(const Json& error)
@@ -30,6 +35,19 @@ std::string to_lower(std::string text) {
   for (auto& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
   return text;
 }
+
+std::string environment(const char* name) {
+  const char* value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+Bytes random_bytes(std::size_t size) {
+  Bytes bytes{std::string(size, '\0')};
+  if (getentropy(bytes.value.data(), size) != 0) throw std::system_error(errno, std::generic_category(), "getentropy");
+  return bytes;
+}
+
+Json make_call(const std::string& type, const Json& body) { return {{"type", type}, {to_lower(type), body}}; }
 
 Json parse_or_null(std::string_view text) {
   try {

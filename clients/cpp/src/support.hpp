@@ -27,8 +27,17 @@ inline bool is_one_of(std::string_view value, std::initializer_list<std::string_
   return std::find(values.begin(), values.end(), value) != values.end();
 }
 
+/// Returns true for the terminal states that executors report.
+inline bool is_result_state(std::string_view state) {
+  return is_one_of(state, {"TASK_FINISHED", "TASK_FAILED", "TASK_KILLED"});
+}
+
 std::string trim(std::string_view text);
 std::string to_lower(std::string text);
+std::string environment(const char* name);
+Bytes random_bytes(std::size_t size);
+/// Returns a call whose body is in the field that is named after its type.
+Json make_call(const std::string& type, const Json& body);
 Json parse_or_null(std::string_view text);
 /// Throws PROTOCOL unless the body is JSON.
 Json parse_body(const Response& response);

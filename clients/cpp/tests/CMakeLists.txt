@@ -11,6 +11,6 @@ endif()
 add_executable(conformance conformance.cpp)
 target_link_libraries(conformance PRIVATE mesoctl::client)
 
-add_executable(unit-tests client_test.cpp scheduler_test.cpp values_test.cpp)
+add_executable(unit-tests client_test.cpp executor_test.cpp scheduler_test.cpp store_test.cpp values_test.cpp)
 target_link_libraries(unit-tests PRIVATE mesoctl::client GTest::gtest_main)
 set_target_properties(unit-tests PROPERTIES UNITY_BUILD ON)

@@ -37,13 +37,66 @@ Json read_events(const Json& request) {
   return {{"events", events}, {"reset", false}};
 }
 
+mesoctl::ReservationLabels to_labels(const Json& object) {
+  mesoctl::ReservationLabels labels;
+  for (const auto& [key, value] : object.members()) labels[key] = value.string();
+  return labels;
+}
+
+mesoctl::Needs to_needs(const Json& need) {
+  mesoctl::Needs needs{need["cpus"].number(), need["mem"].number(), need["disk"].number(), need["gpus"].number()};
+  for (const auto& port : need["ports"].items()) needs.ports.push_back(static_cast<int>(port.integer()));
+  for (const auto& [name, amount] : need["custom"].members()) needs.custom[name] = amount.number();
+  if (need.contains("reservation")) needs.reservation = to_labels(need["reservation"]);
+  needs.volume = need["volume"].string();
+  return needs;
+}
+
+bool apply_step(const mesoctl::Offer& offer, const Json& step) {
+  const auto labels = to_labels(step["labels"]);
+  const auto& id = step["id"].string();
+  if (step["do"] == "reserve") return offer.reserve(labels, to_needs(step["needs"]));
+  if (step["do"] == "unreserve") return offer.unreserve(labels);
+  if (step["do"] == "take") return offer.take(to_needs(step["needs"])).has_value();
+  if (step["do"] == "destroyVolume") return offer.destroy_volume(id);
+  return offer.create_volume(id, step["path"].string(), step["size"].number(), labels);
+}
+
+Json use_offer(const Json& request) {
+  auto results = Json::array();
+  auto scheduler = client().scheduler({.name = "offer", .roles = {request["role"].string()}});
+  for (const auto& event : scheduler) {
+    if (const auto* offer = std::get_if<mesoctl::Offer>(&event)) {
+      for (const auto& step : request["steps"].items()) results.push_back(apply_step(*offer, step));
+      offer->accept();
+      scheduler.teardown();
+    }
+  }
+  return results;
+}
+
+void run_standby(const Json& request) {
+  const auto store = client().store(request["namespace"].string());
+  const auto lease = store.lease("scheduler", kWait, {.ttl = std::chrono::seconds(60)});
+  mesos::FrameworkInfo info{.name = "standby", .roles = {request["role"].string()}};
+  if (const auto known = store.get("framework")) info.id = mesos::FrameworkID{known->value};
+  auto scheduler = client().scheduler(info, {}, lease);
+  for (const auto& event : scheduler) {
+    if (!std::holds_alternative<mesoctl::Subscribed>(event)) continue;
+    store.write({{.key = "framework", .value = scheduler.framework_id()}}, lease);
+    const auto claim = scheduler.claim({{"cpus", 1}});
+    scheduler.release_claim();
+    auto keys = Json::array();
+    for (const auto& entry : store.entries()) keys.push_back(entry.key);
+    print({{"subscribed", scheduler.framework_id()}, {"lease", lease.id()}, {"keys", keys}, {"claim", claim["state"]}});
+  }
+}
+
 Json take(const Json& request) {
   mesoctl::RemainingResources remaining(mesos::Offer::from_json(request).resources);
   auto results = Json::array();
   for (const auto& need : request["needs"].items()) {
-    mesoctl::Needs needs{need["cpus"].number(), need["mem"].number(), need["disk"].number(), need["gpus"].number()};
-    for (const auto& port : need["ports"].items()) needs.ports.push_back(static_cast<int>(port.integer()));
-    const auto taken = remaining.take(needs);
+    const auto taken = remaining.take(to_needs(need));
     results.push_back(taken ? Json{{"resources", to_array(taken->resources)}, {"ports", to_array(taken->ports)}}
                             : Json());
   }
@@ -94,6 +147,7 @@ Json handle(const Json& request) {
   if (op == "events") return read_events(request);
   if (op == "run") return client().run(mesoctl::Job::from_json(request["document"])).id();
   if (op == "call") return client().call(request["call"]);
+  if (op == "offer") return use_offer(request);
   if (op == "take") return take(request);
   if (op == "roundTrip" && request["type"] == "Offer") return mesos::Offer::from_json(request["value"]);
   if (op == "roundTrip") return mesoctl::App::from_json(request["value"]);
@@ -106,6 +160,8 @@ Json handle(const Json& request) {
   } else if (op == "log") {
     std::ofstream file(request["path"].string(), std::ios::binary);
     for (const auto& chunk : client().log(request["task"].string(), {.follow = true})) file << chunk.data << std::flush;
+  } else if (op == "standby") {
+    run_standby(request);
   } else if (op == "framework") {
     run_framework(request);
   } else {

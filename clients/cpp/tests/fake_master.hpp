@@ -35,6 +35,11 @@ inline std::string ok(const std::string& text) { return reply(200, json(text).du
 
 inline std::string record(const Json& event) { return std::to_string(event.dump().size()) + "\n" + event.dump(); }
 
+template <class Expected>
+Expected receive(auto& source) {
+  return std::get<Expected>(source.poll(kDeadline).value());
+}
+
 /// Returns the exception that `act` must throw.
 template <class Expected>
 Expected thrown_by(const std::function<void()>& act) {

@@ -2,16 +2,9 @@
 
 namespace mesoctl::test {
 
-template <class Expected>
-Expected receive(Scheduler& scheduler) {
-  return std::get<Expected>(scheduler.poll(kDeadline).value());
-}
-
-std::string update_record(const std::string& state) {
-  return record(
-      json("{'type': 'UPDATE', 'update': {'status': {'task_id': {'value': 't'}, 'agent_id': {'value': 'a'},"
-           "'uuid': 'AAE=', 'state': '" +
-           state + "'}}}"));
+std::string update_record(const std::string& state, const std::string& fields = "'uuid': 'AAE='") {
+  auto status = json("{'task_id': {'value': 't'}, 'agent_id': {'value': 'a'}, " + fields + "}");
+  return record({{"type", "UPDATE"}, {"update", {{"status", status.set("state", state)}}}});
 }
 
 struct SchedulerTest : TwoMasters {
@@ -21,10 +14,21 @@ struct SchedulerTest : TwoMasters {
     return scheduler;
   }
 
-  Offer receive_offer(Scheduler& scheduler) {
+  Offer receive_offer(Scheduler& scheduler, const std::string& fields = "") {
     master.emit(record(json("{'type': 'OFFERS', 'offers': {'offers': [{'agent_id': {'value': 'a'}, 'id': {'value': '" +
-                            std::to_string(++offers) + "'}}]}}")));
+                            std::to_string(++offers) + "'}" + fields + "}]}}")));
     return receive<Offer>(scheduler);
+  }
+
+  Offer offer_three_cpus(Scheduler& scheduler, const std::string& role, const std::string& fields = "") {
+    const auto cpus = "{'name': 'cpus', 'type': 'SCALAR', 'scalar': {'value': 3}, 'role': '" + role + "'}";
+    return receive_offer(scheduler, ", 'resources': [" + cpus + "]" + fields);
+  }
+
+  /// Returns the role of the executor's resources, or "" if the task does not fit.
+  static std::string take(const Offer& offer, double cpus) {
+    const auto share = offer.take({.cpus = cpus}, executor_info("e", "run", 1, 0));
+    return share ? share->executor.resources.at(0).role.value() : "";
   }
 
   static void expect_resubscription(Scheduler& scheduler) {
@@ -205,6 +209,49 @@ TEST_F(SchedulerTest, CompletesATeardownWhoseResponseIsLost) {
   other.script("SUBSCRIBE", {reply(200, error_record)});
   scheduler.teardown();
   EXPECT_TRUE(scheduler.is_closed());
+}
+
+TEST_F(SchedulerTest, WithholdsAReconciledEndUntilTheRealUpdateOrTheLossArrives) {
+  const auto* reason = "'reason': 'REASON_RECONCILIATION'";
+  auto scheduler = subscribe();
+  scheduler.reconcile({"t"});
+  master.emit(update_record("TASK_FINISHED", reason) + update_record("TASK_FINISHED"));
+  EXPECT_TRUE(receive<Update>(scheduler).uuid);
+  EXPECT_GE(master.count("RECONCILE"), 2);
+  master.emit(update_record("TASK_FAILED", reason) + update_record("TASK_LOST", reason));
+  EXPECT_EQ(receive<Update>(scheduler).state, "TASK_LOST");
+}
+
+TEST_F(SchedulerTest, ChargesAnExecutorOnceAndRepeatsItsResourcesUntilItExits) {
+  auto scheduler = subscribe();
+  const auto first = offer_three_cpus(scheduler, "web");
+  EXPECT_EQ(take(first, 3), "");
+  for (const auto* role : {"web", "web", ""}) EXPECT_EQ(take(first, 1), role);
+  EXPECT_EQ(take(offer_three_cpus(scheduler, "*", ", 'executor_ids': [{'value': 'e'}]"), 3), "web");
+  const auto failure = json("{'agent_id': {'value': 'a'}, 'executor_id': {'value': 'e'}}");
+  master.emit(record({{"type", "FAILURE"}, {"failure", failure}}));
+  receive<Failure>(scheduler);
+  EXPECT_EQ(take(offer_three_cpus(scheduler, "*"), 2), "*");
+}
+
+TEST_F(SchedulerTest, SkipsOneOfferWhileAnExecutorWithOtherResourcesMayBeStarting) {
+  auto scheduler = subscribe();
+  take(offer_three_cpus(scheduler, "web"), 1);
+  const auto second = offer_three_cpus(scheduler, "*");
+  for (const double cpus : {1, 2}) EXPECT_EQ(take(second, cpus), "");
+  EXPECT_TRUE(second.take({.cpus = 3}));
+  EXPECT_EQ(take(offer_three_cpus(scheduler, "*"), 1), "*");
+}
+
+TEST_F(SchedulerTest, SendsTheReservationOfAHeldOfferAndRequiresLabels) {
+  auto scheduler = subscribe();
+  const auto offer = offer_three_cpus(scheduler, "*", ", 'allocation_info': {'role': 'web'}");
+  offer.hold();
+  thrown_by<InvalidError>([&] { offer.reserve({}, {.cpus = 1}); });
+  thrown_by<InvalidError>([&] { offer.unreserve({}); });
+  EXPECT_TRUE(offer.reserve({{"k", "v"}}, {.cpus = 1}));
+  scheduler.poll(0s);
+  EXPECT_EQ(master.request("ACCEPT").body["accept"]["operations"].items().at(0)["type"].string(), "RESERVE");
 }
 
 }  // namespace mesoctl::test

@@ -3,6 +3,7 @@
 #include "mesoctl/error.hpp"
 #include "mesoctl/generated/api.hpp"
 #include "mesoctl/generated/version.hpp"
+#include "mesoctl/store.hpp"
 #include "mesoctl/stream.hpp"
 
 namespace mesoctl {
@@ -157,10 +158,15 @@ class Client {
   [[nodiscard]] std::vector<api::ProjectSummary> projects() const;
   [[nodiscard]] std::vector<api::Volume> volumes() const;
 
+  /// Returns a namespace of the masters' key-value store, without contacting the cluster.
+  [[nodiscard]] Store store(std::string name) const;
+
   /// Subscribes a framework, which needs only a name. Include <mesoctl/scheduler.hpp>.
   /// To resume after a restart, set its id, and pass the agent id (or "") of each unfinished task by task id.
+  /// With a lease, the masters reject its subscriptions and launches once another process has taken the lease.
   [[nodiscard]] Scheduler scheduler(const mesos::FrameworkInfo& framework,
-                                    const std::map<std::string, std::string>& tasks = {}) const;
+                                    const std::map<std::string, std::string>& tasks = {},
+                                    const std::optional<StoreLease>& lease = {}) const;
 
  private:
   Change apply_documents(const Json& documents) const;

@@ -2,4 +2,5 @@
 #pragma once
 
 #include "mesoctl/client.hpp"
+#include "mesoctl/executor.hpp"
 #include "mesoctl/scheduler.hpp"

@@ -1,10 +1,14 @@
 #pragma once
 
+#include <functional>
+
 #include "mesoctl/generated/mesos.hpp"
 
 namespace mesoctl {
 
 inline constexpr int kAnyPort = 0;
+
+using ReservationLabels = std::map<std::string, std::string>;
 
 /// The resources that a task needs.
 struct Needs {
@@ -12,7 +16,10 @@ struct Needs {
   double mem = 0;   ///< In MB.
   double disk = 0;  ///< In MB.
   double gpus = 0;
-  std::vector<int> ports{};  ///< Port numbers, or kAnyPort for the lowest free one.
+  std::vector<int> ports{};                ///< Port numbers, or kAnyPort for the lowest free one.
+  std::map<std::string, double> custom{};  ///< The amounts of other scalar resources, by name.
+  Box<ReservationLabels> reservation{};    ///< Takes only resources whose reservation has exactly these labels.
+  std::string volume{};                    ///< The id of a persistent volume, which is taken whole.
 };
 
 /// Resources that were taken from an offer, with their reservations and role.
@@ -21,7 +28,12 @@ struct Taken {
   std::vector<int> ports{};  ///< In the order of Needs::ports.
 };
 
-/// The unused part of an offer. It ignores volumes, and shared and revocable resources.
+/// A task's resources, together with the custom executor that runs it.
+struct ExecutorShare : Taken {
+  mesos::ExecutorInfo executor{};  ///< It has the same resources for all tasks on the agent, as the master requires.
+};
+
+/// The unused part of an offer. It ignores shared and revocable resources, and takes a volume only by its id.
 class RemainingResources {
  public:
   explicit RemainingResources(const std::vector<mesos::Resource>& offered);
@@ -29,11 +41,19 @@ class RemainingResources {
   /// Takes all that is needed or nothing, reserved resources first. Amounts are rounded to thousandths.
   [[nodiscard]] std::optional<Taken> take(const Needs& needs);
 
- private:
-  std::vector<mesos::Resource> resources_;  ///< Reserved ones first. Scalars are in thousandths.
+ protected:
+  std::optional<Taken> take_if(const Needs& needs, const std::function<bool(const mesos::Resource&)>& filter);
+  void add(const mesos::Resource& resource);
+
+  std::vector<mesos::Resource> resources_;  ///< Reserved ones first.
 };
 
 /// Returns a task that runs a shell command. Its name is its id.
 [[nodiscard]] mesos::TaskInfo command_task(const std::string& id, const std::string& command, const Taken& taken);
+/// Describes a custom executor that a shell command starts, for Offer::take.
+[[nodiscard]] mesos::ExecutorInfo executor_info(const std::string& id, const std::string& command, double cpus = 0.1,
+                                                double mem = 128);
+/// Returns a task whose executor receives `data`. Its name is its id.
+[[nodiscard]] mesos::TaskInfo executor_task(const std::string& id, const std::string& data, const ExecutorShare& share);
 
 }  // namespace mesoctl

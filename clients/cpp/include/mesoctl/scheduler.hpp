@@ -14,11 +14,13 @@ struct OfferState;
 }  // namespace detail
 
 /// The resources of one agent. Copies refer to the same offer. When the next event is requested, the offer is accepted
-/// if it has tasks, and otherwise declined unless it is held. Using it after that throws ConflictError.
+/// if it has tasks or operations, and otherwise declined unless it is held. Using it after that throws ConflictError.
 class Offer : public mesos::Offer {
  public:
   /// Takes resources from what earlier calls have left: all that is needed, or nothing.
   [[nodiscard]] std::optional<Taken> take(const Needs& needs) const;
+  /// Also takes the resources of the executor, unless the agent already runs it.
+  [[nodiscard]] std::optional<ExecutorShare> take(const Needs& needs, const mesos::ExecutorInfo& executor) const;
   /// Adds a task to the offer's ACCEPT call, and fills in its agent id. A lost launch results in a terminal Update.
   void launch(const mesos::TaskInfo& task) const;
   /// Keeps the offer until it is used, or until its last copy is destroyed.
@@ -27,6 +29,17 @@ class Offer : public mesos::Offer {
   void accept(const std::vector<mesos::OfferOperation>& operations = {}) const;
   /// Declines the resources that no launched task uses, and asks not to be offered them for that long.
   void decline(std::chrono::milliseconds duration = std::chrono::seconds(5)) const;
+
+  // These add an operation to the ACCEPT call and its product to the offer, or return false if resources are missing.
+  /// Reserves unreserved resources for the offer's role. They outlast the framework until unreserve().
+  bool reserve(const ReservationLabels& labels, const Needs& needs) const;
+  /// Unreserves all remaining resources with these labels, except volumes.
+  bool unreserve(const ReservationLabels& labels) const;
+  /// Creates a volume from `size` MB of a reservation's disk, unless the offer has it. `path` is in the sandbox.
+  bool create_volume(const std::string& id, const std::string& path, double size,
+                     const ReservationLabels& labels) const;
+  /// Deletes a volume and its data. Its disk stays reserved.
+  bool destroy_volume(const std::string& id) const;
 
  private:
   friend class detail::Driver;
@@ -78,7 +91,7 @@ class Scheduler {
   ~Scheduler();
 
   /// Completes the previous event, and waits for the next. Returns `std::nullopt` once the scheduler is closed.
-  /// Throws ConflictError if the framework was removed, or if another scheduler has taken it over.
+  /// Throws ConflictError if the framework was removed or taken over, or if its lease is lost.
   std::optional<SchedulerEvent> next();
   /// Like next(), but also returns `std::nullopt` after `timeout`.
   std::optional<SchedulerEvent> poll(std::chrono::milliseconds timeout);
@@ -95,6 +108,11 @@ class Scheduler {
   void revive(const std::vector<std::string>& roles = {});
   /// Requests an Update for each task, by default for all that the master knows.
   void reconcile(const std::vector<std::string>& task_ids = {});
+  /// Makes the master collect resources, and returns the claim's status. Repeat it every 5 seconds.
+  /// `fields` are further fields of the call, such as `count`, `together` and `role`.
+  Json claim(const std::map<std::string, double>& amounts, Json fields = {});
+  /// Removes a claim. The fields `role` and `id` select one of several.
+  void release_claim(const Json& fields = {});
   /// Sends data to an executor. Delivery is not confirmed.
   void message(const Message& message);
   /// Sends any call except SUBSCRIBE, and fills in the framework id.
