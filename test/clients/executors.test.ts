@@ -53,7 +53,7 @@ beforeAll(async () => {
     name,
     programs: { executor },
   } of await installLibraries())
-    if (executor) programs.push({ name, command: executor });
+    programs.push({ name, command: executor });
   cluster = await startCluster({ agents: 0, master: { args: ['--services'] } });
   writeFileSync(pathOf('boot-id'), randomUUID());
   const withBootId = 'mount --bind $0 /proc/sys/kernel/random/boot_id; exec "$@"';

@@ -30,7 +30,7 @@ let operator: OperatorClient;
 let stderr = '';
 
 beforeAll(async () => {
-  const libraries = (await installLibraries()).filter(({ programs }) => programs.crawler);
+  const libraries = await installLibraries();
   // An executor uses up its role's reservation, so a restarted scheduler cannot guess its resources from an offer.
   const reserved = LIBRARIES.map((role) => `cpus(${role}):0.05`).join(';');
   const resources = `${reserved};cpus:8;mem:4096;disk:1024;licenses:3;ports:[31000-31009]`;
@@ -59,7 +59,7 @@ async function serveSite(otherOrigin = '') {
 }
 
 function startCrawler({ env, home, programs }: User, origin: string) {
-  const [command = '', ...args] = programs.crawler ?? [];
+  const [command = '', ...args] = programs.crawler;
   const options = { env, extendEnv: false, reject: false, timeout: 2 * DEADLINE_MS };
   const crawler = execa(command, [...args, `${origin}/`, join(home, 'journal')], options);
   crawler.stderr.on('data', (text) => {

@@ -7,8 +7,8 @@ export interface Programs {
   /** The framework in examples/. */
   readonly example: readonly string[];
   /** The crawler and the shell executor in examples/. */
-  readonly crawler?: readonly string[];
-  readonly executor?: readonly string[];
+  readonly crawler: readonly string[];
+  readonly executor: readonly string[];
 }
 
 export interface Library {
