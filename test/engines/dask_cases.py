@@ -84,6 +84,16 @@ def preemptions() -> None:
         causes = [task.get("cause") for task in mesoctl.connect().get_run(run).tasks()]
         check.assertEqual(causes, [*["preempted"] * 5, None])
 
+        # A worker dies while it retires, as at the end of its grace period.
+        client.cancel(result)
+        Event("release").clear()
+        result = client.submit(hold, 8)
+        until(lambda: started.get(TIMEOUT) == 8)
+        until(lambda: client.retire_workers(list(client.nthreads()), close_workers=False, remove=False))
+        client.run(lambda: os._exit(137), on_error="ignore")
+        Event("release").set()
+        check.assertEqual(result.result(TIMEOUT), 8)
+
 
 def scaling() -> None:
     with MesoctlCluster(3, cpus=2, **SETTINGS) as cluster, Client(cluster) as client:
