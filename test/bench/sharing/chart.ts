@@ -4,8 +4,8 @@ import { durationOf, ENGINES, type Engine, sum, TOTAL_CPUS, type Trial } from '.
 const COLOURS: Readonly<Record<Engine, string>> = {
   spark: '#e69f00',
   dask: '#0072b2',
-  short: '#009e73',
   mpi: '#cc79a7',
+  short: '#009e73',
 };
 const STACK = Object.keys(COLOURS) as Engine[];
 const PLOT = { left: 44, top: 96, width: 690, height: 110, pitch: 176 };
