@@ -9,6 +9,7 @@ import contextlib
 import fcntl
 import ipaddress
 import os
+import re
 import shutil
 import signal
 import socket
@@ -28,7 +29,6 @@ SIOCGIFADDR, SIOCGIFNETMASK = 0x8915, 0x891B
 class Member(NamedTuple):
     link: socket.socket
     machine: str
-    interface: str
 
 
 def find_interface(ip: str) -> str:
@@ -69,11 +69,12 @@ def connect(leader: tuple[str, int]) -> socket.socket:
             time.sleep(0.2)
 
 
-def run_daemon(link: socket.socket, interface: str, defaults: dict[str, str]) -> None:
+def run_daemon(link: socket.socket, defaults: dict[str, str]) -> None:
     """Reports a failure only to mpirun. A failed member would stop the gang before member 0 has the exit status."""
     link.settimeout(None)
-    link.sendall(f"member-{os.environ['MESOCTL_RANK']} {socket.gethostname()} {interface}\n".encode())
-    command = link.makefile("rb").read()
+    link.sendall(f"member-{os.environ['MESOCTL_RANK']} {socket.gethostname()}\n".encode())
+    # Open MPI 5 always adds the interface of member 0, which would override this member's.
+    command = re.sub(rb" --prtemca prte_if_include \S+", b"", link.makefile("rb").read())
     status = subprocess.call(["sh", "-c", command], env=defaults | os.environ, stdin=subprocess.DEVNULL)
     with contextlib.suppress(OSError):
         link.sendall(bytes([status % 256]))
@@ -89,10 +90,10 @@ def accept_members(server: socket.socket, names: list[str]) -> dict[str, Member]
         with contextlib.suppress(OSError, ValueError):
             link, _ = server.accept()
             link.settimeout(10)
-            name, machine, interface = link.makefile().readline(512).split()
+            name, machine = link.makefile().readline(512).split()
             if name in missing:
                 link.settimeout(None)
-                members[name] = Member(link, machine.partition(".")[0], interface)
+                members[name] = Member(link, machine.partition(".")[0])
     server.close()
     return members
 
@@ -120,9 +121,6 @@ def run_mpirun(mpirun: str, server: socket.socket, scratch: str, defaults: dict[
     broker = socket.create_server(f"{scratch}/broker", family=socket.AF_UNIX)
     members = accept_members(server, names)
     threading.Thread(target=lend_links, args=(broker, members), daemon=True).start()
-    # Version 5 gives all daemons the same list of interfaces, and they refuse to use loopback.
-    if interfaces := {member.interface for member in members.values()} - {"lo"}:
-        defaults = defaults | interface_settings(",".join(interfaces), "PRTE_MCA_prte")
     if len({member.machine for member in members.values()}) < len(names):
         # Open MPI 5 confuses machines that have the same name, and hangs in components that rely on locality.
         defaults = defaults | {"OMPI_MCA_btl": "self,tcp", "OMPI_MCA_coll": "^han,sm"}
@@ -161,6 +159,8 @@ def main() -> int:
         # Open MPI 4 reads OMPI_MCA_ variables, and the runtime of version 5 reads PRTE_MCA_ variables.
         defaults = {
             **interface_settings(interface, "OMPI_MCA_oob_tcp"),
+            # The daemons of version 5 refuse to use the loopback interface.
+            **({} if is_local else interface_settings(interface, "PRTE_MCA_prte")),
             "SHELL": "/bin/sh",
             "OMPI_ALLOW_RUN_AS_ROOT": "1",
             "OMPI_ALLOW_RUN_AS_ROOT_CONFIRM": "1",
@@ -179,10 +179,10 @@ def main() -> int:
             "OMPI_MCA_btl_vader_backing_directory": memory,
         }
         if os.environ["MESOCTL_RANK"] != "0":
-            run_daemon(connect(local if is_local else (host, int(port))), interface, own)
+            run_daemon(connect(local if is_local else (host, int(port))), own)
             return 0
         server = socket.create_server(local if is_local else ("", int(port)))
-        threading.Thread(target=run_daemon, args=(connect(local), interface, own), daemon=True).start()
+        threading.Thread(target=run_daemon, args=(connect(local), own), daemon=True).start()
         return run_mpirun(mpirun, server, scratch, defaults)
 
 
