@@ -98,7 +98,7 @@ export default function Offers() {
           { name: 'All', count: view.payload?.total, filter: '' },
           { name: 'Launched', filter: 'outcome=launched' },
           { name: 'Held', filter: 'outcome=held' },
-          { name: 'Held for too long', filter: 'severity!=normal' },
+          { name: 'Held too long', filter: 'severity!=normal' },
         ]}
         onChange={setFilter}
       >
