@@ -35,7 +35,7 @@ const PORTS = [{ port: 8000, protocol: 'tcp' }];
 const ARCHITECTURE = process.arch === 'x64' ? 'amd64' : process.arch;
 
 /** Pushes an index whose image for this platform prints `release`, and returns the digest of the index. */
-async function push(registry: DockerRegistry, tag: string, release: string): Promise<string> {
+async function push(registry: DockerRegistry, tag: string, release: string, repository = 'shop/web'): Promise<string> {
   const describeBlob = (bytes: Buffer, type: string) =>
     descriptorOf({ bytes, digest: digestOf(bytes) }, `${OCI}.${type}`);
   const layer = tar([
@@ -51,7 +51,7 @@ async function push(registry: DockerRegistry, tag: string, release: string): Pro
     const config = Buffer.from(
       JSON.stringify({ ...platform, rootfs, config: { Cmd, ExposedPorts: { '8000/tcp': {} } } }),
     );
-    for (const blob of [config, packed]) await registry.putBlob('shop/web', blob);
+    for (const blob of [config, packed]) await registry.putBlob(repository, blob);
     const manifest = {
       schemaVersion: 2,
       mediaType: `${OCI}.manifest.v1+json`,
@@ -59,11 +59,11 @@ async function push(registry: DockerRegistry, tag: string, release: string): Pro
       layers: [describeBlob(packed, 'layer.v1.tar+gzip')],
     };
     const bytes = Buffer.from(JSON.stringify(manifest));
-    await registry.putManifest('shop/web', digestOf(bytes), manifest);
+    await registry.putManifest(repository, digestOf(bytes), manifest);
     manifests.push({ ...describeBlob(bytes, 'manifest.v1+json'), platform });
   }
   const index = { schemaVersion: 2, mediaType: `${OCI}.index.v1+json`, manifests };
-  await registry.putManifest('shop/web', tag, index);
+  await registry.putManifest(repository, tag, index);
   return digestOf(JSON.stringify(index));
 }
 
@@ -164,6 +164,24 @@ describe.each(['mesos', 'docker'])('with the containerizer %s', (containerizer) 
       });
     expect(idsOf(await running(api, '/web', 1))).toEqual(before);
   });
+
+  if (!usesEngine)
+    step('deploys an unchanged project of ten images without downloading a manifest', async () => {
+      const services: Record<string, object> = {};
+      for (let i = 0; i < 10; i++) {
+        await push(registry, '1', `part ${i}`, `ten/part${i}`);
+        const image = `${registry.name}/ten/part${i}:1`;
+        services[`part${i}`] = { image, network: 'host', ports: {}, cpus: 0.05, mem: '32M', grace: '1s' };
+      }
+      const path = join(directory, 'ten.json');
+      const project = { kind: 'project', name: 'ten', role: 'shop', pull_secret: 'login', services };
+      writeFileSync(path, JSON.stringify({ ...project, release: { stable_for: '0s' } }));
+      const before = registry.countManifestDownloads();
+      for (const flags of [[], [], ['--dry-run'], ['--pull']]) await succeed('project', 'deploy', '-f', path, ...flags);
+      await succeed('project', 'delete', 'ten', '--yes');
+      // The first deployment downloads each image's index and its manifest for this platform.
+      expect(registry.countManifestDownloads() - before).toBe(20);
+    });
 
   step('runs the pinned digest on a new agent after the tag has moved', async () => {
     digests.push(await push(registry, 'stable', 'two'));

@@ -66,6 +66,13 @@ export function lacksPlatform(error: unknown): boolean {
   return error instanceof MissingPlatform || (error instanceof Error && lacksPlatform(error.cause));
 }
 
+/** The registry has answered 429, so the same request can succeed later. */
+export class RateLimited extends ImageFailure {}
+
+export function isRateLimited(error: unknown): boolean {
+  return error instanceof RateLimited || (error instanceof Error && isRateLimited(error.cause));
+}
+
 export function unavailableRegistryOf(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
   return (error instanceof ImageFailure ? error.unavailableRegistry : undefined) ?? unavailableRegistryOf(error.cause);

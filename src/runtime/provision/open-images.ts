@@ -72,6 +72,7 @@ class LocalImages implements ImageProvisioner {
     this.#pulls = new ImagePuller({
       ...options,
       stagingDir,
+      manifestCacheDir: inStore('manifests'),
       layers: this.#layers,
       list: this.#list,
       trash: this.#trash,

@@ -46,6 +46,7 @@ export type PullWorkerMessage =
       readonly remedy?: string | undefined;
       readonly lacksRoom: boolean;
       readonly isRefusal: boolean;
+      readonly isRateLimited: boolean;
       readonly lacksPlatform: boolean;
       readonly unavailableRegistry?: string | undefined;
     };

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { deferred } from '../../base/system/deferred.js';
 import { DiskFullError } from '../archive/disk-reserve.js';
 import { type ChildProcess, captureStderrTail, killGroup, startWorkerProcess } from '../process/start-process.js';
-import { ImageFailure, ImageRefusal, MissingPlatform } from './image-source.js';
+import { ImageFailure, ImageRefusal, MissingPlatform, RateLimited } from './image-source.js';
 import type { CopyJob } from './layers/copy-layers.js';
 import type { PullJobCallbacks } from './pull-job.js';
 import type { PulledImage, PullJob, PullWorkerCommand, PullWorkerMessage } from './pull-messages.js';
@@ -116,6 +116,7 @@ async function superviseJob(
 }
 
 function failureOf({
+  isRateLimited,
   isRefusal,
   lacksPlatform,
   lacksRoom,
@@ -126,7 +127,8 @@ function failureOf({
   if (isRefusal) return new ImageRefusal(message, remedy);
   if (lacksPlatform) return new MissingPlatform(message, remedy);
   if (lacksRoom) return new ImageFailure(message, remedy, new DiskFullError(message));
-  return Object.assign(new ImageFailure(message, remedy), { unavailableRegistry });
+  const Failure = isRateLimited ? RateLimited : ImageFailure;
+  return Object.assign(new Failure(message, remedy), { unavailableRegistry });
 }
 
 function environmentOf(own: NodeJS.ProcessEnv): Readonly<Record<string, string>> {

@@ -8,7 +8,14 @@ import { type Deferred, deferred } from '../../base/system/deferred.js';
 import { isOutOfDiskSpace } from '../archive/disk-reserve.js';
 import { killGroup } from '../process/start-process.js';
 import { openArchiveImage } from './archive/open-archive-image.js';
-import { ImageFailure, ImageRefusal, type ImageSource, lacksPlatform, unavailableRegistryOf } from './image-source.js';
+import {
+  ImageFailure,
+  ImageRefusal,
+  type ImageSource,
+  isRateLimited,
+  lacksPlatform,
+  unavailableRegistryOf,
+} from './image-source.js';
 import { copyLayers } from './layers/copy-layers.js';
 import { runPullJob } from './pull-job.js';
 import type { PulledImage, PullJob, PullWorkerCommand, PullWorkerMessage } from './pull-messages.js';
@@ -60,6 +67,7 @@ async function run(work: Promise<PulledImage | undefined>): Promise<void> {
       lacksRoom: isOutOfDiskSpace(error),
       lacksPlatform: lacksPlatform(error),
       isRefusal: error instanceof ImageRefusal,
+      isRateLimited: isRateLimited(error),
       unavailableRegistry: unavailableRegistryOf(error),
     });
   } finally {

@@ -40,6 +40,7 @@ export interface ImagePullerOptions
     'findMasters' | 'registry' | 'mirrors' | 'readDockerConfig' | 'runsHelpers' | 'certsDir' | 'stallTimeoutMs'
   > {
   readonly stagingDir: string;
+  readonly manifestCacheDir: string;
   readonly layers: LayerStore;
   readonly list: ImageList;
   readonly trash: Trash;
@@ -174,7 +175,7 @@ export class ImagePuller {
     signal: AbortSignal,
     stallTimeoutMs = this.#options.stallTimeoutMs,
   ): Promise<ImageLocation> {
-    const { certsDir, mirrors, readDockerConfig, registry, runsHelpers } = this.#options;
+    const { certsDir, manifestCacheDir, mirrors, readDockerConfig, registry, runsHelpers } = this.#options;
     const reference = parseImageReference(request.name);
     if (isClusterImage(request.name)) {
       const route = this.#options.findMasters?.() ?? { addresses: [], trust: undefined };
@@ -196,6 +197,7 @@ export class ImagePuller {
       dockerConfigs: dockerConfigsByPrecedence(sources),
       helperCredentials,
       certsDir,
+      manifestCacheDir,
       stallTimeoutMs,
     };
   }

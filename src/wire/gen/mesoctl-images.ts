@@ -46,6 +46,8 @@ export interface ResolvedImage {
   message?: string | undefined;
   /** despite the failure, an agent has a copy for the role; 2 and 3 describe it */
   is_cached?: boolean | undefined;
+  /** the registry has answered 429 */
+  is_rate_limited?: boolean | undefined;
 }
 export const ResolvedImage: MessageType<ResolvedImage> = messageType('mesoctl.images.v1.ResolvedImage', () => [
   { no: 1, name: "outcome", label: 'required', kind: 'enum', enum: ResolvedImage_Outcome },
@@ -53,6 +55,7 @@ export const ResolvedImage: MessageType<ResolvedImage> = messageType('mesoctl.im
   { no: 3, name: "exposed_ports", label: 'repeated', kind: 'message', message: mesoctl_agent.ExposedPort },
   { no: 4, name: "message", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 5, name: "is_cached", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 6, name: "is_rate_limited", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export type ResolvedImage_Outcome = 'UNKNOWN' | 'FOUND' | 'REFUSED' | 'UNAVAILABLE' | 'NO_AGENT';

@@ -12,6 +12,7 @@ const START_DEADLINE_MS = 60_000;
 export class DockerRegistry {
   readonly #child: ChildProcess;
   readonly #authorization: string | undefined;
+  #accessLog = '';
 
   private constructor(
     child: ChildProcess,
@@ -20,6 +21,9 @@ export class DockerRegistry {
     authorization: string | undefined,
   ) {
     this.#child = child;
+    child.stdout?.on('data', (chunk) => {
+      this.#accessLog += chunk;
+    });
     this.#authorization = authorization;
   }
 
@@ -33,7 +37,7 @@ export class DockerRegistry {
     const config = { version: '0.1', storage: { filesystem: { rootdirectory: dir } }, http: { addr: name }, auth };
     // JSON is valid YAML.
     writeFileSync(join(dir, 'config.yml'), JSON.stringify(config));
-    const child = spawn('docker-registry', ['serve', join(dir, 'config.yml')], { stdio: 'ignore' });
+    const child = spawn('docker-registry', ['serve', join(dir, 'config.yml')], { stdio: ['ignore', 'pipe', 'ignore'] });
     const registry = new DockerRegistry(child, name, authorization);
     await registry.#untilUp();
     return registry;
@@ -43,6 +47,10 @@ export class DockerRegistry {
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
     this.#child.kill('SIGKILL');
     await once(this.#child, 'exit');
+  }
+
+  countManifestDownloads(): number {
+    return this.#accessLog.match(/"GET \S+\/manifests\/\S+ \S+" 200 /g)?.length ?? 0;
   }
 
   async putBlob(repository: string, bytes: Buffer): Promise<void> {

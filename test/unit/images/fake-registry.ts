@@ -74,7 +74,8 @@ export class FakeRegistry {
   }
 
   serve(path: string, bytes: Buffer | string, type = 'application/octet-stream'): void {
-    this.answer(path, (_request, response) => response.writeHead(200, { 'content-type': type }).end(bytes));
+    const headers = { 'content-type': type, 'docker-content-digest': digestOf(bytes) };
+    this.answer(path, (_request, response) => response.writeHead(200, headers).end(bytes));
   }
 
   putBlob(repository: string, bytes: Buffer): Blob {

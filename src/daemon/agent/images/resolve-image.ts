@@ -1,7 +1,7 @@
 /** Looks up an image for RESOLVE_IMAGE, in the image store or in Docker Engine, and falls back to a cached copy. */
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
-import { ImageRefusal } from '../../../runtime/provision/image-source.js';
+import { ImageRefusal, isRateLimited } from '../../../runtime/provision/image-source.js';
 import type { ImageLookupRequest, ImageProvisioner, ImageSummary } from '../../../runtime/provision/images.js';
 import { canonicalName, parseImageReference } from '../../../runtime/provision/reference.js';
 import type { ResolvedImage } from '../../../wire/gen/mesoctl-images.js';
@@ -35,7 +35,12 @@ export async function resolveImage(
       ? `image ${request.name} cannot be read within ${formatElapsedMs(timeoutMs)}`
       : getErrorMessage(explained(error));
     const outcome = isRefusal(error) ? 'REFUSED' : 'UNAVAILABLE';
-    return { outcome, message, ...(cached && { ...toWire(cached), is_cached: true }) };
+    return {
+      outcome,
+      message,
+      is_rate_limited: isRateLimited(error) || undefined,
+      ...(cached && { ...toWire(cached), is_cached: true }),
+    };
   }
 }
 

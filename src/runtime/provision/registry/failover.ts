@@ -7,7 +7,7 @@ import { backoffMs } from '../../../base/backoff.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { clampTimerDelay } from '../../../base/timer-delay.js';
 import { describeSystemError } from '../../util/system-error.js';
-import { ImageFailure, ImageRefusal } from '../image-source.js';
+import { ImageFailure, ImageRefusal, RateLimited } from '../image-source.js';
 import type { RegistryClient } from './registry-client.js';
 import { RetryableStatus } from './registry-error.js';
 import { errorCodeOf, type RequestLimits } from './transport.js';
@@ -85,11 +85,15 @@ export class Failover {
     }
     const retryAfterMs = retryAfterOf(error);
     const note = retryAfterMs > 0 ? ` (Retry-After: ${formatElapsedMs(retryAfterMs)})` : '';
-    source.failure = new ImageFailure(
-      `cannot be pulled from ${source.client.name}: ${describeSystemError(error)}${note}`,
-      undefined,
-      error,
-    );
+    const message = `cannot be pulled from ${source.client.name}: ${describeSystemError(error)}${note}`;
+    source.failure =
+      error instanceof RetryableStatus && error.isRateLimit
+        ? new RateLimited(
+            message,
+            'repeat it later, log in with a pull secret, or give the agents a registry mirror',
+            error,
+          )
+        : new ImageFailure(message, undefined, error);
     source.failure.unavailableRegistry = source.client.name;
     source.failures = hasProgressed ? 0 : source.failures + 1;
     const retryDelayMs = backoffMs(FIRST_BACKOFF_MS, MAX_BACKOFF_MS, source.failures - 1);

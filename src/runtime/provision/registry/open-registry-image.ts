@@ -20,6 +20,7 @@ import { BlobDownload } from './blob-download.js';
 import { type Credentials, findCredentials } from './docker-config.js';
 import { type RegistryAndMirrorSettings, type RegistryEndpoint, registryEndpointsOf } from './endpoints.js';
 import { Failover } from './failover.js';
+import { ManifestCache } from './manifest-cache.js';
 import { RegistryClient } from './registry-client.js';
 import { findSimilarTags } from './similar-tags.js';
 import type { RequestLimits } from './transport.js';
@@ -35,6 +36,7 @@ export interface RegistryImageOptions extends RegistryAndMirrorSettings {
   readonly helperCredentials?: Readonly<Record<string, Credentials>> | undefined;
   /** A directory in the layout of Docker's certs.d. */
   readonly certsDir?: string | undefined;
+  readonly manifestCacheDir?: string | undefined;
   /** How long a pull may receive no data before it fails. */
   readonly stallTimeoutMs: number;
 }
@@ -51,6 +53,7 @@ interface PartialImage {
   readonly configChunks: Buffer[];
 }
 
+const ACCEPTED_MANIFESTS = [...MANIFEST_MEDIA_TYPES, '*/*'].join(', ');
 const MAX_MANIFEST_BYTES = 4 << 20;
 /** Maximum depth of nested indexes. */
 const MAX_INDEXES = 3;
@@ -140,15 +143,24 @@ class RegistryImage implements ImageSource {
   }
 
   async #readManifest(registry: RegistryClient, version: string, limits: RequestLimits): Promise<Buffer> {
+    const { manifestCacheDir: directory, reference } = this.#options;
+    const cache =
+      directory === undefined ? undefined : new ManifestCache(directory, `${registry.name}/${reference.repository}`);
+    if (cache !== undefined && (await cache.hasEntries())) {
+      // Ask even for a digest: the registry decides whether it still exists, and whether these credentials may read it.
+      const digest = await registry.readDigest(`manifests/${version}`, ACCEPTED_MANIFESTS, limits);
+      const cached = digest === undefined ? undefined : await cache.read(digest);
+      if (cached !== undefined) return cached;
+    }
     const found = await findManifest(registry, version, limits);
-    if (found === undefined) throw await explainMissingImage(this.#options.reference, registry, limits);
+    if (found === undefined) throw await explainMissingImage(reference, registry, limits);
+    await cache?.write(found);
     return found;
   }
 }
 
 function findManifest(registry: RegistryClient, version: string, limits: RequestLimits): Promise<Buffer | undefined> {
-  const accept = [...MANIFEST_MEDIA_TYPES, '*/*'].join(', ');
-  return registry.read(`manifests/${version}`, accept, MAX_MANIFEST_BYTES, limits);
+  return registry.read(`manifests/${version}`, ACCEPTED_MANIFESTS, MAX_MANIFEST_BYTES, limits);
 }
 
 async function fetchConfig(

@@ -1,11 +1,12 @@
 /** Requests for one repository of one registry or mirror, with redirects and authentication. Retries are in failover.ts. */
 
 import type { IncomingMessage } from 'node:http';
+import { ImageFailure } from '../image-source.js';
 import { Authorizer } from './authorizer.js';
 import type { Credentials } from './docker-config.js';
 import { isLoopback, type RegistryEndpoint, registryNameFromUrl } from './endpoints.js';
 import type { MasterAccess } from './master-transport.js';
-import { readRegistryErrorResponse } from './registry-error.js';
+import { RetryableStatus, readRegistryErrorResponse } from './registry-error.js';
 import {
   CertificateFailure,
   drainResponse,
@@ -67,6 +68,18 @@ export class RegistryClient {
     return undefined;
   }
 
+  /** Returns the digest that a HEAD request reports. After an error status it returns undefined, since only a GET has the reason. */
+  async readDigest(path: string, accept: string, limits: RequestLimits): Promise<string | undefined> {
+    try {
+      const response = await this.open(path, { accept }, [200], limits, 'HEAD');
+      await drainResponse(response, limits);
+      return response.headers['docker-content-digest']?.toString();
+    } catch (error) {
+      if (error instanceof ImageFailure || error instanceof RetryableStatus) return undefined;
+      throw error;
+    }
+  }
+
   /**
    * Returns a response with one of `statuses`. `path` is relative to the repository, or an absolute URL. Throws ImageFailure if a retry
    * cannot help, and another error otherwise.
@@ -76,13 +89,14 @@ export class RegistryClient {
     headers: Headers,
     statuses: readonly number[],
     limits: RequestLimits,
+    method?: 'HEAD',
   ): Promise<IncomingMessage> {
     const isFirst = !this.#hasResponded;
     let url = new URL(path, `${this.#endpoint.origin}/v2/${this.#endpoint.repository}/`);
     let status: number | undefined;
     const send = (next: URL) => {
       url = next;
-      return this.#sendAuthorized(next, headers, limits);
+      return this.#sendAuthorized(next, headers, limits, method);
     };
     try {
       const response = await followRedirects(url, send, limits);
@@ -92,7 +106,7 @@ export class RegistryClient {
     } catch (error) {
       // A TLS server responds to plain HTTP with 400 or by closing the connection.
       const mayRequireTls = isFirst && (status === 400 || errorCodeOf(error) === 'ECONNRESET');
-      if (mayRequireTls && (await this.#switchToTls(limits))) return this.open(path, headers, statuses, limits);
+      if (mayRequireTls && (await this.#switchToTls(limits))) return this.open(path, headers, statuses, limits, method);
       throw error;
     }
   }
@@ -115,15 +129,15 @@ export class RegistryClient {
     return true;
   }
 
-  async #sendAuthorized(url: URL, headers: Headers, limits: RequestLimits): Promise<IncomingMessage> {
-    if (PRESIGNED_QUERY.test(url.search)) return this.#transport.send(url, { headers }, limits);
+  async #sendAuthorized(url: URL, headers: Headers, limits: RequestLimits, method?: 'HEAD'): Promise<IncomingMessage> {
+    if (PRESIGNED_QUERY.test(url.search)) return this.#transport.send(url, { headers, method }, limits);
     const authorizer = this.#authorizerFor(url);
     let answeredChallenge: string | undefined;
     for (let renewals = 0; ; renewals++) {
       const authorization = authorizer.header;
       const response = await this.#transport.send(
         url,
-        { headers: { ...headers, ...(authorization && { authorization }) } },
+        { headers: { ...headers, ...(authorization && { authorization }) }, method },
         limits,
       );
       this.#hasResponded = true;

@@ -13,10 +13,12 @@ const RETRYABLE_STATUSES: readonly number[] = [408, 429, 499, 500, 502, 503, 504
 export class RetryableStatus extends Error {
   /** The delay that Retry-After asks for, or 0. */
   readonly retryAfterMs: number;
+  readonly isRateLimit: boolean;
 
   constructor(message: string, response: IncomingMessage) {
     super(message);
     this.retryAfterMs = retryAfterMsOf(response);
+    this.isRateLimit = response.statusCode === 429;
   }
 }
 

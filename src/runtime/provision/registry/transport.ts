@@ -22,6 +22,7 @@ export interface RequestLimits {
 
 export interface RegistryRequest {
   readonly headers: Readonly<Record<string, string>>;
+  readonly method?: 'HEAD' | undefined;
   /** If set, the request is a POST with this body. */
   readonly form?: URLSearchParams | undefined;
 }
@@ -45,7 +46,11 @@ export class RegistryTransport {
    * Sends a request and returns the response, whatever its status. Rejects with ImageFailure for a permanent failure,
    * and with another error for a retryable one.
    */
-  async send(url: URL, { form, headers }: RegistryRequest, limits: RequestLimits): Promise<IncomingMessage> {
+  async send(
+    url: URL,
+    { form, headers, method: given }: RegistryRequest,
+    limits: RequestLimits,
+  ): Promise<IncomingMessage> {
     const { masters } = this;
     const tls = url.protocol === 'https:' ? this.#tlsFor(url) : undefined;
     const proxy = masters === undefined ? findProxy(url, process.env) : undefined;
@@ -56,7 +61,7 @@ export class RegistryTransport {
       ...headers,
       ...(form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' }),
     };
-    const method = form === undefined ? 'GET' : 'POST';
+    const method = given ?? (form === undefined ? 'GET' : 'POST');
     const options = { headers: sent, maxHeaderSize: MAX_HEADER_BYTES, method, signal: limits.signal };
     const request = masters
       ? startMasterRequest(url, options, masters)

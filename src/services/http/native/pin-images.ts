@@ -199,7 +199,8 @@ function decideByAnswer(image: ResolvedImage, workload: WorkloadToPin, use: Imag
   // Outside a project, ignore a registry's refusal if an agent has the image cached, because it may have been built
   // there.
   const isRefused = outcome === 'REFUSED' && (options.isProject || !isCached);
-  if (!isDoubtful && (isRefused || (options.isProject && pin === undefined && !isCached))) return { error: message };
+  if (!isDoubtful && (isRefused || (options.isProject && pin === undefined && !isCached)))
+    return { error: message, isTemporary: image.is_rate_limited === true };
   // A tag whose login is a fetched file is always refused here, so it can never be pinned.
   const keptDigest = pin ?? (outcome === 'REFUSED' && mayFetchLogin(spec) ? undefined : digest);
   if (options.pull && keptDigest !== undefined && !awaitsSecret)

@@ -288,6 +288,10 @@ describe('a project', () => {
     await expect(pin(answer)).rejects.toMatchObject({ code: 'BAD_INPUT' });
   });
 
+  it('reports a rate limit as temporary', async () => {
+    await expect(pin({ ...DOWN, is_rate_limited: true })).rejects.toMatchObject({ code: 'REFUSED' });
+  });
+
   it('reads the ports of the pinned digest from the agents that run it', async () => {
     expect(await pin({ ...found(A), exposed_ports: ports }, { 'web:1': A })).toMatchObject({
       digests: [{ 'web:1': A }],
