@@ -5,14 +5,14 @@
 
 import { describeSecretChanges } from '../../api/messages/secret-messages.js';
 import { LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
-import type { App, ChangeAuthorAndMessage, Rollout } from '../../records/apps.js';
+import type { ChangeAuthorAndMessage, Rollout } from '../../records/apps.js';
 import { GRACE_MS } from '../../records/grace-periods.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import { storeApp } from '../apps/history.js';
 import { publishEvent } from '../events/publish.js';
 import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from '../model/pinned-versions.js';
 import type { Deployment } from '../model/records.js';
-import { type SecretListChange, secretsNamedBy } from '../model/secret-catalog.js';
+import { pullOnlySecretsOf, type SecretListChange, secretsNamedBy } from '../model/secret-catalog.js';
 import { changeApp } from '../rollouts/change-app.js';
 import { beginRollout, hasRolloutEnded, setRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
@@ -49,7 +49,8 @@ export function reconcileSecrets(context: ServicesContext, appEntry: AppEntry): 
   // The master refuses launches that race with a deletion. Those failures say nothing about the app.
   if (before?.isWaiting === true && !isWaiting) appEntry.launchBackoff.reset();
   // Without a deployment, nothing else ends the backoff that a wrong value has caused.
-  if (before?.hasNewChange === true && !restartsOnSecretChange(spec)) appEntry.launchBackoff.reset();
+  const takesNewest = !restartsOnSecretChange(spec) || pullOnlySecretsOf(spec).size > 0;
+  if (before?.hasNewChange === true && takesNewest) appEntry.launchBackoff.reset();
   state.secretUsers.set(spec.id, { names, isWaiting });
   return secretVersions === undefined ? pinVersions(context, appEntry) : deployDueVersions(context, appEntry);
 }
@@ -87,7 +88,7 @@ function deployDueVersions(context: ServicesContext, appEntry: AppEntry): boolea
   const { state } = context;
   const { app, rollout } = appEntry;
   const { id } = app.spec;
-  const by = dueUpdateOf(context, app);
+  const by = dueUpdateOf(context, appEntry);
   if (by === undefined || isSecretUpdateHeld(state.versionsOf(id), rollout)) return false;
   if (rollout !== undefined && !hasRolloutEnded(rollout)) return updateStuckRollout(context, appEntry, rollout);
   // Wait until the current definition is stable. Otherwise, rolling back a failed secret update would also undo that
@@ -102,8 +103,10 @@ function deployDueVersions(context: ServicesContext, appEntry: AppEntry): boolea
 }
 
 /** Returns the history message of the update that is due, or undefined if there is none. */
-function dueUpdateOf({ state }: ServicesContext, app: App): ChangeAuthorAndMessage | undefined {
-  const due = dueSecretVersions(state.secrets, app);
+function dueUpdateOf({ state }: ServicesContext, appEntry: AppEntry): ChangeAuthorAndMessage | undefined {
+  const { app, rollout } = appEntry;
+  const isActive = rollout?.state === 'rolling' || rollout?.state === 'paused';
+  const due = dueSecretVersions(state.secrets, app, isActive && isFailing(appEntry, rollout));
   return due && { message: describeSecretChanges(app.secretVersions, due) };
 }
 
@@ -113,7 +116,7 @@ function dueUpdateOf({ state }: ServicesContext, app: App): ChangeAuthorAndMessa
  */
 export function addDueSecretUpdate(context: ServicesContext, appEntry: AppEntry, deploymentId: string): boolean {
   const { app, rollout: previous } = appEntry;
-  const by = dueUpdateOf(context, app);
+  const by = dueUpdateOf(context, appEntry);
   if (by === undefined) return false;
   const restart = {
     appId: app.spec.id,

@@ -5,10 +5,20 @@ import type { App, Rollout } from '../../records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
-import type { SecretCatalogView } from './secret-catalog.js';
+import { pullOnlySecretsOf, type SecretCatalogView } from './secret-catalog.js';
 
 export function restartsOnSecretChange({ rollout }: AppSpec): boolean {
   return rollout?.onSecretChange !== 'none';
+}
+
+/** Omits pull secrets. They are still stored, because an earlier release would restart an app whose versions lack one. */
+export function versionsReadByTasks(spec: AppSpec, versions: SecretVersions = {}): SecretVersions {
+  const pullOnly = pullOnlySecretsOf(spec);
+  return Object.fromEntries(Object.entries(versions).filter(([name]) => !pullOnly.has(name)));
+}
+
+function areSameForTasks(spec: AppSpec, a: SecretVersions | undefined, b: SecretVersions | undefined): boolean {
+  return isDeepEqual(versionsReadByTasks(spec, a), versionsReadByTasks(spec, b));
 }
 
 /** Returns the versions that a new task of the configuration requests. The master gives it the newest of any other secret. */
@@ -19,7 +29,7 @@ export function requestedSecretVersions(
   if (secretVersions === undefined || !restartsOnSecretChange(spec)) return undefined;
   const isRetained = ([name, version]: [string, number]) =>
     catalog.unavailabilityOf({ name, version }, spec.role) === undefined;
-  return Object.fromEntries(Object.entries(secretVersions).filter(isRetained));
+  return Object.fromEntries(Object.entries(versionsReadByTasks(spec, secretVersions)).filter(isRetained));
 }
 
 /** Returns the versions that a task of the configuration gets if it launches now. */
@@ -28,20 +38,26 @@ export function launchedSecretVersions(catalog: SecretCatalogView, app: App): Se
   return newest && { ...newest, ...requestedSecretVersions(catalog, app) };
 }
 
-/** Returns the newest versions if they are all available, differ from the pinned ones, and the app restarts for them. */
+/**
+ * Returns the newest versions if they are all available, differ from the pinned ones, and the app restarts for them. A
+ * pull secret counts only while the app's rollout `isFailing`, which a corrected value may repair.
+ */
 export function newerSecretVersions(
   catalog: SecretCatalogView,
   { secretVersions, spec }: App,
+  isFailing = false,
 ): SecretVersions | undefined {
   if (secretVersions === undefined || !restartsOnSecretChange(spec)) return undefined;
   const newest = catalog.newestVersionsFor(spec);
-  return isDeepEqual(newest, secretVersions) ? undefined : newest;
+  if (isDeepEqual(newest, secretVersions)) return undefined;
+  return isFailing || !areSameForTasks(spec, newest, secretVersions) ? newest : undefined;
 }
 
 /** Like `newerSecretVersions`, but undefined if a rollout of exactly those versions was rolled back. */
-export function dueSecretVersions(catalog: SecretCatalogView, app: App): SecretVersions | undefined {
-  const newer = newerSecretVersions(catalog, app);
-  return isDeepEqual(newer, app.failedSecretUpdate?.versions) ? undefined : newer;
+export function dueSecretVersions(catalog: SecretCatalogView, app: App, isFailing = false): SecretVersions | undefined {
+  const newer = newerSecretVersions(catalog, app, isFailing);
+  const failed = app.failedSecretUpdate?.versions;
+  return failed !== undefined && areSameForTasks(app.spec, newer, failed) ? undefined : newer;
 }
 
 /**
@@ -57,7 +73,11 @@ export function inheritSecretState(
   const { failedSecretUpdate, secretVersions } = target;
   const undone = history
     .slice(0, history.indexOf(target))
-    .find((app) => !isDeepEqual(app.secretVersions ?? secretVersions, secretVersions) && haveSameTasks(app, target));
+    .find(
+      (app) =>
+        !areSameForTasks(target.spec, app.secretVersions ?? secretVersions, secretVersions) &&
+        haveSameTasks(app, target),
+    );
   const versions = undone?.secretVersions;
   return { secretVersions, failedSecretUpdate: versions === undefined ? failedSecretUpdate : { versions, reason } };
 }

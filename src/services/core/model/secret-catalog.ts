@@ -9,7 +9,7 @@ import {
 import type { SecretUnavailability, UnavailableSecret } from '../../records/secrets.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
-import { type SecretVersions, secretReferencesOf } from '../../spec/secrets/secret-references.js';
+import { type SecretField, type SecretVersions, secretReferencesOf } from '../../spec/secrets/secret-references.js';
 
 export interface SecretMetadata {
   readonly name: string;
@@ -29,19 +29,32 @@ export interface SecretListChange {
 export type SecretCatalogView = Omit<SecretCatalog, 'apply'>;
 
 const namedSecrets = new WeakMap<AppSpec | RunSpec, readonly SecretReference[]>();
+const pullOnlySecrets = new WeakMap<AppSpec, ReadonlySet<string>>();
 
 /** Returns the distinct secrets that a definition uses. The result is cached, because each reconciliation needs it. */
 export function secretsNamedBy(spec: AppSpec | RunSpec): readonly SecretReference[] {
   const known = namedSecrets.get(spec);
   if (known !== undefined) return known;
-  const parsed = secretReferencesOf(spec).map(({ source }) => {
-    const reference = parseSecretReference(source);
-    // No secret has an invalid name, so such a source is reported as missing.
-    return isRejection(reference) ? { name: source } : reference;
-  });
+  const parsed = secretReferencesOf(spec).map(referenceOf);
   const distinct = [...new Map(parsed.map((it) => [formatSecretReference(it), it])).values()];
   namedSecrets.set(spec, distinct);
   return distinct;
+}
+
+/** Returns the secrets that only pull the app's images. A running task does not use them, so their versions restart nothing. */
+export function pullOnlySecretsOf(spec: AppSpec): ReadonlySet<string> {
+  const known = pullOnlySecrets.get(spec);
+  if (known !== undefined) return known;
+  const names = new Set(secretsNamedBy(spec).map(({ name }) => name));
+  for (const field of secretReferencesOf(spec)) if (field.kind !== 'pullConfig') names.delete(referenceOf(field).name);
+  pullOnlySecrets.set(spec, names);
+  return names;
+}
+
+function referenceOf({ source }: SecretField): SecretReference {
+  const reference = parseSecretReference(source);
+  // No secret has an invalid name, so such a source is reported as missing.
+  return isRejection(reference) ? { name: source } : reference;
 }
 
 export class SecretCatalog {

@@ -6,6 +6,7 @@ import type { DeployedService, Release } from '../../records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { ProjectSpec, ServiceSpec } from '../../spec/project-spec.js';
 import { type SecretVersions, secretVersionIn } from '../../spec/secrets/secret-references.js';
+import { versionsReadByTasks } from '../model/pinned-versions.js';
 import { findService } from '../model/releases.js';
 import { secretsNamedBy } from '../model/secret-catalog.js';
 import type { ServicesView } from '../model/view.js';
@@ -41,7 +42,8 @@ export function secretChangesOf(
 /** Maps the service's secrets to their versions. `unpinned` has those of the references that name no version. */
 function versionsUsedBy(service: DeployedService, unpinned?: SecretVersions) {
   const references = secretsNamedBy(workloadOf(service));
-  return new Map(references.map(({ name, version }) => [name, version ?? secretVersionIn(unpinned, name)]));
+  const versions = service.kind === 'app' ? versionsReadByTasks(service.spec, unpinned) : undefined;
+  return new Map(references.map(({ name, version }) => [name, version ?? secretVersionIn(versions, name)]));
 }
 
 /** Returns `target` with the versions of the project's secrets that `current` uses. */

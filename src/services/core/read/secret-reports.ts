@@ -11,7 +11,7 @@ import type { SecretStatus, SecretUpdate, UnavailableSecret } from '../../record
 import type { RunSpec } from '../../spec/job-spec.js';
 import { secretVersionIn } from '../../spec/secrets/secret-references.js';
 import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from '../model/pinned-versions.js';
-import { type SecretCatalogView, secretsNamedBy } from '../model/secret-catalog.js';
+import { pullOnlySecretsOf, type SecretCatalogView, secretsNamedBy } from '../model/secret-catalog.js';
 import type { ServicesView } from '../model/view.js';
 import { isRolloutHalted } from '../rollouts/rollouts.js';
 import { cacheByRevision } from './instance-summary.js';
@@ -41,6 +41,7 @@ function unpinnedStatusOf(catalog: SecretCatalogView, reference: SecretReference
 function appSecretStatusOf(view: ServicesView, app: App, reference: SecretReference): SecretStatus {
   const { name } = reference;
   const { role } = app.spec;
+  if (pullOnlySecretsOf(app.spec).has(name)) return unpinnedStatusOf(view.secrets, reference, role);
   const unpinned = {
     ...unpinnedStatusOf(view.secrets, reference, role),
     running: runningVersionsOf(view, app, reference),
