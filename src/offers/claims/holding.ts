@@ -44,11 +44,17 @@ export class Holding {
 
   /** Holds the free resources that the pieces still lack. Returns false if quota allowed only a part of them. */
   fill(hold: Hold): boolean {
-    const { agent, claim } = hold;
     hold.acceptedPieces = undefined;
-    const wanted = claim.piece.take(agent.available, hold.pieces, hold.secured);
+    // Only the pieces that a preemption has planned are exempt from the headroom of guarantees.
+    if (hold.pinned > 0 && !this.#fillUpTo(hold, hold.pinned, true)) return false;
+    return this.#fillUpTo(hold, hold.pieces, false);
+  }
+
+  #fillUpTo(hold: Hold, pieces: number, isPinned: boolean): boolean {
+    const { agent, claim } = hold;
+    const wanted = claim.piece.take(agent.available, pieces, hold.secured);
     if (wanted.isEmpty || hold.isPaused) return true;
-    const allowed = withinQuota(this.ledger, claim.client.role, wanted, hold.pinned > 0, claim.request.borrows);
+    const allowed = withinQuota(this.ledger, claim.client.role, wanted, isPinned, claim.request.borrows);
     this.ledger.charge(agent, claim.client, allowed);
     this.#setHeld(hold, hold.held.add(allowed));
     return allowed === wanted;
@@ -172,7 +178,7 @@ export class Holding {
 }
 
 /**
- * Returns the part of `resources` that quota allows the role to hold. A pinned hold ignores the headroom of guarantees.
+ * Returns the part of `resources` that quota allows the role to hold. A pinned piece ignores the headroom of guarantees.
  * Its plan has accounted for it, and its victims are killed already.
  */
 export function withinQuota(

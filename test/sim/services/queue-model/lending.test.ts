@@ -51,3 +51,14 @@ it('moves a hold and its quota to a free agent whose maintenance is far enough a
   await session.run();
   expect(session.history).toContainEqual(expect.stringMatching(/^3\d\.\ds j3 starts on n1/));
 });
+
+it('leaves the guarantee free when a preempted borrower releases more than the planned tasks need', async () => {
+  const agents = [8, 4, 4].map((gpus) => ({ cpus: 4 * gpus, gpus }));
+  const steps = [
+    submit(74, { priority: 10, cpus: 8, gpus: 4, seconds: 78, limit: 86, preemptible: true }),
+    submit(123, { id: 'sweep', cpus: 2, gpus: 2, seconds: 63, limit: 126, indexes: 12 }),
+  ];
+  const session = new Session({ policy: { agents, guarantee: 2 }, steps });
+  await session.run();
+  expect(session.history.filter((line) => /^1[23]\d\.\ds sweep\[\d+] starts/.test(line))).toHaveLength(7);
+});
