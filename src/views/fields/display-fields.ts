@@ -1,16 +1,16 @@
 /**
  * The fields of `top` and the web UI, which show machine names, apps and jobs. List commands keep the advertised
- * hostname, the framework and the full task ID, because scripts read their output.
+ * hostname, the framework, the full task ID and their order, because scripts read their output.
  */
 import { OFFER_OUTCOME_COLUMN } from './entities/offer.js';
 import { ownerOrFrameworkName, taskDisplayName } from './entities/task-owner.js';
-import { cellText, column, type Field, field, isColumn, sanitizeCell } from './field.js';
+import { cellText, column, type Field, field, isColumn, problemsFirstSortField, sanitizeCell } from './field.js';
 import { getTableFields } from './index.js';
-import type { RowByTable, TableName, TaskRow } from './rows.js';
+import type { FrameworkRow, RowByTable, TableName, TaskRow } from './rows.js';
 
 const FIELDS: { readonly [Name in TableName]: readonly Field<RowByTable[Name]>[] } = {
   agents: getTableFields('agents').map(preferDisplayValue),
-  frameworks: getTableFields('frameworks'),
+  frameworks: getTableFields('frameworks').map(sortCompletedLast),
   tasks: getTableFields('tasks').map(preferDisplayValue).map(toTaskDisplayField),
   offers: [...getTableFields('offers').map(preferDisplayValue), OFFER_OUTCOME_COLUMN],
   roles: getTableFields('roles'),
@@ -30,6 +30,14 @@ function preferDisplayValue<R>(base: Field<R>): Field<R> {
     alternateValue: (row) => value(row)?.toString(),
     text: (row, context) => sanitizeCell(displayValue(row) ?? cellText(base, row, context)),
   });
+}
+
+function sortCompletedLast(base: Field<FrameworkRow>): Field<FrameworkRow> {
+  if (base.key !== 'problem') return base;
+  return problemsFirstSortField(
+    ({ framework }) => framework.since,
+    ({ framework }) => framework.state === 'COMPLETED',
+  );
 }
 
 /** Shortens the task column, and swaps the column `framework` with the filter field `owner`. */

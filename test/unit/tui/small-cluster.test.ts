@@ -36,6 +36,12 @@ it('lists completed frameworks after active ones', () => {
   expect(startTop().press('3').text()).toMatch(/marathon.*\n.*launch/);
 });
 
+it('keeps the newest framework first in list commands', () => {
+  const model = createClusterModel();
+  model.apply({ type: 'SNAPSHOT', time, snapshot }, NOW_MS);
+  expect(model.tables.frameworks.open().window(0, 2)).toMatchObject([{ key: 'F1' }, { key: 'F2' }]);
+});
+
 it('opens an offer that the master no longer knows', () => {
   const top = startTop().press('4 enter');
   top.ui.onDetail('offers', offer_id.value, { kind: 'failed', reason: 'not found' });

@@ -12,10 +12,7 @@ import type { FrameworkRow } from '../rows.js';
 const STATES = [...api.Framework_State.numberOf.keys()];
 
 export const FRAMEWORK_FIELDS: readonly Field<FrameworkRow>[] = [
-  problemsFirstSortField(
-    ({ framework }) => framework.since,
-    ({ framework }) => framework.state === 'COMPLETED',
-  ),
+  problemsFirstSortField(({ framework }) => framework.since),
   column('id', 'text', ({ key }) => key, {
     aliases: ['framework'],
     priority: 1,
