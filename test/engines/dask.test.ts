@@ -80,14 +80,24 @@ describe('a Dask cluster', { timeout: TIMEOUT_MS }, () => {
     await expectNothingLeft();
   });
 
-  test('stops a waiting worker first, keeps the data of a stopped one, and replaces a crashed one', async () => {
-    const program = start('scaling');
+  /** Runs a program that awaits the warning about a waiting worker, and returns its log. */
+  async function serveWarning(name: string): Promise<string> {
+    const program = start(name);
     let log = '';
     program.stderr.on('data', (chunk) => {
       log += chunk;
     });
     await serve(program, { 'await warning': () => expect.poll(() => log).toContain('A Dask worker is waiting: ') });
-    expect(log).toMatch(/Replacing a Dask worker: .*status 3/);
+    return log;
+  }
+
+  test('queues at most 50 workers, and serves HTTP only on loopback without a dashboard', async () => {
+    await serveWarning('bounds');
+    await expectNothingLeft();
+  });
+
+  test('stops a waiting worker first, keeps the data of a stopped one, and replaces a crashed one', async () => {
+    expect(await serveWarning('scaling')).toMatch(/Replacing a Dask worker: .*status 3/);
     await expectNothingLeft();
   });
 

@@ -113,6 +113,14 @@ def scaling() -> None:
         check.assertRaises(mesoctl.MesoctlError, client.submit(hold, 0).result, TIMEOUT)
 
 
+def bounds() -> None:
+    with MesoctlCluster(60, cpus=64, scheduler_options={"dashboard_address": None}, **SETTINGS) as cluster:
+        scheduler: Any = cluster.scheduler
+        check.assertEqual(scheduler.http_server.address, "127.0.0.1")
+        request("await warning")
+        check.assertEqual(len(runs(cluster, "waiting")), 50)
+
+
 def cannot_start() -> None:
     invalid: list[dict[str, Any]] = [{"cmd": "true"}, {"memory": "1G"}, {"mem": "much"}, {"cpus": "two"}]
     for keys in invalid:

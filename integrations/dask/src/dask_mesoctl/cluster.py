@@ -58,6 +58,9 @@ class MesoctlCluster(SpecCluster):
         security = Security.temporary()
         # The dashboard has no authentication.
         options = {"port": 0, "dashboard_address": "127.0.0.1:8787", **(scheduler_options or {}), "security": security}
+        if not options["dashboard_address"]:
+            # Without a dashboard, Dask still serves logs and call stacks, by default on the scheduler's address.
+            options = {"dashboard": False, **options, "dashboard_address": "127.0.0.1:0"}
         if not options.get("host") and not options.get("interface"):
             options["host"] = unparse_host_port(get_ip(master))
         self._numbers = itertools.count()

@@ -8,6 +8,7 @@ from collections import deque
 from collections.abc import Iterable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
+from itertools import islice
 
 import mesoctl
 from mesoctl.types import JobDocument, RunSummary
@@ -16,6 +17,8 @@ from .definition import secret_name
 
 _ACTIVE_STATES = ("waiting", "starting", "running")
 _MAX_FAILED_STARTS = 3
+# `adapt` may request a worker for every task, which would fill the role's share of the queue.
+_MAX_WAITING = 50
 _POLL_SECONDS = 1
 _WAIT_WARNING_SECONDS = 5
 _CONNECT_TIMEOUT_SECONDS = 180
@@ -97,9 +100,10 @@ class Session:
         for run_id in (one for state in _ACTIVE_STATES for one in surplus if runs[one]["state"] == state):
             with suppress(mesoctl.NotFoundError, mesoctl.ConflictError):
                 self._client.get_run(run_id).stop()
-        if all(worker.state != "waiting" for worker in self._workers.values()):
+        waiting = sum(worker.state == "waiting" for worker in self._workers.values())
+        if not waiting:
             self._logged_codes.clear()
-        for name in self._wanted - self._workers.keys():
+        for name in islice(self._wanted - self._workers.keys(), max(0, _MAX_WAITING - waiting)):
             if name in self._wanted and not self.error:
                 env = {"MESOCTL_DASK_SCHEDULER": self._scheduler, "MESOCTL_DASK_NAME": name}
                 self._workers[name] = _Worker(self._client.run(self.job, env=env))
