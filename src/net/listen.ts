@@ -41,7 +41,10 @@ export function createHttpServer(
 ): HttpServer {
   const server = createNodeHttpServer({ noDelay: true, ...options }, onRequest);
   const [readRequests] = server.listeners('connection') as ((socket: Socket) => void)[];
-  const serve = (socket: Socket) => readRequests?.call(server, socket);
+  const serve = (socket: Socket) => {
+    readRequests?.call(server, socket);
+    keepParsingDecryptedInput(socket);
+  };
   httpHandlers.set(server, serve);
   if (secure === undefined && sort === undefined) return server;
   // The HTTP server still does the listening, so that its timeouts and limits apply. Only its connection handler is
@@ -51,6 +54,15 @@ export function createHttpServer(
   if (secure === undefined) return server.on('connection', onSocket);
   const acceptor = new TlsAcceptor({ secure, onSocket, refusePlain: rejectPlaintextHttp, silence });
   return server.on('connection', (socket) => acceptor.receive(socket)).once('close', () => acceptor.close());
+}
+
+/**
+ * If a request arrives while a large response is being written, Node pauses both the socket and its HTTP parser. TLS
+ * still delivers the records that it has already read, and a paused parser fails on them with HPE_PAUSED. Pausing the
+ * socket is enough for back pressure. `parser` is undocumented, so it may be missing.
+ */
+function keepParsingDecryptedInput({ encrypted, parser }: Socket & { encrypted?: true; parser?: { pause(): void } }) {
+  if (encrypted && parser) parser.pause = () => undefined;
 }
 
 /** Each server's original connection handler, which parses HTTP and bypasses TLS and protocol detection. */

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import type { IncomingMessage, Server } from 'node:http';
 import { connect, type Socket } from 'node:net';
+import { text as readText } from 'node:stream/consumers';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { afterEach, expect, it } from 'vitest';
 import type { Endpoint } from '../../../src/net/address.js';
@@ -192,4 +193,21 @@ it('leaks no connections when clients disconnect before, during or after the han
     }
   }
   await expect.poll(count, { timeout: 5_000 }).toBe(0);
+});
+
+it('reads a request of several TLS records while the previous response is still being written', async () => {
+  const { at, server } = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
+  const socket = (await connectSecurely(at)).on('error', () => undefined);
+  const body = 'x'.repeat(480);
+  // The POST becomes two records, which are small enough for one read.
+  socket.setMaxSendFragment(512);
+  socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+  const [, response] = await once(server.removeAllListeners('request'), 'request');
+  // The response exceeds the kernel's buffers, and the client reads it only after the next request has arrived.
+  response.end(Buffer.alloc(32 << 20));
+  socket.write(`POST / HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  const failure = once(server, 'clientError');
+  const [request] = await once(server, 'request');
+  socket.resume();
+  expect(await Promise.race([readText(request), failure])).toBe(body);
 });
