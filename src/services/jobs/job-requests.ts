@@ -76,7 +76,7 @@ const WAITING_RUNS = countLimit(10_000, 'waiting runs');
 export function handleJobRequest(change: JobChange, context: JobRequestContext): JobChangeResult {
   const refusal = protectBackupJobs(change, context);
   if (refusal !== undefined) return refusal;
-  if (change.type === 'put-job') return putJob(change, context);
+  if (change.type === 'put-job') return defineJob(change, context);
   const job = context.table.jobs.get(change.jobId);
   if (job === undefined) return { type: 'unknown', what: `Job '${change.jobId}'` };
   switch (change.type) {
@@ -111,7 +111,7 @@ export function checkJobChanges(
     const spec = specs.get(jobIdInChange(change)) ?? context.table.jobs.get(jobIdInChange(change))?.spec;
     let result = protectBackupJobs(change, context);
     if (result !== undefined) return result;
-    if (change.type === 'put-job') result = putJob({ ...change, isDryRun: true }, context);
+    if (change.type === 'put-job') result = defineJob({ ...change, isDryRun: true }, context);
     else if (change.type === 'run-job' && spec !== undefined) result = prepareRun(spec, change, context);
     if (result?.type === 'refused') return result;
   }
@@ -160,6 +160,14 @@ function isCreatingRepository(table: JobTable, { secrets }: RunSpec): boolean {
 function whyNotUseRole({ id, run: { role } }: JobSpec, host: JobSchedulerContext): string | undefined {
   const cause = findExceededRoleShare(host.teams, host.rolesInUse(), [role]);
   return host.findOtherOwner(id, role) ?? (cause && `cannot store job "${id}": ${cause}. Use an existing role`);
+}
+
+/** Refuses to replace a leased job, because its expiry would delete a definition that its client did not create. */
+function defineJob(change: PutJob, context: JobRequestContext): JobChangeResult {
+  const { spec } = change;
+  if (context.table.jobs.get(spec.id)?.leaseSeconds !== undefined && !context.host.isInProject(spec))
+    return refuse(409, `cannot replace job "${spec.id}": a client has leased it. Choose another name, or delete it`);
+  return putJob(change, context);
 }
 
 function putJob(

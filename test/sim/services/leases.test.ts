@@ -26,6 +26,13 @@ function start(kind: 'job' | 'run') {
   return { countAfter, renew, world };
 }
 
+it('refuses to replace a leased job, which would be deleted with its new definition', () => {
+  const replace = (kind: 'job' | 'run') =>
+    start(kind).world.answerTo({ type: 'put-job', spec: jobSpec([], { cpus: 1 }) });
+  expect(replace('job')).toMatchObject({ status: 409 });
+  expect(replace('run')).toMatchObject({ type: 'job' });
+});
+
 describe.each(['job', 'run'] as const)('the lease of a %s', (kind) => {
   it('lasts while it is renewed, and then ends running and waiting work', () => {
     const { countAfter, renew, world } = start(kind);

@@ -63,7 +63,7 @@ type JobOperation =
       readonly imageDigests?: ImageDigests | undefined;
       readonly isNew?: boolean | undefined;
       readonly isTemporary?: true | undefined;
-      /** Gives a new job a lease, which later definitions keep. */
+      /** Gives a new job a lease. Only a project can then replace its definition. */
       readonly leaseSeconds?: number | undefined;
       /** If set, the change is rejected unless the job has this version. */
       readonly basedOn?: string | undefined;
