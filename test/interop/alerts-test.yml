@@ -312,7 +312,10 @@ tests:
         values: "1x5"
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertname="MesoctlIngressLost", alertstate="firing"})
-        eval_time: 3m
+        eval_time: 0m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertname="MesoctlIngressLost", alertstate="firing"})
+        eval_time: 5m
         exp_samples:
           - { labels: '{alertname="MesoctlIngressLost"}', value: 1 }
 
