@@ -9,7 +9,7 @@ server, clients = socket.create_server(('', 5432)), []
 while True:
     clients.append(server.accept()[0])
     if clients[-1].recv(4) == b'ping': clients[-1].send(b'pong')`;
-/** Of its connections, two wait for the database, one is idle, and one is that of a client that it has responded to. */
+/** The app has two connections that wait for the database, an idle one, and one from a client that it has answered. */
 const WEB = `import socket, time
 server = socket.create_server(('', 8000))
 visitor, served = socket.create_connection(('127.0.0.1', 8000)), server.accept()[0]

@@ -1,4 +1,4 @@
-/** Who may poll the limits of a master without keys. test/cluster/follower-limits.test.ts covers those with keys. */
+/** Tests access to the limits of a master without keys. test/cluster/follower-limits.test.ts covers those with keys. */
 import { expect, test, vi } from 'vitest';
 import { addReadingsRoute } from '../../../src/daemon/master/http/master-routes.js';
 
