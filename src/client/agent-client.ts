@@ -123,7 +123,10 @@ export class AgentClient {
     }
   }
 
-  /** Reads up to `length` bytes (at most 64 KiB) from `offset`. Throws NOT_FOUND if the file does not exist. */
+  /**
+   * Reads up to `length` bytes (by default 64 KiB) from `offset`. An agent returns at most 1 MiB, or 64 KiB before
+   * 0.4.0. Throws NOT_FOUND if the file does not exist.
+   */
   async readFile(path: string, offset: number, length?: number, signal?: AbortSignal): Promise<FilePart> {
     const { read_file } = await this.call({ type: 'READ_FILE', read_file: { path, offset, length } }, signal);
     return { sizeBytes: Number(read_file?.size ?? 0), data: read_file?.data ?? new Uint8Array() };

@@ -17,7 +17,7 @@ import type * as mesos from '../wire/gen/mesos.js';
 export interface FileSource {
   /** Lists the directory's entries. */
   list(): Promise<readonly mesos.FileInfo[]>;
-  /** Reads up to 64 KiB from `offset`. `name` is relative to the directory. */
+  /** Reads a part of a file, starting at `offset`. `name` is relative to the directory. */
   read(name: string, offset: number): Promise<{ readonly sizeBytes: number; readonly data: Uint8Array }>;
 }
 

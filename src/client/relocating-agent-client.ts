@@ -5,9 +5,25 @@
 import { MesoError } from '../base/error.js';
 import { type Address, formatAddress } from '../net/address.js';
 import { AgentClient } from './agent-client.js';
+import type { FileSource } from './log-follower.js';
 import type { OperatorClient } from './operator-client.js';
 
 export type AgentFileClient = Pick<AgentClient, 'listFiles' | 'readFile' | 'callExtension' | 'close'>;
+
+/** The largest part that an agent returns. */
+const PART_BYTES = 1024 * 1024;
+
+/** Returns a source for the files in an agent's `directory`, which reads them in as few round trips as possible. */
+export function createFileSource(
+  agent: Pick<AgentClient, 'listFiles' | 'readFile'>,
+  directory: string,
+  signal: AbortSignal,
+): FileSource {
+  return {
+    list: () => agent.listFiles(directory, signal),
+    read: (name, offset) => agent.readFile(`${directory}/${name}`, offset, PART_BYTES, signal),
+  };
+}
 
 export interface RelocatingAgentClientOptions {
   readonly address: Address;

@@ -19,9 +19,10 @@ import { findLogOffset } from './log-marks.js';
 import { type FileReadResult, openBelow, procFdPath, readFully, rejectionOfSystemError } from './opened-node.js';
 import { advanceCursor, readCursor, removeCursor } from './output-cursor.js';
 
-/** Maximum size of one read: sixteen pages. */
+/** Maximum size of one read, as in Mesos: sixteen pages. */
 export const MAX_READ_BYTES = 16 * pageBytes();
-const MAX_OUTPUT_READ_BYTES = 1024 * 1024;
+/** Maximum size of one read by mesoctl's own clients, which would otherwise spend their time on round trips. */
+const MAX_LARGE_READ_BYTES = 1024 * 1024;
 const MAX_PATH_CHARS = 4096;
 
 /** An open file for download. The caller must consume or destroy `stream`, which closes the file. */
@@ -118,8 +119,8 @@ export class SandboxFiles {
   }
 
   /**
-   * Reads up to `lengthBytes`, and at most 64 KiB, from `offset`. Returns only the size if the offset is undefined or
-   * beyond the end.
+   * Reads up to `lengthBytes` from `offset`: at most 64 KiB, or 1 MiB in the physical view. Returns only the size if
+   * the offset is undefined or beyond the end.
    */
   async read(
     virtualPath: string,
@@ -127,9 +128,10 @@ export class SandboxFiles {
     lengthBytes?: number | bigint | undefined,
     access: FileAccessOptions = {},
   ): Promise<FileReadResult | Rejection> {
+    const maxBytes = access.physical === true ? MAX_LARGE_READ_BYTES : MAX_READ_BYTES;
     const range = {
       offset: Number(offset ?? 0),
-      length: offset === undefined ? 0 : Math.min(MAX_READ_BYTES, Number(lengthBytes ?? MAX_READ_BYTES)),
+      length: offset === undefined ? 0 : Math.min(maxBytes, Number(lengthBytes ?? MAX_READ_BYTES)),
     };
     if (range.offset < 0 || range.length < 0) return reject('invalid', 'Offset and length must not be negative');
     const target = this.#find(virtualPath);
@@ -145,13 +147,13 @@ export class SandboxFiles {
   /** Reads `stdout` or `stderr` for the attached client, and moves that client's cursor. */
   async readOutput(
     virtualPath: string,
-    { detach = false, length = MAX_OUTPUT_READ_BYTES, offset, peek = false }: OutputReadRequest,
+    { detach = false, length = MAX_LARGE_READ_BYTES, offset, peek = false }: OutputReadRequest,
     allows?: FileAuthorizer,
   ): Promise<(RetainedRead & { readonly hasLoss: boolean }) | Rejection> {
     if (!Number.isSafeInteger(offset)) return reject('invalid', 'The offset is too large');
     return this.#withLog(virtualPath, allows, async (sandbox, name) => {
       if (!peek) await (detach ? removeCursor(sandbox, name) : advanceCursor(sandbox, name, offset));
-      const read = await readRetainedLog(sandbox, name, { offset, length: Math.min(length, MAX_OUTPUT_READ_BYTES) });
+      const read = await readRetainedLog(sandbox, name, { offset, length: Math.min(length, MAX_LARGE_READ_BYTES) });
       const hasLoss = (await readCursor(sandbox, name))?.hasLoss === true;
       return { sizeBytes: 0, offset, data: Buffer.alloc(0), ...read, hasLoss };
     });

@@ -2,7 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import type { FileSource } from '../../client/log-follower.js';
-import { RelocatingAgentClient } from '../../client/relocating-agent-client.js';
+import { createFileSource, RelocatingAgentClient } from '../../client/relocating-agent-client.js';
 import { isTerminal } from '../../wire/task-state.js';
 import { isServicesTaskId } from '../fields/entities/task-owner.js';
 import type { TaskRow } from '../fields/rows.js';
@@ -50,10 +50,7 @@ export async function followTaskLog(
       connect: (address) => connect({ ...address, agentId }),
     });
     client = files;
-    const source = {
-      list: () => files.listFiles(path, signal),
-      read: (name: string, offset: number) => files.readFile(`${path}/${name}`, offset, undefined, signal),
-    };
+    const source = createFileSource(files, path, signal);
     if (choice === 'auto' && file === 'stderr' && (await isStderrEmpty(source))) file = 'stdout';
     await new LogTail({
       taskKey,

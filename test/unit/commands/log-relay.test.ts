@@ -22,6 +22,25 @@ it('reports that the agent keeps denying access, instead of retrying in silence'
   await relay?.stop();
 });
 
+it('needs one request for each MiB of a large log', async () => {
+  const log = Buffer.alloc(3 * 2 ** 20, 'line\n');
+  const offsets = new Set<number>();
+  const parts: Uint8Array[] = [];
+  const agent: AgentFileClient = {
+    callExtension: () => Promise.reject(new Error('only an attached client makes extension calls')),
+    listFiles: async () => [{ path: '/s/stdout', size: log.length }],
+    async readFile(_, offset, length = 65_536) {
+      if (offset < log.length) offsets.add(offset);
+      return { sizeBytes: log.length, data: log.subarray(offset, offset + length) };
+    },
+    close() {},
+  };
+  const write = async (_: string, data: Uint8Array) => void parts.push(data);
+  await new LogRelay({ agent, sandbox: '/s', names: ['stdout'], write, warn() {} }).drain();
+  expect(Buffer.concat(parts).equals(log)).toBe(true);
+  expect([...offsets]).toEqual([0, 2 ** 20, 2 ** 21]);
+});
+
 function attach(callExtension: AgentFileClient['callExtension'], written = Promise.resolve()) {
   const parts: string[] = [];
   const agent: AgentFileClient = {

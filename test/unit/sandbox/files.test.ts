@@ -43,6 +43,17 @@ describe('SandboxFiles', () => {
     return { dir, outside, files };
   }
 
+  it.each([
+    { physical: true, length: 2 ** 30, expected: 2 ** 20 },
+    { physical: true, length: undefined, expected: MAX_READ_BYTES },
+    { physical: false, length: 2 ** 30, expected: MAX_READ_BYTES },
+  ])('returns $expected bytes for the length $length if physical is $physical', async (row) => {
+    const { dir, files } = await attached();
+    writeFileSync(`${dir}/stdout`, Buffer.alloc(2 ** 21));
+    const part = accepted(await files.read(`${VIRTUAL}/stdout`, 0, row.length, { physical: row.physical }));
+    expect(part.data.length).toBe(row.expected);
+  });
+
   it('reads at an offset, at most 16 pages at a time, and reports the size', async () => {
     const { dir, files } = await attached();
     writeFileSync(`${dir}/stdout`, 'x'.repeat(100_000));

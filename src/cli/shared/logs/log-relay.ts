@@ -8,8 +8,8 @@ import { getErrorMessage, isNotFound, MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
 import { pause } from '../../../base/system/pause.js';
 import { systemRandom } from '../../../base/system/random.js';
-import { type FileSource, LogFollower } from '../../../client/log-follower.js';
-import type { AgentFileClient } from '../../../client/relocating-agent-client.js';
+import { LogFollower } from '../../../client/log-follower.js';
+import { type AgentFileClient, createFileSource } from '../../../client/relocating-agent-client.js';
 import { AttachedLogReader } from './attached-log.js';
 
 export interface LogRelayOptions {
@@ -76,7 +76,7 @@ export class LogRelay {
 
   async #copy(name: 'stdout' | 'stderr'): Promise<void> {
     const { agent, isAttached = false, sandbox, starts } = this.#options;
-    const follower = starts?.[name] ?? new LogFollower(this.#source(), name);
+    const follower = starts?.[name] ?? new LogFollower(createFileSource(agent, sandbox, this.#stopping.signal), name);
     if (!isAttached) return this.#pump(name, follower);
     const causes = 'the disk was full, the task changed its log, or the connection to Docker was interrupted';
     const log = new AttachedLogReader({
@@ -130,15 +130,6 @@ export class LogRelay {
   #lose(text: string): void {
     this.#hasLost = true;
     this.#options.warn(text);
-  }
-
-  #source(): FileSource {
-    const { agent, sandbox } = this.#options;
-    const signal = this.#stopping.signal;
-    return {
-      list: () => agent.listFiles(sandbox, signal),
-      read: (name, offset) => agent.readFile(`${sandbox}/${name}`, offset, undefined, signal),
-    };
   }
 }
 

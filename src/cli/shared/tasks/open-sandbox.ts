@@ -8,7 +8,7 @@ import { formatAgeSince } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { createAgentClient } from '../../../client/agent-endpoint.js';
 import type { FileSource } from '../../../client/log-follower.js';
-import { findAgentAddress, RelocatingAgentClient } from '../../../client/relocating-agent-client.js';
+import { createFileSource, findAgentAddress, RelocatingAgentClient } from '../../../client/relocating-agent-client.js';
 import { FORBIDDEN } from '../../../security/rules/approver.js';
 import { isMemberTaskId, runIdFromTaskId, unitIdFromTaskId } from '../../../services/records/run-id.js';
 import { taskStateLabel } from '../../../views/fields/entities/task.js';
@@ -102,10 +102,7 @@ async function findDiskShortage(agentId: string, { client, timeoutMs }: ClusterS
 }
 
 export function sourceOf({ agent, path }: Sandbox, signal: AbortSignal): FileSource {
-  return {
-    list: () => agent.listFiles(path, signal),
-    read: (name, offset) => agent.readFile(`${path}/${name}`, offset, undefined, signal),
-  };
+  return createFileSource(agent, path, signal);
 }
 
 /** Throws AMBIGUOUS if a task that was found by name is one of several array or gang members, which share a name. */
