@@ -26,10 +26,21 @@ const OF_INSTANCES: readonly Code[] = [
   'restarted',
 ];
 
-export function toAppSymptom(app: AppAssessment, problem: ServiceProblem, project?: string): Symptom | undefined {
+export interface FailureOrigin {
+  /** The project that released the app's current configuration. */
+  readonly project: string | undefined;
+  /** Whether the configuration of the task that failed last had passed its stability period. */
+  readonly isProven: boolean;
+}
+
+export function toAppSymptom(app: AppAssessment, problem: ServiceProblem, origin: FailureOrigin): Symptom | undefined {
   if (!OF_INSTANCES.includes(problem.code)) return toSymptom(problem);
   if (isExpected(app, problem)) return undefined;
-  const symptom = { ...toSymptom(problem), ...findPlacementEvidence(app), ...findFailureEvidence(app, problem) };
+  const symptom = {
+    ...toSymptom(problem),
+    ...findPlacementEvidence(app),
+    ...findFailureEvidence(app, problem, origin),
+  };
   const isPlanned = isInPlannedDowntime(app);
   const isNewVersion = symptom.deployment !== undefined && !FAILED_DEPLOYMENTS.includes(problem.code);
   return {
@@ -37,7 +48,7 @@ export function toAppSymptom(app: AppAssessment, problem: ServiceProblem, projec
     ...((isPlanned || app.obstacle?.code === 'awaiting-dependency') && { severity: 'WARNING' }),
     planned: isPlanned || undefined,
     title: `${symptom.title}${isNewVersion ? ', after a deployment' : ''}`,
-    project,
+    project: origin.project,
     advice: adviseOnApp(app, problem),
   };
 }
@@ -107,7 +118,7 @@ function findPlacementEvidence(app: AppAssessment): Partial<Symptom> {
   };
 }
 
-function findFailureEvidence(app: AppAssessment, problem: ServiceProblem): Partial<Symptom> {
+function findFailureEvidence(app: AppAssessment, problem: ServiceProblem, origin: FailureOrigin): Partial<Symptom> {
   const { awaitedSecret, isUnproven, lastFailure, obstacle, rollout, streak } = app;
   if (awaitedSecret !== undefined) return {};
   const hasFailed = FAILED_DEPLOYMENTS.includes(problem.code);
@@ -115,12 +126,12 @@ function findFailureEvidence(app: AppAssessment, problem: ServiceProblem): Parti
     streak || hasRecentFailure(app) || [obstacle?.taskId, rollout?.failure?.taskId].includes(lastFailure?.taskId);
   const failure = isCurrent ? lastFailure : undefined;
   const task_id = failure?.taskId ?? obstacle?.taskId ?? (hasFailed ? rollout?.failure?.taskId : undefined);
+  const isOfNewVersion = isUnproven && task_id !== undefined && !(failure && origin.isProven);
   return {
     task_id,
     failed_agent_id: failure?.agentId,
     failed_at_launch: failure?.cause === 'launch' || failure?.cause === 'docker-engine',
-    deployment:
-      hasFailed || (isUnproven && task_id !== undefined) ? (rollout?.deploymentId ?? failure?.version) : undefined,
+    deployment: hasFailed || isOfNewVersion ? (rollout?.deploymentId ?? failure?.version) : undefined,
   };
 }
 

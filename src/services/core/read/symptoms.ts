@@ -4,7 +4,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { canNeverStart } from '../../api/messages/queue-messages.js';
 import { toSymptom } from '../../api/messages/symptom.js';
-import { toAppSymptom } from '../../diagnosis/app-symptom.js';
+import { type FailureOrigin, toAppSymptom } from '../../diagnosis/app-symptom.js';
 import { adviseOnEarlierFailure, referenceTo } from '../../diagnosis/run-advice.js';
 import { judgeRun } from '../../diagnosis/run-verdict.js';
 import type { App } from '../../records/apps.js';
@@ -14,7 +14,6 @@ import type { Project } from '../../records/projects.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { findIngressProblem } from '../decisions/lost-ingresses.js';
-import { findReleaseOf } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import { listProjects } from '../state/projects.js';
@@ -65,8 +64,18 @@ function findAppSymptom(view: ServicesView, app: App, now: number): Symptom | un
   const assessed = isAppSteady(view, app, now) ? undefined : assessmentOf(view, app, now);
   const problem = findAppProblem(view, app, now, assessed);
   if (problem === undefined) return undefined;
-  const symptom = assessed ? toAppSymptom(assessed, problem, findReleaseOf(view, app)?.project) : toSymptom(problem);
+  const symptom = assessed ? toAppSymptom(assessed, problem, findOrigin(view, app)) : toSymptom(problem);
   return symptom && { ...symptom, role: app.spec.role, user: hostUserOf(app.spec) };
+}
+
+/** The origin decides the id of the app's problem. Deploying a fix must not change it, or the problem is announced again. */
+function findOrigin(view: ServicesView, { lastConfigChangeAt, spec: { id } }: App): FailureOrigin {
+  const releases = view.projects.get(projectNameOf(id) ?? '');
+  const failed = view.versionsOf(id).find((one) => one.lastConfigChangeAt === view.lastFailureOf(id)?.version);
+  return {
+    project: releases?.find(({ steps }) => steps[id]?.configId === lastConfigChangeAt)?.project,
+    isProven: failed?.isUnproven === false,
+  };
 }
 
 function findProjectSymptom(project: Project, now: number): Symptom | undefined {

@@ -282,6 +282,25 @@ describe('a failed release', () => {
     expect([world.commands, symptoms()]).toEqual([RUNNING, []]);
   });
 
+  test.each([
+    ['a version that had worked', undefined],
+    ['the previous release', 'shop'],
+  ])('that fixes a crash of %s does not change the cause of its problem', (_, blamed) => {
+    const world = blamed ? new ProjectSimulation() : deployed();
+    world.overrides.set('serve worker', 'crash 2');
+    world.deploy(FIRST);
+    world.run(60);
+    const causes = new Set<string | undefined>();
+    const fixed = app('worker', 'serve worker2', { migrate: 'succeeded' }, SLOW);
+    world.deploy(shop([web(), fixed, migrate('exit 10 migrate'), db()]));
+    for (let second = 0; second < 30; second++) {
+      for (const one of generateSymptoms(world.core.view, world.core.jobs, world.unixMs))
+        if (one?.id === 'app/shop/worker') causes.add(one.deployment && (one.project ?? 'the app'));
+      world.run(1);
+    }
+    expect([[...causes], world.finish()]).toEqual([[blamed], 'succeeded']);
+  });
+
   test('stops if the old version fails too', () => {
     const world = deployed(shop([app('api', 'serve api', {}, SLOW), app('worker', 'serve worker')]));
     world.deploy(shop([app('api', 'serve api2', {}, SLOW), app('worker', 'crash 5')]));
