@@ -6,6 +6,8 @@ export interface Platform {
   readonly variant?: string | undefined;
 }
 
+const MAX_PLATFORMS = 32;
+
 /** Maps alternative spellings, and architectures with a default variant, to the canonical `architecture/variant`. */
 const ALIASES: ReadonlyMap<string, string> = new Map([
   ['amd64', 'amd64/v1'],
@@ -40,6 +42,11 @@ function canonicalArchitecture({ architecture, variant }: Platform): string {
 
 export function describePlatform({ architecture, os, variant }: Platform): string {
   return `${os}/${architecture}${variant ? `/${variant}` : ''}`;
+}
+
+/** Describes the platforms that an agent could have. An index also lists attestations, whose system is `unknown`. */
+export function listLinuxPlatforms(platforms: readonly Platform[]): string[] {
+  return [...new Set(platforms.filter(({ os }) => os === 'linux').map(describePlatform))].slice(0, MAX_PLATFORMS);
 }
 
 /** Whether a host can run an image without emulation. Both platforms are in the form of `describePlatform`. */

@@ -19,6 +19,8 @@ export interface FakePull {
   readonly layerBytes?: readonly number[];
   readonly credentials?: { readonly username: string; readonly password: string };
   readonly fault?: 'hang' | 'cut' | { readonly error: string };
+  /** What DistributionInspect lists (https://docs.docker.com/reference/api/engine/), or the registry's error status. */
+  readonly platforms?: readonly { readonly os: string; readonly architecture: string }[] | number;
 }
 
 interface FakeExec {
@@ -37,6 +39,7 @@ const ROUTES: readonly (readonly [call: RegExp, Handler])[] = [
   [/^GET \/version$/, (engine, _call, reply) => reply.json(200, engine.versions)],
   [/^GET \/info$/, (engine, _call, reply) => reply.json(200, engine.info)],
   [/^GET \/images\/(.+)\/json$/, (engine, _call, reply, name) => reply.json(200, engine.inspectImage(name))],
+  [/^GET \/distribution\/(.+)\/json$/, (engine, _call, reply, name) => reply.json(200, engine.inspectRemote(name))],
   [/^POST \/images\/create$/, (engine, call, reply) => engine.pull(call, reply)],
   [/^POST \/containers\/create$/, (engine, call, reply) => engine.create(call, reply)],
   [/^GET \/containers\/json$/, (engine, { query }, reply) => reply.json(200, engine.list(query.filters))],
@@ -74,6 +77,8 @@ export class FakeEngine extends EngineServer {
   versions = { Version: '20.10.24', ApiVersion: '1.41', MinAPIVersion: '1.12', Os: 'linux', Arch: 'amd64' };
   info: Readonly<Record<string, unknown>> = { CgroupVersion: '2', Warnings: null };
   stats: unknown = {};
+  /** The architecture of all local images. */
+  architecture: string | undefined;
   onCreated: (container: FakeContainer) => void = () => undefined;
 
   /** Creates a fake daemon that listens on `socketPath`. */
@@ -110,7 +115,14 @@ export class FakeEngine extends EngineServer {
       RepoTags: [tagged(name)],
       RepoDigests: [],
       Config: image,
+      Architecture: this.architecture,
     };
+  }
+
+  inspectRemote(name: string): object {
+    const { platforms = null } = this.registry.get(tagged(name)) ?? { platforms: 404 };
+    if (typeof platforms === 'number') throw new FakeDockerError(platforms, `the registry answered ${platforms}`);
+    return { Descriptor: { digest: `sha256:${'d'.repeat(64)}` }, Platforms: platforms };
   }
 
   list(filters = '{}'): readonly object[] {

@@ -1,7 +1,7 @@
 /** Pulls images through the Docker daemon, which stores them. Registry credentials are passed with each pull. */
 
 import { MesoError } from '../../base/error.js';
-import { ImageRefusal } from '../provision/image-source.js';
+import { ImageRefusal, RateLimited } from '../provision/image-source.js';
 import { parseImageReference } from '../provision/reference.js';
 import {
   type CredentialSources,
@@ -17,7 +17,12 @@ import {
 } from '../provision/registry/docker-config.js';
 import { credentialsAdvice } from '../provision/registry/registry-error.js';
 import { isPullDenied } from './engine/docker-messages.js';
-import type { DockerEngine, EnginePullRequest, EngineRegistryCredentials } from './engine/engine.js';
+import type {
+  DockerEngine,
+  EnginePullRequest,
+  EngineRegistryCredentials,
+  EngineRegistryImage,
+} from './engine/engine.js';
 
 export interface DockerImageRequest extends Pick<EnginePullRequest, 'image' | 'onProgress'> {
   readonly credentialSources: CredentialSources;
@@ -36,19 +41,20 @@ export async function pullDockerImage(
 
 /**
  * Makes Docker ask the registry for the image's digest. Throws like `pullDockerImage`, with an ImageRefusal among the
- * causes if a retry cannot help.
+ * causes if a retry cannot help, and RateLimited if the registry has answered 429.
  */
 export async function resolveDockerDigest(
   engine: Pick<DockerEngine, 'resolveDigest'>,
   request: DockerImageRequest,
   signal: AbortSignal,
-): Promise<string> {
+): Promise<EngineRegistryImage> {
   return withRegistryCredentials(request, signal, (pull) =>
     engine.resolveDigest(pull, signal).catch((error: unknown) => {
       if (!(error instanceof MesoError) || error.code !== 'ENGINE_REFUSED') throw error;
       const isDefinite = [401, 403, 404].includes(Number(error.details.status)) || isPullDenied(error.message);
       const message = `image ${request.image}: ${error.message}`;
-      throw new MesoError(error.code, message, { cause: isDefinite ? new ImageRefusal(message) : error });
+      const temporary = error.details.status === 429 ? new RateLimited(message) : error;
+      throw new MesoError(error.code, message, { cause: isDefinite ? new ImageRefusal(message) : temporary });
     }),
   );
 }

@@ -18,6 +18,10 @@ export interface ImageConfig {
 
 type Fields = Readonly<Record<string, unknown>>;
 
+export function platformOfArchitecture(name: unknown): string | undefined {
+  return typeof name === 'string' && /^(?!unknown$)[\w-]{1,32}$/.test(name) ? `linux/${name}` : undefined;
+}
+
 /** Parses an image configuration, which must be valid JSON. Throws ImageFailure. */
 export function parseImageConfig(bytes: Buffer): ImageConfig {
   const { architecture, config, created } = fieldsOf(JSON.parse(bytes.toString('utf8')));
@@ -29,10 +33,7 @@ export function parseImageConfig(bytes: Buffer): ImageConfig {
     workingDir: textOf(WorkingDir),
     declarations: parseImageDockerSettings(config),
     exposedPorts: readExposedPorts(fieldsOf(ExposedPorts)),
-    platform:
-      typeof architecture === 'string' && /^(?!unknown$)[\w-]{1,32}$/.test(architecture)
-        ? `linux/${architecture}`
-        : undefined,
+    platform: platformOfArchitecture(architecture),
   };
   if (JSON.stringify(runtime).length > MAX_CHARS)
     throw new ImageFailure('has a command or an environment that is too long');

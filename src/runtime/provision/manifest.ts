@@ -4,7 +4,7 @@
  */
 
 import { fieldsOf } from '../../base/json-object.js';
-import { describePlatform, type Platform, rankPlatform } from '../../wire/image-platform.js';
+import { describePlatform, listLinuxPlatforms, type Platform, rankPlatform } from '../../wire/image-platform.js';
 import { type AlternativeBlobSources, ImageFailure, type LayerDescriptor } from './image-source.js';
 import { ownPlatform } from './platform.js';
 import { isDigest } from './reference.js';
@@ -48,7 +48,6 @@ const CONFIG_TYPES: readonly string[] = [
 /** Matches the prefix of layer media types. The suffix is ignored, because compression is detected from the content. */
 const LAYER_TYPE = /^application\/vnd\.(oci\.image\.layer|docker\.image\.rootfs)\./;
 const MAX_URLS = 8;
-const MAX_PLATFORMS = 32;
 /** Limit on layers, as protection against malicious images. Build tools stop at 127. */
 export const MAX_LAYERS = 500;
 const MAX_CONFIG_BYTES = 16 << 20;
@@ -117,7 +116,7 @@ export function chooseManifestForPlatform(
   const failure = new Failure(
     `has no manifest for this host's platform ${describePlatform(own)}; available: ${[...offered].slice(0, 10).join(', ') || 'none'}`,
   );
-  failure.offeredPlatforms = [...offered].filter((one) => one.startsWith('linux/')).slice(0, MAX_PLATFORMS);
+  failure.offeredPlatforms = listLinuxPlatforms(entries.flatMap(({ platform }) => platform ?? []));
   throw failure;
 }
 

@@ -44,7 +44,7 @@ it.each([
     const find = (name: string, port: number | undefined) =>
       port && name === `registry.test/web@${digest}` ? { exposedPorts: [{ port }] as never } : undefined;
     const source = engineImageSource(
-      { resolveDigest: async () => digest, findCached: async ({ name }) => find(name, cached) },
+      { resolveDigest: async () => ({ digest, platforms: [] }), findCached: async ({ name }) => find(name, cached) },
       { lookUp: async ({ name }) => find(name, remote) ?? Promise.reject(new Error('unreachable')) },
     );
     expect(await resolveImage(source, { ...REQUEST, wantsPorts }, 60_000)).toEqual({

@@ -5,7 +5,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ContainerImages } from '../../../src/daemon/agent/images/container-images.js';
 import { DockerEngineImages } from '../../../src/daemon/agent/images/engine-images.js';
+import { engineImageSource, resolveImage } from '../../../src/daemon/agent/images/resolve-image.js';
 import { DockerEngineClient } from '../../../src/runtime/docker/engine/engine-client.js';
+import { ownPlatform } from '../../../src/runtime/provision/platform.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { FakeEngine } from '../../harness/fake-engine.js';
 import { FakeImages } from '../agent/fake-images.js';
@@ -135,5 +137,38 @@ describe('image pulls through the Docker daemon', () => {
     await expect.poll(() => engine.calls.length).toBe(1);
     task.abort(new Error('nobody wants it'));
     await expect(provided).rejects.toThrow('nobody wants it');
+  });
+});
+
+describe('a lookup through the Docker daemon', () => {
+  const linux = (architecture: string) => ({ os: 'linux', architecture });
+  const ATTESTATION = { os: 'unknown', architecture: 'unknown' };
+  const lookUp = () =>
+    resolveImage(engineImageSource(imagesOf(), { lookUp: async () => ({}) }), { name: IMAGE, roles: [] }, 60_000);
+
+  it.each([
+    [
+      [linux('s390x'), ATTESTATION, linux('riscv64')],
+      ['linux/s390x', 'linux/riscv64'],
+    ],
+    [[linux('s390x'), ownPlatform()], undefined],
+    [undefined, undefined],
+  ])('of an image for %j reports the foreign platforms %j', async (platforms, expected) => {
+    engine.registry.set(IMAGE, { ...(platforms && { platforms }) });
+    expect(await lookUp()).toMatchObject({ outcome: 'FOUND', platforms: expected });
+  });
+
+  it('reports the foreign platform of a local image', async () => {
+    engine.images.set(IMAGE, {});
+    engine.architecture = 's390x';
+    expect(await lookUp()).toMatchObject({ outcome: 'FOUND', platforms: ['linux/s390x'] });
+  });
+
+  it.each([
+    [429, true],
+    [500, undefined],
+  ])('takes the status %i for a rate limit: %s', async (status, expected) => {
+    engine.registry.set(IMAGE, { platforms: status });
+    expect(await lookUp()).toMatchObject({ outcome: 'UNAVAILABLE', is_rate_limited: expected });
   });
 });

@@ -6,13 +6,17 @@ import { readFile } from 'node:fs/promises';
 import { fieldsOf } from '../../../base/json-object.js';
 import { writeDurably } from '../../../base/system/durable-file.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
-import type { DockerEngine } from '../../../runtime/docker/engine/engine.js';
+import type { DockerEngine, EngineRegistryImage } from '../../../runtime/docker/engine/engine.js';
 import {
   type DockerImageRequest,
   pullDockerImage,
   resolveDockerDigest,
 } from '../../../runtime/docker/engine-images.js';
-import { parseImageDockerSettings, readExposedPorts } from '../../../runtime/provision/image-config.js';
+import {
+  parseImageDockerSettings,
+  platformOfArchitecture,
+  readExposedPorts,
+} from '../../../runtime/provision/image-config.js';
 import {
   type ImageOwners,
   mayUseCachedImage,
@@ -103,15 +107,18 @@ export class DockerEngineImages {
     const isPending = [...this.#privatePulls].some((pull) => pull.image.startsWith(repositoryOf(name)));
     if (image === undefined || isPending || !mayUseCachedImage((await this.#readOwners())[image.Id], roles))
       return undefined;
-    const exposedPorts = readExposedPorts(fieldsOf(fieldsOf(image.Config).ExposedPorts));
+    const summary = {
+      exposedPorts: readExposedPorts(fieldsOf(fieldsOf(image.Config).ExposedPorts)),
+      platform: platformOfArchitecture(image.Architecture),
+    };
     // Docker abbreviates repository names, so let it look up each digest instead of comparing the names here.
     for (const digest of (image.RepoDigests ?? []).flatMap((one) => one.split('@').slice(1)))
-      if ((await engine.findImage(`${repositoryOf(name)}@${digest}`, signal))?.Id === image.Id) return { exposedPorts };
-    return { exposedPorts, isLocal: true };
+      if ((await engine.findImage(`${repositoryOf(name)}@${digest}`, signal))?.Id === image.Id) return summary;
+    return { ...summary, isLocal: true };
   }
 
   /** Resolves the image's digest with Docker's registry settings. Throws the errors of `resolveDockerDigest`. */
-  async resolveDigest({ dockerConfig, name }: ImageLookupRequest, signal: AbortSignal): Promise<string> {
+  async resolveDigest({ dockerConfig, name }: ImageLookupRequest, signal: AbortSignal): Promise<EngineRegistryImage> {
     const credentialSources = await this.#credentialSourcesOf(dockerConfig);
     return resolveDockerDigest(this.#options.engine, { image: name, credentialSources }, signal);
   }

@@ -9,7 +9,13 @@ import type { ResolvedImage } from '../../../wire/gen/mesoctl-images.js';
 import { describePlatform, runsNatively } from '../../../wire/image-platform.js';
 import type { DockerEngineImages } from './engine-images.js';
 
-interface LookupSource extends Pick<ImageProvisioner, 'lookUp'> {
+interface FoundImage extends ImageSummary {
+  /** All platforms of the image, if the source lists them. */
+  readonly platforms?: readonly string[];
+}
+
+interface LookupSource {
+  lookUp(request: ImageLookupRequest, signal: AbortSignal): Promise<FoundImage>;
   findCached?(
     request: ImageLookupRequest,
     signal: AbortSignal,
@@ -58,13 +64,13 @@ export function engineImageSource(
   return {
     findCached: (request, signal) => engine.findCached(request, signal),
     async lookUp(request, signal) {
-      const digest = await engine.resolveDigest(request, signal);
-      if (request.wantsPorts !== true) return { digest };
+      const found = await engine.resolveDigest(request, signal);
+      if (request.wantsPorts !== true) return found;
       const { registry = 'docker.io', repository } = parseImageReference(request.name);
-      const exact = { ...request, name: canonicalName({ registry, repository, digest }) };
+      const exact = { ...request, name: canonicalName({ registry, repository, digest: found.digest }) };
       const image =
         (await engine.findCached(exact, signal)) ?? (await store.lookUp(exact, signal).catch(() => undefined));
-      return { digest, exposedPorts: image?.exposedPorts, platform: image?.platform };
+      return { ...found, exposedPorts: image?.exposedPorts, platform: image?.platform };
     },
   };
 }
@@ -79,8 +85,9 @@ function isRefusal(error: unknown): boolean {
   return error instanceof ImageRefusal || (error instanceof Error && isRefusal(error.cause));
 }
 
-function toWire({ digest, exposedPorts = [], platform }: ImageSummary): Omit<ResolvedImage, 'outcome'> {
+function toWire({ digest, exposedPorts = [], platform, platforms = [] }: FoundImage): Omit<ResolvedImage, 'outcome'> {
   // An image of this host's platform may come from an index that has others too.
-  const isForeign = platform !== undefined && !runsNatively(platform, describePlatform(ownPlatform()));
-  return { digest, exposed_ports: [...exposedPorts], platforms: isForeign ? [platform] : undefined };
+  const all = platforms.length > 0 || platform === undefined ? [...platforms] : [platform];
+  const isForeign = all.length > 0 && !all.some((one) => runsNatively(one, describePlatform(ownPlatform())));
+  return { digest, exposed_ports: [...exposedPorts], platforms: isForeign ? all : undefined };
 }

@@ -7,6 +7,7 @@ import { posix } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../../base/error.js';
 import type { SocketEndpoint } from '../../../net/socket-endpoint.js';
+import { listLinuxPlatforms, type Platform } from '../../../wire/image-platform.js';
 import { TarReader } from '../../archive/tar-reader.js';
 import { chooseApiVersion, type SupportedApiVersions } from './api-version.js';
 import { isWrongApiVersion } from './docker-messages.js';
@@ -21,6 +22,7 @@ import type {
   EngineLogEntry,
   EnginePullRequest,
   EngineRegistryCredentials,
+  EngineRegistryImage,
   EngineResources,
   EngineVersion,
 } from './engine.js';
@@ -75,10 +77,11 @@ export class DockerEngineClient implements DockerEngine {
     return (await this.#request({ method: 'GET', path, signal }, NOT_FOUND)).body as EngineImage | undefined;
   }
 
-  async resolveDigest({ credentials, image }: EnginePullRequest, signal: AbortSignal): Promise<string> {
+  async resolveDigest({ credentials, image }: EnginePullRequest, signal: AbortSignal): Promise<EngineRegistryImage> {
     const path = `/distribution/${encodeURIComponent(withTag(image))}/json`;
     const { body } = await this.#request({ method: 'GET', path, headers: authHeaders(credentials), signal });
-    return (body as { readonly Descriptor: { readonly digest: string } }).Descriptor.digest;
+    const { Descriptor, Platforms } = body as { Descriptor: { digest: string }; Platforms?: Platform[] | null };
+    return { digest: Descriptor.digest, platforms: listLinuxPlatforms(Platforms ?? []) };
   }
 
   async pull({ credentials, image, onProgress }: EnginePullRequest, signal: AbortSignal): Promise<void> {

@@ -128,6 +128,15 @@ export interface EngineImage {
   readonly RepoDigests?: readonly string[] | null;
   /** The `config` of the image, unvalidated. */
   readonly Config?: unknown;
+  readonly Architecture?: string;
+}
+
+/** An image in its registry. */
+export interface EngineRegistryImage {
+  /** The digest of the image's index, or of the manifest if the image has no index. */
+  readonly digest: string;
+  /** Its Linux platforms, such as `linux/arm64`. Docker reports none for an OCI manifest without an index. */
+  readonly platforms: readonly string[];
 }
 
 /** Registry credentials: a user name and password, or a token. */
@@ -178,8 +187,7 @@ export interface DockerEngine {
   info(): Promise<EngineInfo>;
 
   findImage(image: string, signal?: AbortSignal): Promise<EngineImage | undefined>;
-  /** Asks the registry for the digest of the image's index, or of the manifest if the image has no index. */
-  resolveDigest(request: EnginePullRequest, signal: AbortSignal): Promise<string>;
+  resolveDigest(request: EnginePullRequest, signal: AbortSignal): Promise<EngineRegistryImage>;
   /** Pulls an image. Fails if Docker reports no progress for too long. */
   pull(pull: EnginePullRequest, signal: AbortSignal): Promise<void>;
 
