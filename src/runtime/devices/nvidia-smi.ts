@@ -13,16 +13,26 @@ const QUERY = ['--query-gpu=uuid,utilization.gpu,memory.used', '--format=csv,noh
 const TIMEOUT_MS = 10_000;
 
 /**
- * Returns the readings by UUID, because indexes shift when a GPU is lost. A lost GPU makes nvidia-smi fail, so the exit
- * status is ignored if any GPU is listed. Throws otherwise, and like `runCommand`.
+ * Returns the readings by UUID, because indexes shift when a GPU is lost. A lost GPU makes nvidia-smi fail, and some
+ * drivers then list no GPU, so those of `indexes` are queried one by one. Throws if none is listed, and like `runCommand`.
  */
-export async function readGpus(signal: AbortSignal): Promise<ReadonlyMap<string, GpuReading>> {
-  const { exitStatus, stderr, stdout } = await runCommand('nvidia-smi', QUERY, { timeoutMs: TIMEOUT_MS, signal });
+export async function readGpus(
+  indexes: readonly number[],
+  signal: AbortSignal,
+): Promise<ReadonlyMap<string, GpuReading>> {
   const readings = new Map<string, GpuReading>();
-  for (const line of stdout.split('\n')) {
-    const [uuid = '', percent, memMb] = line.split(',').map((cell) => cell.trim());
-    if (uuid.startsWith('GPU-')) readings.set(uuid, { utilization: parseCell(percent, 100), memMb: parseCell(memMb) });
-  }
+  const query = async (...selection: string[]) => {
+    const result = await runCommand('nvidia-smi', [...QUERY, ...selection], { timeoutMs: TIMEOUT_MS, signal });
+    for (const line of result.stdout.split('\n')) {
+      const [uuid = '', percent, memMb] = line.split(',').map((cell) => cell.trim());
+      if (uuid.startsWith('GPU-'))
+        readings.set(uuid, { utilization: parseCell(percent, 100), memMb: parseCell(memMb) });
+    }
+    return result;
+  };
+  const { exitStatus, stderr, stdout } = await query();
+  // NVML fails to find a GPU by its UUID if any GPU is lost, but by its index only if that one is.
+  if (readings.size === 0) for (const index of indexes) await query(`--id=${index}`);
   if (readings.size > 0) return readings;
   const [reason] = `${stdout}${stderr}`.trim().split('\n', 1);
   throw new MesoError('PROTOCOL', `nvidia-smi listed no GPU (exit status ${exitStatus ?? 'unknown'}): ${reason}`);

@@ -1,7 +1,8 @@
 /**
  * The sampling of GPUs. The stand-in follows nvidia-smi(1) (https://docs.nvidia.com/deploy/nvidia-smi/): CSV without a
  * header or units, N/A for unsupported values, and status 15 if a GPU has fallen off the bus. The texts for a lost GPU
- * are not in the manual. They follow public reports, such as issue 387 of NVIDIA/open-gpu-kernel-modules.
+ * are not in the manual. They follow public reports, such as issue 387 of NVIDIA/open-gpu-kernel-modules, and
+ * issue 125 of wookayin/gpustat, where only the query of a single healthy GPU succeeds.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,16 +13,16 @@ import { type GpuReading, readGpus } from '../../../src/runtime/devices/nvidia-s
 
 const LOST = 'Unable to determine the device handle for GPU 0000:0B:00.0: Unknown Error';
 
-function readWithStandIn(output: string, status: number) {
+/** `healthy` has the indexes of the GPUs that answer a query of their own. */
+function readWithStandIn(output: string, status: number, healthy: readonly number[] = []) {
   const dir = mkdtempSync(join(tmpdir(), 'mesoctl-smi-'));
   const query = '--query-gpu=uuid,utilization.gpu,memory.used --format=csv,noheader,nounits';
-  const script = `#!/bin/sh\n[ "$*" = '${query}' ] || exit 2\necho '${output}'\nexit ${status}\n`;
+  const cases = healthy.map((index) => `'${query} --id=${index}') echo 'GPU-${index}, 50, ${index}';;`).join(' ');
+  const script = `#!/bin/sh\ncase "$*" in ${cases} '${query}'*) echo '${output}'; exit ${status};; *) exit 2;; esac\n`;
   writeFileSync(join(dir, 'nvidia-smi'), script, { mode: 0o755 });
   vi.stubEnv('PATH', dir);
-  const reading = readGpus(new AbortController().signal);
-  vi.unstubAllEnvs();
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  return reading;
+  return readGpus([0, 1, 2], new AbortController().signal).finally(() => vi.unstubAllEnvs());
 }
 
 test('unsupported values and a lost GPU are unknown, and leave the other GPUs measured', async () => {
@@ -41,6 +42,13 @@ test('unsupported values and a lost GPU are unknown, and leave the other GPUs me
     'GPU-d': {},
     'GPU-e': {},
     'GPU-f': {},
+  });
+});
+
+test('the other GPUs in use are measured if a lost one fails the whole query', async () => {
+  expect(Object.fromEntries(await readWithStandIn(LOST, 15, [0, 2, 3]))).toEqual({
+    'GPU-0': { utilization: 0.5, memMb: 0 },
+    'GPU-2': { utilization: 0.5, memMb: 2 },
   });
 });
 
@@ -77,6 +85,7 @@ test('a container has the mean of its own GPUs over ten minutes, and is charged 
   const { charged, meter, read, readings, runUntil } = setUp();
   await runUntil(600);
   expect(read).toHaveBeenCalledTimes(121);
+  expect(read).toHaveBeenLastCalledWith([0, 2, 1], expect.anything());
   expect(meter.describe('pair')).toEqual({ indexes: [0, 2], utilization: 0.75, mem_mb: 120 });
   expect(meter.describe('idle')).toEqual({ indexes: [1], utilization: 0, mem_mb: 0 });
   readings.set('GPU-0', { utilization: 0, memMb: 5 });

@@ -10,7 +10,7 @@ export interface GpuMeterOptions {
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'warn'>;
   listAllocations(): GpuAllocations | undefined;
-  read(signal: AbortSignal): Promise<ReadonlyMap<string, GpuReading>>;
+  read(indexes: readonly number[], signal: AbortSignal): Promise<ReadonlyMap<string, GpuReading>>;
 }
 
 /** A reading of all GPUs of a container: their mean utilization and their total memory. */
@@ -78,7 +78,8 @@ export class GpuMeter {
 
   async #read(): Promise<ReadonlyMap<string, GpuReading> | undefined> {
     const { signal } = this.#closing;
-    const readings = await this.options.read(signal).catch((error: unknown) => {
+    const indexes = new Set([...this.#holders.values()].flatMap((holder) => holder.indexes));
+    const readings = await this.options.read([...indexes], signal).catch((error: unknown) => {
       if (!this.#isFailing && !signal.aborted)
         this.options.logger.warn({ reason: getErrorMessage(error) }, 'cannot measure the GPUs; their usage is unknown');
       return undefined;
