@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { WatchedGroup } from '../monitoring/watched-containers.js';
 import { SystemHelper } from '../process/system-helper.js';
-import { nestedSandboxDir } from '../sandbox/paths.js';
+import { FILE_COPIES_DIR, nestedSandboxDir } from '../sandbox/paths.js';
 
 export interface DiskMeter {
   /** Returns the usage in bytes. Throws system errors with their code. */
@@ -20,7 +20,9 @@ export class SandboxMeter implements DiskMeter {
 
   async measure(group: WatchedGroup): Promise<number> {
     const { members, sandboxDir } = group;
-    const changes = members.map(({ containerId }) => join(this.rootsDir, containerId, 'upper'));
+    const changes = members.flatMap(({ containerId }) =>
+      ['upper', FILE_COPIES_DIR].map((name) => join(this.rootsDir, containerId, name)),
+    );
     const all = await this.sizeOf([sandboxDir, ...changes]);
     const left = await findTerminatedSandboxes(group);
     return left.length === 0 ? all : Math.max(0, all - (await this.sizeOf(left)));

@@ -53,6 +53,9 @@ export function writableLayersDir(workDir: string): string {
   return `${workDir}/provisioner/roots`;
 }
 
+/** The directory of a container's writable files, next to its writable layer. */
+export const FILE_COPIES_DIR = 'files';
+
 /** Returns the sandbox path of a run. */
 export function runDir(workDir: string, ids: ExecutorRunIds): string {
   const { containerId, parentId } = ids;
