@@ -1,4 +1,7 @@
-/** A fake image registry. Tests add images (two layers by default) and custom handlers that inject faults. */
+/**
+ * A fake image registry, which follows "Pull" in https://github.com/opencontainers/distribution-spec/blob/main/spec.md.
+ * Tests add images (two layers by default) and custom handlers that inject faults.
+ */
 import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';

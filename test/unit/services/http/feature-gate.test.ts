@@ -2,6 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import { FeatureGate } from '../../../../src/services/shell/feature-gate.js';
 import { UNLIMITED_WAIT_SECONDS } from '../../../../src/services/spec/job-spec.js';
+import { featuresOfRegistration } from '../../../../src/wire/agent-features.js';
 import { JobSimulation, jobSpec } from '../../../sim/services/job-simulation.js';
 import { POD, startSimulatedPort, WEB } from './simulated-port.js';
 
@@ -132,4 +133,16 @@ it('refuses a private port next to an older master, or while a member of its sco
   listMasters.mockResolvedValue(mastersWith(6));
   expect((await create('shop')).text).toContain(`${WEB.id} of its scope is on agent`);
   expect((await create('blog')).status).toBe(201);
+});
+
+it.each([
+  ['fd00::1', 409],
+  ['10.0.0.5', 201],
+])('answers an app with a port in a scope, if the only agent advertises %s, with %i', async (ip, status) => {
+  const { ask, world } = await start(6);
+  world.tellOf('a1', { features: { ipv4: featuresOfRegistration({ ip }).ipv4 } });
+  world.advance(1_000);
+  const container = { type: 'MESOS', portMappings: [{ containerPort: 80, hostPort: 0 }] };
+  const response = await ask('POST', '/v2/apps', { ...WEB, scope: 'shop', container });
+  expect([response.status, response.text.includes('--advertise-ip')]).toEqual([status, status === 409]);
 });
