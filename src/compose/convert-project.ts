@@ -9,7 +9,7 @@ import { valueAt } from '../services/formats/native/draft-builder.js';
 import { DURATION, SIZE } from '../services/formats/native/units.js';
 import { PORT_VARIABLES_LABEL } from '../services/spec/app-traits.js';
 import { INSTANCE_PLACEHOLDER } from '../services/spec/images/image-options.js';
-import { COMPOSE_FILES_LABEL, COMPOSE_PROJECT_LABEL } from '../services/spec/project-spec.js';
+import { COMPOSE_ENTRYPOINT_LABEL, COMPOSE_FILES_LABEL, COMPOSE_PROJECT_LABEL } from '../services/spec/project-spec.js';
 import type { FieldPath } from '../services/spec/spec-errors.js';
 import { withoutEmpty } from '../services/spec/warnings.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
@@ -117,13 +117,18 @@ function convertService(context: ServiceContext, mounts: MountConverter): Json {
   const inliner = project.options.files.createInliner(directory);
   const overrides = inliner.inline(given) as Json;
   for (const { at, why } of inliner.errors) report.at(EXTENSION_KEY, ...at).fail(why);
+  const entrypointArgs =
+    (given.cmd ?? given.args ?? given.entrypoint) === undefined && keys.entrypoint?.words.slice(1).length;
   return merge(withPublishedPorts(withOverrides(converted, overrides, context), context), {
     ...(build !== undefined && { image: null }),
     // `scope: null` becomes false, because a service without `scope` would join the project's scope.
     ...(given.scope === null && { scope: false }),
     labels: {
       [COMPOSE_PROJECT_LABEL]: project.composeName,
-      ...(Object.keys(files).length > 0 && !project.options.hasEarlierRules && { [COMPOSE_FILES_LABEL]: 'true' }),
+      ...(!project.options.hasEarlierRules && {
+        ...(Object.keys(files).length > 0 && { [COMPOSE_FILES_LABEL]: 'true' }),
+        ...(entrypointArgs && { [COMPOSE_ENTRYPOINT_LABEL]: String(entrypointArgs) }),
+      }),
     },
   }) as Json;
 }

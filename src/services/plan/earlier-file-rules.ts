@@ -8,7 +8,7 @@ import type { AppSpec } from '../spec/app-spec.js';
 import type { FileSpec } from '../spec/common-spec.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import type { JobSpec } from '../spec/job-spec.js';
-import { COMPOSE_FILES_LABEL } from '../spec/project-spec.js';
+import { COMPOSE_FILES_LABEL, COMPOSE_MARKS } from '../spec/project-spec.js';
 import { defaultModeOf, mapFiles } from '../spec/secrets/file-map.js';
 import { compareApp } from './plan-app.js';
 import { compareJob } from './plan-job.js';
@@ -18,10 +18,10 @@ export function haveSameFileRules(one: AppSpec | JobSpec, other: AppSpec | JobSp
   return one.labels[COMPOSE_FILES_LABEL] === other.labels[COMPOSE_FILES_LABEL];
 }
 
-/** Returns both definitions, without the file settings that only one of their converters knew. */
+/** Returns both definitions, without the marks and file settings that only one of their converters knew. */
 export function toComparable<Spec extends AppSpec | JobSpec>(before: Spec, after: Spec): readonly [Spec, Spec] {
-  if (haveSameFileRules(before, after)) return [before, after];
   const reduceFile = (given: FileSpec) => {
+    if (haveSameFileRules(before, after)) return given;
     const file = withoutAccess(given);
     // On Windows, 0.3.0 gave every secret the mode 0666.
     if (file.secret !== undefined && file.mode === '0666') return { ...file, mode: '0644' };
@@ -34,10 +34,12 @@ export function toComparable<Spec extends AppSpec | JobSpec>(before: Spec, after
   return [reduce(before) as Spec, reduce(after) as Spec];
 }
 
-/** Keeps the stored state of the label if nothing else would replace the service's tasks. */
+/** Keeps the stored state of the marks if nothing else would replace the service's tasks. */
 export function withStoredMark(planned: PlannedObject, nowMs: number): PlannedObject {
-  if (planned.before === undefined || haveSameFileRules(planned.before.spec, planned.spec)) return planned;
-  const labels = withMarkOf(planned.before.spec.labels, planned.spec.labels);
+  if (planned.before === undefined) return planned;
+  const stored = planned.before.spec.labels;
+  if (COMPOSE_MARKS.every((key) => key in stored === key in planned.spec.labels)) return planned;
+  const labels = withMarkOf(stored, planned.spec.labels);
   if (planned.kind === 'job') {
     const spec = { ...planned.spec, labels };
     const isSame = isDeepEqual(planned.before.spec, spec);

@@ -13,6 +13,10 @@ export const COMPOSE_PROJECT_LABEL = 'mesoctl.compose.project';
  * `uid` or `writable` may only mean that an earlier release ignored the setting.
  */
 export const COMPOSE_FILES_LABEL = 'mesoctl.compose.file-access';
+/** The number of leading `args` that belong to a Compose `entrypoint`. A one-off command follows them. */
+export const COMPOSE_ENTRYPOINT_LABEL = 'mesoctl.compose.entrypoint-args';
+/** The labels that the converter of 0.3.0 did not write. Their absence must not restart a service. */
+export const COMPOSE_MARKS = [COMPOSE_FILES_LABEL, COMPOSE_ENTRYPOINT_LABEL];
 
 export interface ProjectSpec {
   /** One segment of an app id, without a dot. */

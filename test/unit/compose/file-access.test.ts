@@ -1,6 +1,7 @@
 /** The owners, modes and writability of mounted files, from the Compose file to the plan of a release. */
 import { describe, expect, test } from 'vitest';
 import { withReadOnlyFiles } from '../../../src/cli/workloads/project/read-project.js';
+import { valueAt } from '../../../src/services/formats/native/draft-builder.js';
 import { buildFileModeLabels, buildFileVolumes } from '../../../src/services/spec/secrets/secret-volumes.js';
 import { appOf, changesOf, ProjectCluster } from '../services/plan/project-cluster.js';
 import { convertFile, errorsOf, writeProject } from './compose-directory.js';
@@ -61,6 +62,15 @@ test('a task gets a writable copy on disk, and the owners of its files', async (
   ]);
 });
 
+test.each([
+  ['entrypoint: bundle exec, command: rails server', '1'],
+  ['entrypoint: bundle, command: exec rails server', undefined],
+  ['entrypoint: bundle exec, x-mesoctl: {args: [check]}', undefined],
+])('with %s, the number of arguments that belong to the entrypoint is %s', async (keys, count) => {
+  const { services } = await convert(keys);
+  expect(valueAt(services.a, ['labels', 'mesoctl.compose.entrypoint-args'])).toBe(count);
+});
+
 describe.each(['app', 'job'])('an %s that the converter of 0.3.0 wrote', (kind) => {
   const RESTART = { a: kind === 'app' ? 'restart' : 'update' };
   const read = (keys: string) => convert(kind === 'job' ? `${keys}, x-mesoctl: {kind: job}` : keys);
@@ -77,6 +87,8 @@ describe.each(['app', 'job'])('an %s that the converter of 0.3.0 wrote', (kind) 
     ['volumes: ["./conf:/c:ro"]', false],
     ['volumes: ["./conf:/c"]', true],
     ['secrets: [{source: s, uid: "999"}]', true],
+    ['entrypoint: python manage.py', false],
+    ['entrypoint: python manage.py, volumes: ["./conf:/c"]', true],
   ])('keeps running with the unchanged %s', async (keys, isDeferred) => {
     const cluster = await deployEarlier(keys);
     for (const document of [await current(keys), await current(keys), await earlier(keys)]) {

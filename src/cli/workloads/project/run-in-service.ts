@@ -25,10 +25,12 @@ export function runInService(names: readonly string[], words: readonly string[],
   const interactive = given.interactive ?? !detach;
   const tty = given.tty ?? (interactive && process.stdin.isTTY === true && process.stdout.isTTY === true);
   const flags = { ...given, interactive, tty, lease: detach ? undefined : LEASE };
+  // A single word with spaces is a script, unless the caller has chosen its interpreter.
+  const args = entrypoint ? [...words] : jobRunArgs(words);
   const request = {
-    ...{ service, entrypoint, ...tieToCommand(flags), ...attachmentOf(flags) },
-    // Like a job's command, a single word with spaces is a script, unless the caller has chosen its interpreter.
-    args: entrypoint ? [...words] : jobRunArgs(words),
+    ...{ service, args, ...tieToCommand(flags), ...attachmentOf(flags) },
+    // Like `cmd`, a script bypasses the entrypoint.
+    entrypoint: args.length > words.length ? '' : entrypoint,
     env: { ...(tty && getTerminalEnvVars()), ...envOf({ env: given.env ?? [] }) },
   };
   return withServicesSession(flags, async (session) => {

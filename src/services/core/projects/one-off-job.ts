@@ -4,12 +4,12 @@ import { isAgentOnlyConstraint } from '../../placement/fixed-constraints.js';
 import { nameOf } from '../../plan/planner.js';
 import { isReleaseActive, type Project } from '../../records/projects.js';
 import type { AppContainer, AppSpec } from '../../spec/app-spec.js';
-import { dataHostPathsOf } from '../../spec/app-traits.js';
+import { dataHostPathsOf, hasDockerSemantics } from '../../spec/app-traits.js';
 import type { Constraint } from '../../spec/common-spec.js';
 import { withImageOptions } from '../../spec/images/image-options.js';
 import { type JobSpec, UNLIMITED_WAIT_SECONDS } from '../../spec/job-spec.js';
 import { holdsData, listMounts } from '../../spec/mounts.js';
-import { COMPOSE_PROJECT_LABEL, type ServiceSpec } from '../../spec/project-spec.js';
+import { COMPOSE_ENTRYPOINT_LABEL, COMPOSE_PROJECT_LABEL, type ServiceSpec } from '../../spec/project-spec.js';
 import { isHeldByRestore } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';
 import { workloadOf } from '../read/project-definitions.js';
@@ -52,7 +52,9 @@ export function buildOneOffJob(view: ServicesView, service: ServiceSpec, command
   const workload = workloadOf(service);
   const { container, cpus, disk, env, fetch, files, gpus, hostUser, imageSemantics, mem, networks } = workload;
   const { priority, resourceLimits, role, scope, secrets, sharedVolumes, taskKillGracePeriodSeconds, user } = workload;
-  const { [COMPOSE_PROJECT_LABEL]: _, ...labels } = service.spec.labels;
+  const { [COMPOSE_PROJECT_LABEL]: _, [COMPOSE_ENTRYPOINT_LABEL]: count = 0, ...labels } = service.spec.labels;
+  const entrypoint = hasDockerSemantics(workload) ? command.entrypoint : undefined;
+  const entrypointArgs = entrypoint === undefined ? workload.args?.slice(0, Number(count)) : undefined;
   return {
     id: command.id,
     description: `A command with the definition of ${nameOf(service.spec.id)}`,
@@ -61,9 +63,9 @@ export function buildOneOffJob(view: ServicesView, service: ServiceSpec, command
     run: {
       ...{ cpus, mem, disk, gpus, resourceLimits, priority, role, user, hostUser, imageSemantics },
       ...{ env, secrets, files, fetch, sharedVolumes, networks, scope, taskKillGracePeriodSeconds },
-      args: command.args,
+      args: [...(entrypointArgs ?? []), ...command.args],
       reaches: workload.reaches,
-      container: container && oneOffContainerOf(container, listOmittedPaths(service), command),
+      container: container && oneOffContainerOf(container, listOmittedPaths(service), entrypoint),
       constraints: workload.constraints.filter(isAgentOnlyConstraint),
       retries: 0,
       maxLaunchDelaySeconds: UNLIMITED_WAIT_SECONDS,
@@ -77,7 +79,7 @@ export function buildOneOffJob(view: ServicesView, service: ServiceSpec, command
 function oneOffContainerOf(
   { docker, linuxInfo, type, volumes }: AppContainer,
   omitted: readonly string[],
-  { entrypoint }: OneOffCommand,
+  entrypoint: string | undefined,
 ): AppContainer {
   const parameters = docker?.parameters.filter(({ key }) => !SERVING_PARAMETER.test(key)) ?? [];
   return {

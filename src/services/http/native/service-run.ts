@@ -35,7 +35,7 @@ export function submitServiceRun(request: ApiRequest, name: string, body: RunReq
     if (obstacle !== undefined) throw new MesoError('REFUSED', `cannot run a command for ${name}: ${obstacle}`);
     const id = serviceIdOf(projectName, `run-${randomUuid().slice(-12)}`, 'job');
     const spec = buildOneOffJob(view, service, { id, args, entrypoint });
-    if (entrypoint !== undefined && !hasDockerSemantics(spec.run))
+    if (entrypoint && !hasDockerSemantics(spec.run))
       throw invalidFieldsError([{ at: ['entrypoint'], why: `${name} has no image with Docker semantics` }]);
     const { imageDigests } = service;
     const submission = { account: request.permissions.caller.principal };

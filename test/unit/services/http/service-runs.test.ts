@@ -55,6 +55,14 @@ it("copies the service's deployed container, without what makes it a server", as
   expect(replaced.spec.run.container?.docker?.parameters).toEqual([{ key: 'entrypoint', value: 'sh' }, workdir]);
 });
 
+it('passes the command to the whole Compose entrypoint, unless that is replaced', async () => {
+  const labels = { 'mesoctl.compose.entrypoint-args': '1' };
+  const { run, runOf } = await start({ web: { ...WEB, args: ['manage.py', 'serve'], labels }, db: DB });
+  expect(runOf(await run('web')).spec.run.args).toEqual(['manage.py', 'report']);
+  for (const service of ['web', 'db'])
+    expect(runOf(await run(service, { entrypoint: '' })).spec.run.args).toEqual(['report']);
+});
+
 it("mounts shared volumes, and warns that it lacks an instance's own", async () => {
   const { run, runOf } = await start({ db: DB });
   const response = await run('db');
