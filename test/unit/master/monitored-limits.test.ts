@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { readNodeRecord } from '../../../src/daemon/master/ca/node-records.js';
 import { MasterSecurityComponents } from '../../../src/daemon/master/ca/secured-master.js';
+import { listAgentReadings } from '../../../src/daemon/master/problems/limit-problems.js';
 import { MasterReadings } from '../../../src/daemon/master/problems/master-readings.js';
 import { renderProblems, viewerOfRole } from '../../../src/daemon/master/problems/render.js';
 import {
@@ -65,6 +66,16 @@ it.each([
   ]);
   const visible = renderProblems(all, viewerOfRole(role));
   expect([visible.length, JSON.stringify(visible[0]).includes('pgdata')]).toEqual([count, isNamed]);
+});
+
+it("lists an agent's full disk and overfull volume under its name", () => {
+  const volume = { kind: 'volume', subject: { kind: 'volume', id: 'pgdata' }, used: 80, limit: 10 };
+  const limitReadings = [{ ...DISK, subject: undefined }, volume];
+  const agents = new Map([['A', { id: 'A', info: { hostname: 'db1' }, limitReadings }]]);
+  expect(listLimitProblems(listAgentReadings({ agents } as never)).map(({ title }) => title)).toEqual([
+    expect.stringMatching(/agent db1 is nearly full/),
+    expect.stringMatching(/pgdata.*db1/),
+  ]);
 });
 
 async function openMaster() {

@@ -63,6 +63,14 @@ describe('the sets', () => {
     expect({ guarded, guarded_here, members, members_here }).toEqual(expected);
   });
 
+  it('admit and guard a port behind NAT at its local address too', () => {
+    const LOCAL = '198.51.100.5';
+    const port = { ...PORT, local_ip: LOCAL };
+    const { admitted } = setsOf({ served: [{ ...port, admitted: [PEER] }] }, db);
+    expect(admitted).toBe(`${PEER} . ${HOST} . 80, ${PEER} . ${LOCAL} . 80`);
+    expect(setsOf({ guarded: [port] }).guarded).toBe(`${HOST} . 80, ${LOCAL} . 80`);
+  });
+
   it('admit a container that reaches the scope, but do not open its own private port to that scope', () => {
     const privatePorts = { taskId: 'ads', hostPorts: [90] };
     const scopes = ['ads', ...web.scopes, 'default'];
