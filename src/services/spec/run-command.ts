@@ -75,18 +75,17 @@ function userLines({ env }: RunSpec): string[] {
 }
 
 /**
- * Returns the shell script that gives a run these variables. It replaces none that the run has. Every task has HOME and
- * PATH, so the script leaves those to `commandOfRun`. Names that a shell cannot set are omitted.
+ * Returns the shell script that gives a run these variables and this umask. It replaces no variable that the run has.
+ * Every task has HOME and PATH, so the script leaves those to `commandOfRun`. Names that a shell cannot set are omitted.
  */
-export function formatEnvironmentFile({
-  HOME = '',
-  PATH = '',
-  ...others
-}: Readonly<Record<string, string | undefined>>): string {
+export function formatEnvironmentFile(
+  { HOME = '', PATH = '', ...others }: Readonly<Record<string, string | undefined>>,
+  umask: number,
+): string {
   const lines = Object.entries(others)
     .filter(([name]) => /^[A-Za-z_]\w*$/.test(name) && !LOCAL_VARIABLE.test(name))
     .map(([name, value = '']) => `[ "\${${name}+set}" ] || export ${name}=${quote(value)}\n`);
-  return `mesoctl_home=${quote(HOME)} mesoctl_path=${quote(PATH)}\n${lines.join('')}`;
+  return `umask 0${umask.toString(8)}\nmesoctl_home=${quote(HOME)} mesoctl_path=${quote(PATH)}\n${lines.join('')}`;
 }
 
 export function changeDirectoryLine(directory: string): string {

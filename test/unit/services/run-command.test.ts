@@ -46,12 +46,16 @@ it.each([
 function runWithExport(cmd: string, exported: Record<string, string>, own: Record<string, string> = {}) {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-export-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  writeFileSync(join(directory, 'env'), formatEnvironmentFile(exported));
+  writeFileSync(join(directory, 'env'), formatEnvironmentFile(exported, 0o027));
   const env = { MESOCTL_EXPORT_FILE: join(directory, 'env'), ...own };
   const defaults = { HOME: '/sandbox', PATH: '/usr/bin:/bin' };
   const script = commandOfRun({ cmd, env } as unknown as RunSpec).cmd ?? '';
   return spawnSync('/bin/sh', ['-c', script], { env: { ...defaults, ...env }, encoding: 'utf8' });
 }
+
+it("a run with exported variables creates files with the submitter's umask", () => {
+  expect(runWithExport('umask', {}).stdout).toBe('0027\n');
+});
 
 it('exported values stay text, and names that a shell cannot set are omitted', () => {
   const TEXT = `'"; $(echo no) \`echo no\` \\\n`;

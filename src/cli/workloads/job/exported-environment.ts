@@ -30,7 +30,11 @@ export async function submitWithEnvironment(
   const file = join(directory, randomUUID());
   try {
     await mkdir(directory, { recursive: true, mode: 0o700 });
-    await writeFile(file, formatEnvironmentFile(process.env), { mode: 0o600, flag: 'wx', flush: true });
+    await writeFile(file, formatEnvironmentFile(process.env, process.umask()), {
+      mode: 0o600,
+      flag: 'wx',
+      flush: true,
+    });
   } catch (cause) {
     throw new MesoError(
       'REFUSED',
