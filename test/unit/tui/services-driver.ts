@@ -2,7 +2,7 @@
 
 import { vi } from 'vitest';
 import { compareApps } from '../../../src/services/api/app-order.js';
-import type { AppReport, JobReport } from '../../../src/services/api/reports.js';
+import type { AppReport, JobReport, QueueEntry } from '../../../src/services/api/reports.js';
 import { withAppVerdict, withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
 import type { App } from '../../../src/services/records/apps.js';
 import {
@@ -28,6 +28,7 @@ export const FRAMEWORK = 'F-services';
 export class ServicesDriver extends Driver {
   readonly apps = new Map<string, AppReport>();
   readonly jobs = new Map<string, JobReport>();
+  readonly queue: QueueEntry[] = [QUEUED_GANG];
   /** If set, this update is delivered instead of the data. */
   trouble: ServicesUpdate | undefined;
   /** The topic that the UI currently follows. */
@@ -145,7 +146,7 @@ export class ServicesDriver extends Driver {
             null,
             this.jobs.get(topic.id)?.spec.run.array ? ARRAY_MEMBERS : [],
           );
-    if (topic.kind === 'queue') return { kind: 'queue', rows: [queueRow(QUEUED_GANG, 0)], removed: 'others' };
+    if (topic.kind === 'queue') return { kind: 'queue', rows: this.queue.map(queueRow), removed: 'others' };
     return topic.kind === 'apps'
       ? appListUpdate([...this.apps.values()], 'others', FRAMEWORK)
       : jobListUpdate([...this.jobs.values()], 'others', FRAMEWORK);

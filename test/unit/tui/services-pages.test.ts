@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { makeReportAnArray, QUEUED_GANG } from '../../harness/batch-reports.js';
 import { logOf } from './driver.js';
+import { NOW_MS } from './mockup-cluster.js';
 import { ServicesDriver } from './services-driver.js';
 
 describe('the overview of a cluster with apps', () => {
@@ -88,5 +89,24 @@ describe('batch jobs', () => {
       { kind: 'change-job', job: 'clean', change: { action: 'stop', run: QUEUED_GANG.runId } },
     ]);
     expect(driver.press('enter').topic).toEqual({ kind: 'job', id: 'clean' });
+  });
+
+  it('shows the owner, GPUs, hosts and time left of running work in the queue, and stops it', () => {
+    const driver = new ServicesDriver({ columns: 120 });
+    const needs = { count: 3, isGang: false, cpus: 1, mem: 256, disk: 0, gpus: 2 };
+    const common = { jobId: 'report', role: 'ml', priority: 50, needs, since: NOW_MS, state: 'running' } as const;
+    const activity = { tasks: 3, hosts: ['10.0.0.11', '10.0.0.12'], deadlineAt: NOW_MS + 25 * 60_000 };
+    const runId = 'report.20260102T030000Z-aaaaaa';
+    driver.queue.push(
+      { ...common, runId, account: 'bob', label: 'idle', activity: { ...activity, gpuUtilization: 0 } },
+      { ...common, runId: 'report.20260102T030000Z-bbbbbb', account: 'eve', label: 'new', activity },
+    );
+    const text = driver.press('8 8 8').text();
+    expect(text).toMatch(/WAITING.*\n.* idle +RUNNING +ml +bob +6 +0% +10\.0\.0\.11\+1 +2[45]m /);
+    expect(text).toMatch(/ new +RUNNING +ml +eve +6 +- +10\.0\.0\.11\+1 /);
+    expect(driver.press('j').text()).toContain('report/aaaaaa is running on 10.0.0.11+1');
+    expect(driver.press('x y').takeChanges()).toEqual([
+      { kind: 'change-job', job: 'report', change: { action: 'stop', run: runId } },
+    ]);
   });
 });

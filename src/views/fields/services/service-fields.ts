@@ -340,7 +340,7 @@ const ACTIVITY_COLUMNS = [
   column<QueueRow>('hosts', 'text', ({ hosts }) => hosts, {
     text: ({ hosts }) => replaceControlChars(hosts),
     priority: 4,
-    width: 5,
+    width: 12,
     maxWidth: 24,
     isOptional: true,
   }),
