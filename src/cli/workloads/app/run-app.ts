@@ -12,6 +12,7 @@ import { declaredPortsOf } from '../../../services/spec/app-traits.js';
 import { type ChangeSession, withChangeSession } from '../../shared/sessions/change-session.js';
 import type { ServicesSession, ServicesSessionFlags } from '../../shared/sessions/services-session.js';
 import { waitForChanges } from '../../shared/waiting/wait-for-changes.js';
+import { resolveMachineNames } from '../launch/request/machine-names.js';
 import { formatRouteWarnings } from '../route/route-messages.js';
 import { appToJson } from './app-json.js';
 import { type AppDefinitionInput, buildAppDocument } from './app-request.js';
@@ -27,10 +28,15 @@ export async function runApp(name: string, input: AppDefinitionInput, flags: App
   const id = absoluteId(name);
   const invalid = validateAppId(id);
   if (invalid !== undefined) throw new MesoError('BAD_INPUT', `"${name}": ${invalid}`);
-  const app = documentOfFlags(buildAppDocument(workloadName(id), input, process.env));
+  const build = (where = input.where) =>
+    documentOfFlags(buildAppDocument(workloadName(id), { ...input, where }, process.env));
+  const app = build();
   const errors = checkDocuments([app.value]).map(({ message, path }) => app.locate(path.slice(1), message));
   if (errors.length > 0) throw new MesoError('BAD_INPUT', errors.join('\n'));
-  return withChangeSession(flags, (change) => run(id, app, change, flags));
+  return withChangeSession(flags, async (change) => {
+    const where = await resolveMachineNames(input.where, change.session.cluster.client);
+    return run(id, build(where), change, flags);
+  });
 }
 
 async function create(name: string, app: SourceDocument, session: ServicesSession): Promise<readonly AppliedChange[]> {

@@ -29,6 +29,7 @@ import {
 } from '../../shared/sessions/services-session.js';
 import { ServicesWatch } from '../../shared/sessions/services-watch.js';
 import { documentOfFlags, printWarnings } from '../app/apply-documents.js';
+import { resolveMachineNames } from '../launch/request/machine-names.js';
 import { parseEnvironment } from '../launch/request/task-request.js';
 import { getTerminalEnvVars } from '../task/local-terminal.js';
 import { type BatchFlags, parseBatchFlags, type RunConditionFlags, resolveRunConditions } from './batch-request.js';
@@ -109,7 +110,8 @@ export function runJob(
       const directory = followsCaller ? { [SUBMIT_DIR_VARIABLE]: process.cwd() } : {};
       if (stored !== undefined && !needsDocument)
         return submit({ job: id, args, env: { ...directory, ...env }, ...settings });
-      const job = { ...buildDocument(id, stored, input, session), ...settings };
+      const where = await resolveMachineNames(input.where, session.cluster.client);
+      const job = { ...buildDocument(id, stored, { ...input, where }, session), ...settings };
       if (envFile !== undefined) job.env = { ...job.env, [ENV_FILE_VARIABLE]: envFile };
       if (input.label !== undefined) job.labels = { [JOB_LABEL_KEY]: input.label };
       const overrides = { keep_job: stored && true, env: flags.tty ? env : undefined };

@@ -14,6 +14,7 @@ import { isSuspended, scheduleText } from '../../../views/fields/services/job.js
 import { type ServicesSessionFlags, send, withServicesSession } from '../../shared/sessions/services-session.js';
 import { applyDocuments, documentOfFlags, printChanges, printWarnings } from '../app/apply-documents.js';
 import { parseDurationFlag } from '../app/container-request.js';
+import { resolveMachineNames } from '../launch/request/machine-names.js';
 import { type BatchFlags, parseBatchFlags, rejectJobList } from './batch-request.js';
 import { parseJobName } from './job-name.js';
 import { type JobInput, newJobDocument, withJobFlags } from './job-request.js';
@@ -47,7 +48,8 @@ export function scheduleJob(name: string, input: JobInput, flags: JobScheduleFla
         suggestions: [sh`mesoctl job schedule ${shown} ${cron ? '--cron' : '--after'} ${cron ?? 'JOB'} -- COMMAND`],
       });
     const before = (stored?.definition as JobDocument | undefined) ?? newJobDocument(id);
-    const job = { ...withJobFlags(before, input, process.env), ...settings };
+    const where = await resolveMachineNames(input.where, session.cluster.client);
+    const job = { ...withJobFlags(before, { ...input, where }, process.env), ...settings };
     setTrigger(job, flags, known !== undefined && isSuspended(known));
     const response = await applyDocuments([documentOfFlags(job)], { if_version: stored?.version }, session);
     printWarnings(response, session);

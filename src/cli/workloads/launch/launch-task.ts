@@ -39,22 +39,22 @@ const WHOAMI_TIMEOUT_MS = 5000;
 /** Launches the task that the flags describe and returns the exit status. */
 export async function launchTask(input: TaskRequestInput, options: LaunchOptions): Promise<number> {
   const { instances, interactive, tty } = options;
-  const where = input.where && (await import('./request/where-request.js')).parseAgentFilter(input.where);
+  const filterOf = async (texts?: readonly string[]) =>
+    texts && (await import('./request/where-request.js')).parseAgentFilter(texts);
+  await filterOf(input.where);
   const workdir = input.workdir && input.image === undefined ? resolve(input.workdir) : input.workdir;
-  const parse = ({ role = input.role, user = currentUserName() }: AccountDefaults) => ({
-    ...withTaskSecrets(
-      parseTaskRequest({ ...input, role, workdir }, { userName: user, env: process.env }),
-      input.secrets,
-    ),
-    where,
-  });
+  const parse = ({ role = input.role, user = currentUserName() }: AccountDefaults) =>
+    withTaskSecrets(parseTaskRequest({ ...input, role, workdir }, { userName: user, env: process.env }), input.secrets);
   // Parses once without account defaults, only to report invalid flags before any request is sent.
   parse({});
   if (instances !== undefined && (interactive || tty))
     throw invalidFlagError('--instances', 'cannot be used with -i or -t, which attach to a single task');
+  const cluster = await resolveClusterAccess(options, process.env);
+  const where = await filterOf(input.where && (await resolveWhere(input.where, cluster)));
   return run(
+    cluster,
     (defaults, console) => {
-      const request = parse(defaults);
+      const request = { ...parse(defaults), where };
       const labels = [...(request.labels ?? []), ...(input.networks?.includes('host') ? [HOST_NETWORK_LABEL] : [])];
       return buildLaunchSpec({ ...request, labels }, { console, instances });
     },
@@ -63,6 +63,12 @@ export async function launchTask(input: TaskRequestInput, options: LaunchOptions
       isList: instances !== undefined,
     },
   );
+}
+
+async function resolveWhere(where: readonly string[], { access, masters }: ResolvedCluster) {
+  const { resolveMachineNames } = await import('./request/machine-names.js');
+  const client = new OperatorClient({ access, masters });
+  return resolveMachineNames(where, client).finally(() => client.close());
 }
 
 export interface LaunchFromFileArgs {
@@ -104,7 +110,7 @@ export async function launchTasksFromFile(
   const parse = (defaults: AccountDefaults) =>
     parseLaunchFile(text, { file, role: defaults.role ?? role, userName: defaults.user ?? currentUserName() });
   parse({});
-  return run(parse, { ...options, isList: true });
+  return run(await resolveClusterAccess(options, process.env), parse, { ...options, isList: true });
 }
 
 interface RunOptions extends LaunchOptions {
@@ -132,10 +138,10 @@ async function fetchAccountDefaults({ access, masters }: ResolvedCluster, givenR
 }
 
 async function run(
+  cluster: ResolvedCluster,
   describe: (defaults: AccountDefaults, console: TaskConsole | undefined) => LaunchSpec,
   options: RunOptions,
 ): Promise<number> {
-  const cluster = await resolveClusterAccess(options, process.env);
   const fitTimeoutMs = parseTimeoutFlag(options.timeout);
   const defaults = await fetchAccountDefaults(cluster, options.role);
   const interrupts = new InterruptSignalListener(INTERRUPT_STAGES);
