@@ -4,10 +4,13 @@ import { MesoError } from '../../../base/error.js';
 import { workloadName } from '../../../base/text/format.js';
 import type { JobReport } from '../../../services/api/reports.js';
 import { jobIdOfName } from '../../../services/spec/app-id.js';
+import { isRunActive } from '../../../views/fields/services/job.js';
 import { labelOfJob } from '../../../wire/job-label.js';
 import type { ServicesSession } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 import { findJob, matchRuns, parseJobRunReference } from './job-name.js';
+
+const MAX_NAMED_JOBS = 3;
 
 interface ResolvedJobs {
   /** One job, or all jobs of a label with the newest run first. A report may have only one run, preferably an active one. */
@@ -28,7 +31,24 @@ export async function resolveJobs(target: string, session: ServicesSession): Pro
   const { job, run } = parseJobRunReference(target, ids);
   // The list of all jobs can be large, and only the suggestion of a similar name needs it.
   const candidates = ids.includes(jobIdOfName(job)) ? known : await fetchJobsNamed([], session);
+  if (!ids.includes(jobIdOfName(job))) rejectOthersLabel(candidates, job);
   return { jobs: [findJob(candidates, job)], run };
+}
+
+/** Throws NOT_FOUND if only other accounts use the label. Lists show it, so the error gives the names of their jobs. */
+function rejectOthersLabel(jobs: readonly JobReport[], label: string): void {
+  const isActive = ({ runs }: JobReport) => Number(runs.some(isRunActive));
+  const named = jobs
+    .filter(({ isOwnSubmission, spec }) => isOwnSubmission !== true && labelOfJob(spec) === label)
+    .sort((a, b) => isActive(b) - isActive(a) || compareSubmissions(a, b))
+    .slice(0, MAX_NAMED_JOBS)
+    .map(({ spec, submission }) => `${spec.id} of ${submission?.account ?? 'another user'}`);
+  if (named.length > 0)
+    throw new MesoError(
+      'NOT_FOUND',
+      `job "${label}" not found: a label selects only your own runs. Use the job's name, such as ${named.join(' or ')}`,
+      { suggestions: ['mesoctl job queue --all'] },
+    );
 }
 
 /** Like `resolveJobs`, for a command that applies to whole jobs. Throws NOT_FOUND if `name` selects a run. */
@@ -54,10 +74,14 @@ export function fetchJobsNamed(
 
 /** Returns the caller's jobs with this label, with the newest run first. */
 function selectByLabel(jobs: readonly JobReport[], label: string): readonly JobReport[] {
-  const submittedAt = ({ runs }: JobReport) => runs[0]?.dueAt ?? 0;
   return jobs
     .filter(({ isOwnSubmission, spec }) => isOwnSubmission === true && labelOfJob(spec) === label)
-    .sort((a, b) => submittedAt(b) - submittedAt(a) || (b.serial ?? 0) - (a.serial ?? 0));
+    .sort(compareSubmissions);
+}
+
+/** Sorts the job with the newest run first. */
+function compareSubmissions(a: JobReport, b: JobReport): number {
+  return (b.runs[0]?.dueAt ?? 0) - (a.runs[0]?.dueAt ?? 0) || (b.serial ?? 0) - (a.serial ?? 0);
 }
 
 /** Fetches the job with this id, and all its runs. Throws NOT_FOUND. */

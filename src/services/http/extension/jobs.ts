@@ -3,7 +3,7 @@
  * lacks.
  */
 
-import { isJsonObject } from '../../../base/json-object.js';
+import { isJsonObject, withoutUndefined } from '../../../base/json-object.js';
 import { labelOfJob } from '../../../wire/job-label.js';
 import { workingSetMbOf } from '../../../wire/usage.js';
 import type { JobReport, RunMembersPage, RunReport } from '../../api/reports.js';
@@ -18,6 +18,7 @@ import { jobWarnings } from '../../formats/metronome/job-warnings.js';
 import { toRunMember } from '../../jobs/outcome-pages.js';
 import { findDecidingRun, isRunFinished, type Job, type Run, type RunMember } from '../../records/jobs.js';
 import { jobIdOfName } from '../../spec/app-id.js';
+import { imageOptionsOfParameters } from '../../spec/images/image-options.js';
 import type { BatchSettings } from '../../spec/job-spec.js';
 import { mapJobFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
@@ -46,6 +47,30 @@ export async function listJobs(request: ApiRequest): Promise<Reply> {
 
 function isOwnSubmission({ permissions }: ApiRequest, { submission }: Job): boolean {
   return submission !== undefined && submission.account === permissions.caller.principal;
+}
+
+/**
+ * Refuses a run whose own command would get the directory, output files, files or variables of another account's
+ * submission. A request with a document needs no such check, because it states all its settings.
+ */
+export function whyNotInherit(
+  request: ApiRequest,
+  job: Job,
+  { args, env = {} }: { readonly args?: readonly string[] | undefined; readonly env?: object | undefined },
+): string | undefined {
+  const { spec, submission } = job;
+  if (args === undefined || submission === undefined || isOwnSubmission(request, job)) return undefined;
+  const { container, error, files, output, workdir } = spec.run;
+  const settings = {
+    workdir: workdir ?? imageOptionsOfParameters(container?.docker?.parameters ?? []).workdir,
+    output,
+    error,
+    files,
+    env: Object.keys(spec.run.env).find((name) => !Object.hasOwn(env, name)),
+  };
+  const inherited = Object.keys(withoutUndefined(settings));
+  if (inherited.length === 0) return undefined;
+  return `the name ${spec.id} is taken by a job of ${submission.account ?? 'another user'}, and your command would inherit its ${inherited.join(', ')}. Choose another name, or omit it`;
 }
 
 export function buildJobListEntry(request: ApiRequest, job: Job, queue = new VisibleQueue(request)): JobReport {
@@ -191,7 +216,10 @@ export async function startRun(request: ApiRequest, id: string): Promise<Reply> 
   if (env !== undefined && !isTexts(env)) return new ErrorReply(422, '"env" must be an object with string values');
   const batch = readRunRequest(fields);
   if (isSpecErrors(batch)) return new ErrorReply(422, batch.message, { details: batch.details });
-  const isAttached = readsAllOutput(fields, { ...request.services.jobs.jobs.get(id)?.spec.run, ...batch.settings });
+  const job = request.services.jobs.jobs.get(id);
+  const inheritance = job && whyNotInherit(request, job, { args, env });
+  if (inheritance !== undefined) return new ErrorReply(403, inheritance);
+  const isAttached = readsAllOutput(fields, { ...job?.spec.run, ...batch.settings });
   return submitJobChange(request, { type: 'run-job', jobId: id, args, env, isAttached, ...batch }, 201, writeNewRun);
 }
 

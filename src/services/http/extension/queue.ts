@@ -24,7 +24,9 @@ export async function listQueue(request: ApiRequest): Promise<Reply> {
   const rows = all ? [...waiting, ...listStarted(request, role, waiting)] : waiting;
   const write = (row: QueueEntry): QueueEntry[] => {
     const run = request.services.jobs.findRun(row.runId);
-    return [{ ...row, label: run && labelOfJob(run.spec), state: run?.state, activity: run && queue.activityOf(run) }];
+    // A started array keeps the state `running` while none of its indexes has a task.
+    const state = run?.members?.active === 0 ? 'waiting' : run?.state;
+    return [{ ...row, label: run && labelOfJob(run.spec), state, activity: run && queue.activityOf(run) }];
   };
   const frame = { before: `{"total":${rows.length},${all ? '"all":true,' : ''}"rows":[`, after: ']}' };
   return { status: 200, body: await toJsonArrayInTimeSlices(rows.slice(0, first), write, frame) };

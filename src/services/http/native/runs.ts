@@ -13,7 +13,7 @@ import { jobIdOfName } from '../../spec/app-id.js';
 import type { JobSpec } from '../../spec/job-spec.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest } from '../api-request.js';
-import { readsAllOutput } from '../extension/jobs.js';
+import { readsAllOutput, whyNotInherit } from '../extension/jobs.js';
 import type { Reply } from '../reply.js';
 import { checkSecrets, planStateOf } from './apply.js';
 import { type AcceptedResult, jobsChange, requireJob, type Submission, submit } from './submit.js';
@@ -24,8 +24,12 @@ export function submitRun(request: ApiRequest, body: RunRequest): Promise<Reply>
     throw invalidFieldsError([{ at: ['job'], why: 'specify either "job" or "document"' }]);
   if (document !== undefined) return submit(request, () => prepareInlineRun(request, document, body));
   return submit(request, () => {
-    const { spec, version } = requireJob(request, job ?? '');
+    const stored = requireJob(request, job ?? '');
+    const { spec, version } = stored;
     rejectTakenName(request, spec.id);
+    const inheritance = whyNotInherit(request, stored, { args: body.args, env: body.env as object | undefined });
+    if (inheritance !== undefined)
+      throw new MesoError('NOT_ALLOWED', inheritance, { suggestions: ['mesoctl job run -- COMMAND'] });
     requireVersion('job', spec.id, version, if_version);
     return { change: jobsChange(request, [runChangeOf(spec, body)]), respond: describeNewRun };
   });

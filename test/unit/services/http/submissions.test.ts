@@ -46,6 +46,61 @@ it("resolves a label to the caller's own jobs, newest first, before a job of tha
   expect((await v1('bob', 'GET', `jobs?name=train&name=${amys.job}`)).jobs).toEqual([]);
 });
 
+it("names the jobs behind a colleague's label, but not those of another team", async () => {
+  const { resolve, submit } = await startLab();
+  const { job } = await submit('ann', 'train');
+  await submit('ann', 'test');
+  await expect(resolve('ops', 'train')).rejects.toThrow(new RegExp(`such as ${job} of ann$`));
+  await expect(resolve('bob', 'train')).rejects.toThrow(/^job "train" not found$/);
+});
+
+it.each([
+  ['workdir', { workdir: '/home/ann' }],
+  ['workdir', { workdir: '/home/ann', image: 'python' }],
+  ['output', { output: 'train.log' }],
+  ['error', { error: 'train.err' }],
+  ['files', { files: { 'train.py': { content: 'pass' } } }],
+  ['env', { env: { LR: '0.1' } }],
+])("refuses a command that would inherit a colleague's %s, in both APIs", async (key, settings) => {
+  const { as, port, submit } = await startLab();
+  await submit('ann', 'train', { name: 'fit', ...settings });
+  const message = expect.stringContaining(`a job of ann, and your command would inherit its ${key}.`);
+  const args = ['./mine'];
+  expect(await as('amy').ask('POST', 'runs', { job: 'fit', args })).toMatchObject({
+    status: 403,
+    json: { error: { code: 'NOT_ALLOWED', message } },
+  });
+  expect(await port.ask('POST', '/mesoctl/v1/jobs/fit/runs', { args }, { authorization: 'amy' })).toMatchObject({
+    status: 403,
+    json: { message },
+  });
+});
+
+it("accepts the submitter's command, a rerun, replaced variables, and a command for a deployed job", async () => {
+  const { apply, as, submit } = await startLab();
+  const [args, env] = [['./mine'], { LR: '0.1' }];
+  await submit('ann', 'train', { name: 'fit', env });
+  await apply([{ ...JOB, name: 'deployed', env }]);
+  const requests = [
+    ['ann', { job: 'fit', args }],
+    ['amy', { job: 'fit' }],
+    ['amy', { job: 'fit', args, env: { LR: '0.5' } }],
+    ['amy', { job: 'deployed', args }],
+  ] as const;
+  for (const [account, body] of requests) expect((await as(account).ask('POST', 'runs', body)).status).toBe(200);
+});
+
+it('lists a started array as waiting while none of its indexes has a task', async () => {
+  const { act, converge, report, submit, v1 } = await startLab();
+  const { run } = await submit('ann', 'sweep', { array: '1-3%1' });
+  converge();
+  await act('run', run, 'pause');
+  const state = async () => (await v1('ann', 'GET', 'queue?all=true')).rows[0].state;
+  expect(await state()).toBe('running');
+  report('TASK_FINISHED');
+  expect(await state()).toBe('waiting');
+});
+
 it('resolves LABEL/RUN to the job of that run, also after a retry', async () => {
   const { as, resolve, sessionOf, submit, report } = await startLab();
   const first = await submit('ann', 'train');
