@@ -36,6 +36,7 @@ const ACCOUNTS = {
 } as const;
 type Account = keyof typeof ACCOUNTS;
 
+const MACHINE = 'gpu-node';
 const root = mkdtempSync(join(tmpdir(), 'mesoctl-lab-'));
 const adminHost = new CommandHost();
 const hosts = new Map<Account, CommandHost>();
@@ -61,7 +62,8 @@ beforeAll(async () => {
   writeFileSync(join(root, 'passwd'), readFileSync('/etc/passwd', 'utf8') + users.join(''));
   cluster = await SecuredCluster.start({ agents: 0, masterArgs: ['--services', '--allocation-interval', '100ms'] });
   const token = await administer('token create --join agent');
-  const withUsers = ['unshare', '--mount', 'sh', '-c', 'mount --bind "$0" /etc/passwd && exec "$@"', `${root}/passwd`];
+  const script = `hostname ${MACHINE} && mount --bind "$0" /etc/passwd && exec "$@"`;
+  const withUsers = ['unshare', '--mount', '--uts', 'sh', '-c', script, `${root}/passwd`];
   await cluster.daemons.addAgent({
     args: ['--token', token],
     launcher: [...withUsers, ...nvidiaLauncher(root)],
@@ -130,7 +132,10 @@ test('colleagues use the same label, and each runs, lists and stops only their o
     );
   expect(await output('amy', 'job list --mine --no-header')).toMatch(/^run-\w+ +running .* amy .* train$/);
   expect((await json('ann', 'job show train')).last_run.id).toBe(newer);
-  expect(await run('bob', 'job stop train')).toMatchObject(failure(3, 'job "train" not found'));
+  const foreign = await run('bob', 'job stop train');
+  expect(foreign).toMatchObject(failure(3, 'job "train" not found'));
+  expect(foreign.stderr).toContain(`${amys.split('.')[0]} of amy`);
+  expect((await run('eve', 'job stop train')).stderr).not.toMatch(/ann|amy/);
   for (const line of ['job stop train', 'job priority train 40', 'job delete train'])
     expect(await run('ann', line)).toMatchObject(failure(2, 'nothing was changed'));
   expect((await json('ann', 'job stop train --yes')).map(({ id }: Json) => id)).toEqual([newer, older]);
@@ -165,6 +170,36 @@ test(
     expect(read('ann', 'fit.log')).toContain('ann 0.4\n');
   },
 );
+
+test("--where takes the name of an agent's machine, which it does not advertise", SLOW, async () => {
+  const [{ hostname }] = await json('bob', 'agent list');
+  expect(hostname).not.toBe(MACHINE);
+  expect(await output('bob', `job run --timeout 60s --where hostname=${MACHINE} -- hostname`)).toBe(MACHINE);
+  expect(await output('bob', `task launch --gpus 1 --where hostname=${MACHINE} -- hostname`)).toBe(MACHINE);
+  const excluded = await run('bob', `job run -d --name elsewhere --where hostname!=${MACHINE} -- true`);
+  expect(excluded.stderr).toContain('no active agent meets its constraints');
+  await output('bob', 'job stop elsewhere');
+  await output(
+    'bob',
+    `job schedule rare --after ${excluded.stdout.split('.')[0]} --where hostname!=${MACHINE} -- true`,
+  );
+  await output('bob', `app run -d web --instances 0 --where hostname!=${MACHINE} -- true`);
+  for (const line of ['job show rare', 'app show web'])
+    expect(JSON.stringify((await json('bob', line)).definition)).not.toContain(MACHINE);
+});
+
+test('a sweep is submitted suspended, and its %N is raised while it runs', SLOW, async () => {
+  const row = async () => (await json('bob', 'job queue --all --mine'))[0];
+  await output('bob', 'job run -d --name sweep --suspend --array 1-4%1 -- sleep 900');
+  expect(await row()).toMatchObject({ state: 'waiting', reason: 'held' });
+  await output('bob', 'job resume sweep');
+  await output('bob', 'job set sweep --max-running 2');
+  await eventually('two indexes run', async () => (await row()).placed_tasks === 2);
+  await output('bob', 'job suspend sweep');
+  await output('bob', 'job stop sweep --index 1-2');
+  expect(await row()).toMatchObject({ state: 'waiting', reason: 'held' });
+  await output('bob', 'job stop sweep');
+});
 
 test('--name gives a run its home, and an unnamed one keeps the sandbox', SLOW, async () => {
   expect(await output('bob', 'job run --name home', 'echo $HOME $USER $LOGNAME')).toBe(`${homeOf('bob')} bob bob`);

@@ -38,7 +38,8 @@ export default class JobRun extends BaseCommand {
     ...runConditionFlags,
     ...newRunFlags,
     name: Flags.string({ summary: 'label an unnamed job, and give it your home directory', helpValue: 'LABEL' }),
-    export: Flags.boolean({ summary: 'pass all your variables, through a private file in your shared home' }),
+    export: Flags.boolean({ summary: 'pass your variables and umask, through a private file in your shared home' }),
+    suspend: Flags.boolean({ summary: 'hold the run in the queue until job resume' }),
     interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command; the run stops when you disconnect' }),
     tty: Flags.boolean({ char: 't', summary: 'allocate a terminal' }),
     lease: Flags.string({

@@ -5,12 +5,16 @@ import { normalizeTimeLimit } from '../../cli/shared/args/parse-time.js';
 import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class JobSet extends BaseCommand {
-  static override summary = 'Change the time limit of waiting or running runs; the job is unchanged.';
+  static override summary = "Change the time limit of active runs, or an array's %N; the job is unchanged.";
   static override description = [
-    'You may lower a limit, or raise it up to the maximum before the run starts. Only an administrator may extend a',
+    'You may lower a time limit, or raise it up to the maximum before the run starts. Only an administrator may extend a',
     'started run, or exceed the maximum.',
   ].join('\n');
-  static override examples = ['mesoctl job set train --kill-after 3d', 'mesoctl job set report/RUN --kill-after 30m'];
+  static override examples = [
+    'mesoctl job set train --kill-after 3d',
+    'mesoctl job set report/RUN --kill-after 30m',
+    'mesoctl job set sweep --max-running 10',
+  ];
   static override helpExtras = {
     next: 'mesoctl job show JOB/RUN · mesoctl job priority JOB PRIORITY',
     exits:
@@ -23,8 +27,13 @@ export default class JobSet extends BaseCommand {
     'kill-after': Flags.string({
       summary: 'the new time limit, counted from the start of the run',
       helpValue: 'DURATION',
-      required: true,
+      exactlyOne: ['kill-after', 'max-running'],
       parse: normalizeTimeLimit,
+    }),
+    'max-running': Flags.integer({
+      summary: 'how many indexes of an array run at once; none is stopped',
+      helpValue: 'N',
+      min: 1,
     }),
     ...confirmationFlags,
   };

@@ -4,6 +4,7 @@ import { EXIT_STATUS_OF_ERROR, type MesoErrorCode } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { batchSchemas, requeueSchema } from '../formats/metronome/batch-settings.js';
 import { DURATION, LEASE } from '../formats/native/units.js';
+import { MAX_INDEXES } from '../spec/array-indexes.js';
 import { MAX_PARENTS } from '../spec/job-spec.js';
 import { stringMap } from '../spec/schemas/schema.js';
 
@@ -250,11 +251,18 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
     z.strictObject({
       kind: z.literal('run'),
       name,
-      action: z.literal('set').describe('Changes an active run.'),
+      action: z.literal('set').describe('Changes either `timeout` or `max_running` of an active run.'),
       timeout: z
         .string()
         .refine(isTimeLimit, 'must be a duration from 1s to 3650d, such as 12h')
+        .optional()
         .describe('The new time limit, counted from the start. Only an administrator extends a started run.'),
+      max_running: z
+        .int()
+        .min(1)
+        .max(MAX_INDEXES)
+        .optional()
+        .describe('The new `%N` of an array. No index is stopped.'),
     }),
     z.strictObject({
       kind: z.literal('run'),
@@ -309,6 +317,7 @@ export const runRequestSchema = z.strictObject({
     .optional()
     .describe('What the client attaches to. The default of `lease` is then two minutes.'),
   lease: lease('Stops the run'),
+  paused: z.boolean().optional().describe('Starts no task until the action `resume`.'),
   args: z.array(z.string()).optional().describe('Replaces the command for this run.'),
   env: stringMap.optional().describe('Adds variables for this run.'),
   ...batchSchemas,

@@ -67,7 +67,7 @@ type RunJob = Extract<JobChange, { readonly type: 'run-job' }>;
 type StopRun = Extract<JobChange, { readonly type: 'stop-run' }>;
 type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
 type RunRequest = RunOverrides &
-  Pick<RunJob, 'account' | 'after' | 'boundRoles' | 'isAttached' | 'leaseSeconds'> & {
+  Pick<RunJob, 'account' | 'after' | 'boundRoles' | 'isAttached' | 'isHeld' | 'leaseSeconds'> & {
     readonly rest?: ArrayRest | undefined;
   };
 
@@ -204,9 +204,9 @@ function putJob(
   if (errors.length > 0) return refuseInvalid(errors);
   // Enforce run limits only if the run spec changes, so that a job that predates a limit can still be suspended or
   // rescheduled.
-  const overLimit = host.runLimits.findExceeded(spec.run, owner);
-  if (overLimit !== undefined && !isBackupJob(spec) && !isDeepEqual(before?.spec.run, spec.run))
-    return refuse(422, `cannot store job "${spec.id}": ${overLimit}`);
+  const obstacle = findLimitObstacle(spec, owner, host);
+  if (obstacle !== undefined && !isBackupJob(spec) && !isDeepEqual(before?.spec.run, spec.run))
+    return refuse(422, `cannot store job "${spec.id}": ${obstacle}`);
   if (isDryRun) return { type: 'done' };
   const refusal = context.isGraphChecked === true ? undefined : checkGraph(new Map([[spec.id, spec]]), context);
   if (refusal !== undefined) return refusal;
@@ -241,6 +241,17 @@ function putJob(
   dependencies.jobChanged(spec.id, before?.spec, spec);
   if (!isDeepEqual(before?.spec, job.spec)) recordInHistory(host, job, before ? 'changed' : 'created', account);
   return { type: 'job', job };
+}
+
+/** Returns why the account cannot run this definition under its run limits, which may supply the time limit. */
+function findLimitObstacle(
+  spec: JobSpec,
+  account: string | undefined,
+  { runLimits }: JobSchedulerContext,
+): string | undefined {
+  if (spec.run.requeue && runLimits.apply(spec, account).run.timeoutSeconds === undefined)
+    return '--requeue needs a time limit. Set --kill-after ("timeout" in a file)';
+  return runLimits.findExceeded(spec.run, account);
 }
 
 /** Records a job's change in the cluster's history. Temporary jobs are skipped, because each is just a single run. */
@@ -375,6 +386,7 @@ function prepareRun(
     boundRoles,
     env,
     isAttached,
+    isHeld,
     leaseSeconds,
     rest,
     settings,
@@ -404,9 +416,10 @@ function prepareRun(
   const errors = [...validateBatchSettings(own), ...validateRunPaths(own)];
   if (own.interactive !== undefined && (own.array ?? own.nodes ?? own.output ?? own.error) !== undefined)
     return refuse(422, 'an interactive run cannot be an array or a gang, or have output files');
+  if (own.interactive !== undefined && own.requeue) return refuse(422, 'an interactive run cannot be requeued');
   if (errors.length > 0) return refuseInvalid(errors);
-  const overLimit = host.runLimits.findExceeded(own, account);
-  if (overLimit !== undefined) return refuse(422, `cannot start job "${spec.id}": ${overLimit}`);
+  const obstacle = findLimitObstacle({ ...spec, run: own }, account, host);
+  if (obstacle !== undefined) return refuse(422, `cannot start job "${spec.id}": ${obstacle}`);
   const isAsIs = definition === undefined && args === undefined && env === undefined && settings === undefined;
   // A job that is only started by hand is a name for its runs, so a corrected command must clear its failure.
   const isAutomatic = stored.schedules.length > 0 || stored.dependencies !== undefined || host.isInProject(stored);
@@ -426,16 +439,11 @@ function prepareRun(
     account,
     ...(isAttached === true ? { isAttached } : {}),
     leaseSeconds,
+    ...(isHeld && { hold: { since: now, account } }),
     dueAt: now,
     startBy: now + own.maxLaunchDelaySeconds * 1000,
   });
-  const limited = withRunLimits(created, host);
-  if (own.requeue && (own.interactive !== undefined || limited.spec.run.timeoutSeconds === undefined))
-    return refuse(
-      422,
-      `cannot start job "${spec.id}": --requeue needs a time limit (--kill-after), and a run that is not interactive`,
-    );
-  const run = withConditions(limited, after, table);
+  const run = withConditions(withRunLimits(created, host), after, table);
   return typeof run === 'string' ? refuse(422, run) : { type: 'run', run };
 }
 

@@ -13,7 +13,8 @@ import { decodeOutcomePage, encodeOutcomePage, OUTCOMES_PER_PAGE, outcomeOf, toR
 export class MemberSet {
   /** The run when the set was created. Only its id, owner and indexes are current. */
   readonly run: Run;
-  readonly indexes: ArrayIndexes;
+  /** Only `maxActive` ever changes. */
+  indexes: ArrayIndexes;
   /** The members that have not ended, by index. */
   readonly live = new Map<number, Run>();
   /** The live members that have no task, by index. */

@@ -1,4 +1,4 @@
-/** Decides the changes of an active run: its time limit, its hold, and its return to the queue. Pure. */
+/** Decides the changes of an active run: its time limit, its `%N`, its hold, and its return to the queue. Pure. */
 
 import { formatDuration } from '../../base/text/duration.js';
 import { formatElapsedMs } from '../../base/text/format.js';
@@ -18,7 +18,13 @@ interface RunChangeContext {
   readonly host: JobSchedulerContext;
 }
 
-const VERBS = { set: 'change the time limit of', pause: 'suspend', resume: 'resume', requeue: 'requeue' } as const;
+const VERBS = {
+  set: 'change the time limit of',
+  throttle: 'limit the indexes of',
+  pause: 'suspend',
+  resume: 'resume',
+  requeue: 'requeue',
+} as const;
 
 /** Whether the caller may exceed maximums. An open cluster treats every client as an administrator, so it needs a name. */
 export function mayExceedMaximums({ account, isAdmin }: JobChange): boolean {
@@ -53,7 +59,8 @@ export function changeRun(change: RunChange, context: RunChangeContext): JobChan
   const { host, tracker } = context;
   const now = host.now.unixMs;
   if (change.action === 'set') return setTimeLimit(run, change, context);
-  if (change.action === 'requeue') tracker.requeue(run, host);
+  if (change.action === 'throttle') tracker.redefine(withMaxActive(run, change.maxActive), host);
+  else if (change.action === 'requeue') tracker.requeue(run, host);
   else if (change.action === 'resume') tracker.put(releaseRun(run, now), host);
   else if (run.hold?.isAdmin !== true)
     tracker.put({ ...run, hold: { since: run.hold?.since ?? now, account, isAdmin } }, host);
@@ -65,6 +72,7 @@ function findObstacle(run: Run, change: RunChange, context: RunChangeContext): s
   const isGangEnding = isGang(run) && !run.ending && unitsOf(run, context.table).some(isStopping);
   if (isStopping(run) || (isGangEnding && change.action === 'set')) return 'it is being stopped';
   if (change.action === 'set') return findLimitObstacle(run, change, context);
+  if (change.action === 'throttle' && run.spec.run.array === undefined) return 'it is not an array';
   if (change.action === 'resume' && run.hold?.isAdmin === true && change.isAdmin !== true)
     return 'an administrator has suspended it. Ask an administrator to resume it';
   if (change.action !== 'requeue') return undefined;
@@ -96,6 +104,11 @@ function setTimeLimit(run: Run, change: SetLimit, { host, table, tracker }: RunC
   const spec = { ...run.spec, run: { ...run.spec.run, timeoutSeconds } };
   tracker.redefine(withExemption({ ...run, spec }, 'max_timeout', isExempt), host);
   return { type: 'done' };
+}
+
+function withMaxActive(run: Run, maxActive: number): Run {
+  const array = run.spec.run.array?.replace(/(%\d+)?$/, `%${maxActive}`);
+  return { ...run, spec: { ...run.spec, run: { ...run.spec.run, array } } };
 }
 
 function findExceededTimeout({ account, spec }: Run, timeoutSeconds: number, host: JobSchedulerContext) {

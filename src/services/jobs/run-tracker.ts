@@ -21,6 +21,7 @@ import type { InstancePlacement } from '../records/instances.js';
 import { hasWaitingTask, isRunBlocked, isRunFinished, isStopping, leaseSecondsOf, type Run } from '../records/jobs.js';
 import type { RunHold } from '../records/queues.js';
 import { splitMemberId, unitIdFromTaskId } from '../records/run-id.js';
+import { memberIndexesOf } from '../spec/array-indexes.js';
 import { UNLIMITED_WAIT_SECONDS } from '../spec/job-spec.js';
 import type { JobTable } from './job-table.js';
 import { Leases } from './leases.js';
@@ -129,6 +130,7 @@ export class RunTracker {
 
   /** Stores a run whose definition has changed, and passes that definition to its live members. */
   redefine(run: Run, host: JobSchedulerContext): void {
+    if (run.members !== undefined) this.#table.members.of(run).indexes = memberIndexesOf(run.spec.run);
     this.put(run, host);
     const { spec } = this.#runOf(run);
     for (const member of [...this.#table.activeMembersOf(run.id).values()]) this.#putMember({ ...member, spec }, host);

@@ -55,6 +55,7 @@ export interface NewRunOptions {
   readonly account?: string | undefined;
   readonly isAttached?: boolean | undefined;
   readonly leaseSeconds?: number | undefined;
+  readonly hold?: Run['hold'];
 }
 
 export function newRun({ spec, ...run }: NewRunOptions): Run {

@@ -2,7 +2,7 @@
 import { assert } from '../../base/assert.js';
 import type { RunSpec } from './job-spec.js';
 
-const MAX_INDEXES = 100_000;
+export const MAX_INDEXES = 100_000;
 const MAX_INDEX = 2 ** 31 - 1;
 
 interface IndexRange {

@@ -107,6 +107,46 @@ describe('the time limit', () => {
   });
 });
 
+describe('the %N of an array', () => {
+  const throttle = (sim: Queue, maxActive: number) =>
+    sim.world.answerTo({
+      type: 'change-run',
+      jobId: 'sweep',
+      runId: sim.runOf('sweep').id,
+      action: 'throttle',
+      maxActive,
+    });
+
+  it('is raised at once, and lowered as indexes end, also across a takeover', () => {
+    const sim = new Queue();
+    sim.submit('sweep', { array: '1-9%1', cpus: 1 }, ANN);
+    expect(throttle(sim, 4)).toEqual(DONE);
+    sim.wait(2);
+    expect(sim.runOf('sweep').members).toMatchObject({ active: 4 });
+    throttle(sim, 2);
+    sim.end('sweep', 1);
+    expect(sim.runOf('sweep').members).toMatchObject({ active: 3, succeeded: 1 });
+    sim.takeOver();
+    sim.end('sweep');
+    sim.wait(2);
+    expect(sim.runOf('sweep').members).toMatchObject({ active: 2, succeeded: 4 });
+  });
+
+  it('can be added, and leaves the job unchanged', () => {
+    const sim = new Queue();
+    sim.submit('sweep', { array: '1-9', cpus: 9 }, ANN);
+    throttle(sim, 2);
+    const arrays = [sim.runOf('sweep'), sim.world.core.jobs.jobs.get('sweep')].map((one) => one?.spec.run.array);
+    expect(arrays).toEqual(['1-9%2', '1-9']);
+  });
+
+  it.each([{}, { nodes: 2 }])('is refused for the run %j', (kind) => {
+    const sim = new Queue();
+    sim.submit('sweep', kind, ANN);
+    expect(throttle(sim, 1)).toMatchObject(refusal('it is not an array'));
+  });
+});
+
 describe('a hold', () => {
   it('lets an array start nothing and delay no other run, survives a takeover, and ends', () => {
     const sim = new Queue([4]);
@@ -125,6 +165,21 @@ describe('a hold', () => {
     sim.act('sweep', 'resume');
     sim.wait(2);
     expect([sim.end('sweep'), sim.end('sweep'), sim.runOf('sweep').state]).toEqual([['sweep'], [], 'succeeded']);
+  });
+
+  it.each(KINDS)('of %s can begin with its submission, and outlasts the start deadline', (_, kind, tasks) => {
+    const sim = new Queue();
+    sim.world.answerTo({
+      type: 'put-job',
+      spec: { ...jobSpec([], { ...kind, maxLaunchDelaySeconds: 5 }), id: 'held' },
+    });
+    sim.world.answerTo({ type: 'run-job', jobId: 'held', isHeld: true, ...ANN });
+    sim.takeOver();
+    sim.wait(90);
+    expect([sim.names, sim.reasonOf('held')]).toEqual([[], { type: 'held', account: 'ann' }]);
+    sim.act('held', 'resume');
+    sim.wait(2);
+    expect(sim.names).toHaveLength(tasks);
   });
 
   it('stops the clock of the start deadline', () => {
@@ -209,6 +264,14 @@ describe('requeueing', () => {
     expect(sim.act('big', 'requeue')).toMatchObject(refusal('is already in the queue'));
     const start = { type: 'run-job', jobId: 'big', settings: { requeue: 1 } } as const;
     expect(sim.world.answerTo(start)).toMatchObject(refusal('--requeue needs a time limit'));
+  });
+
+  it('needs a time limit when the job is defined, which the role may supply', () => {
+    const sim = new Queue();
+    const define = () => sim.world.answerTo({ type: 'put-job', spec: jobSpec([], { requeue: 1 }), ...ANN });
+    expect(define()).toMatchObject(refusal('--requeue needs a time limit'));
+    sim.limit({ default_timeout: 60 });
+    expect(define()).toMatchObject({ type: 'job' });
   });
 });
 

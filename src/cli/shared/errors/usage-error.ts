@@ -28,6 +28,7 @@ const SLURM_EQUIVALENTS: ReadonlyMap<string, string> = new Map([
   ['--exclude', '--where'],
   ['--export', '--env'],
   ['--gres', '--gpus'],
+  ['--hold', '--suspend'],
   ['--job-name', '--name'],
   ['--me', '--mine'],
   ['--mem-per-cpu', '--mem'],

@@ -16,12 +16,20 @@ import { findActiveRuns } from './stop-job.js';
 
 type Change =
   | { readonly action: 'pause' | 'resume' | 'requeue' }
-  | { readonly action: 'set'; readonly timeout: string };
+  | { readonly action: 'set'; readonly timeout: string }
+  | { readonly action: 'set'; readonly max_running: number };
 
-const VERBS = { set: 'Change the time limit of', pause: 'Suspend', resume: 'Resume', requeue: 'Requeue' } as const;
+interface JobSetFlags extends JobDeleteFlags {
+  readonly 'kill-after'?: string | undefined;
+  readonly 'max-running'?: number | undefined;
+}
 
-/** Sets the time limit of the active runs of `target`. Returns the exit status. */
-export function setRuns(target: string, flags: JobDeleteFlags & { readonly 'kill-after': string }): Promise<number> {
+const VERBS = { set: 'Change the limit of', pause: 'Suspend', resume: 'Resume', requeue: 'Requeue' } as const;
+
+/** Sets one limit of the active runs of `target`. Returns the exit status. */
+export function setRuns(target: string, flags: JobSetFlags): Promise<number> {
+  const { 'max-running': max_running } = flags;
+  if (max_running !== undefined) return changeActiveRuns(target, { action: 'set', max_running }, flags);
   const seconds = durationSecondsSchema.safeParse(flags['kill-after']);
   if (!seconds.success || seconds.data < 1)
     throw invalidFlagError('--kill-after', seconds.error?.issues[0]?.message ?? 'must be at least 1s');
@@ -72,7 +80,8 @@ export async function changeRuns(
 }
 
 function describeChange(run: Run, change: Change): string {
-  if (change.action === 'set') return `has a time limit of ${change.timeout}.`;
+  if ('timeout' in change) return `has a time limit of ${change.timeout}.`;
+  if ('max_running' in change) return `runs at most ${change.max_running} of its indexes at a time.`;
   if (change.action === 'requeue') return 'is being stopped, and then returns to the queue.';
   if (change.action === 'resume') return run.hold === undefined ? 'was not suspended.' : 'is resumed.';
   const resume = `Resume: ${sh`mesoctl job resume ${run.id}`}`;

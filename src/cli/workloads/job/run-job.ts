@@ -46,6 +46,7 @@ export interface JobRunFlags extends ServicesSessionFlags, RunOutputOptions {
   readonly detach: boolean;
   readonly json: boolean;
   readonly lease?: string | undefined;
+  readonly suspend?: boolean | undefined;
 }
 
 /** Runs the job, or a temporary one if `name` is undefined. Returns the exit status. `given` has the names of the task flags that the user set. */
@@ -73,6 +74,7 @@ export function runJob(
   return withServicesSession(flags, async (session) => {
     const { native } = session.services;
     if (tie.lease !== undefined) await requireFeature('leases', '--lease', session);
+    if (flags.suspend) await requireFeature('run-changes', '--suspend', session);
     if (input.label !== undefined || input.exports) await requireFeature('submissions', '--name or --export', session);
     const report = name === undefined ? undefined : await findJobToRun(name, session);
     const id = name === undefined ? undefined : (report?.spec.id ?? parseJobName(name));
@@ -94,8 +96,9 @@ export function runJob(
     for (const warning of hasCommand ? await findSbatchHabits(input.words, hasImage || hasPath) : [])
       session.console.printMessage(`mesoctl: warning: ${warning}`);
     const after = await resolveRunConditions(flags, session);
+    const common = { after, paused: flags.suspend || undefined, ...tie, ...attachmentOf(flags) };
     const submit = (request: RunRequest) =>
-      send(session, (signal) => native.submitRun({ ...request, after, ...tie, ...attachmentOf(flags) }, signal));
+      send(session, (signal) => native.submitRun({ ...request, ...common }, signal));
     const start = async (envFile?: string) => {
       const args = input.words.length === 0 ? undefined : jobRunArgs(input.words);
       // Without a full document, a run request can override the job's `env` and `args` but no other task setting. A job

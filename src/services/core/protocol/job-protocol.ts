@@ -90,11 +90,14 @@ type JobOperation =
       readonly after?: readonly RequestedRunCondition[] | undefined;
       readonly isAttached?: boolean | undefined;
       readonly leaseSeconds?: number | undefined;
+      /** Creates the run with a hold of its own account. */
+      readonly isHeld?: boolean | undefined;
     }
   /** Stops a run or, with `indexes`, only those members of an array run. */
   | { readonly type: 'stop-run'; readonly jobId: string; readonly runId: string; readonly indexes?: string | undefined }
   | ({ readonly type: 'change-run'; readonly jobId: string; readonly runId: string } & (
       | { readonly action: 'pause' | 'resume' | 'requeue' }
+      | { readonly action: 'throttle'; readonly maxActive: number }
       /** `extendedTaskIds` are the tasks whose agents have stored the new limit. */
       | { readonly action: 'set'; readonly timeoutSeconds: number; readonly extendedTaskIds?: readonly string[] }
     ))

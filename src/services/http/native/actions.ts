@@ -189,12 +189,13 @@ function prepareRunAction(request: ApiRequest, action: Action<'run'>): Submissio
   if (action.action === 'stop') return submission({ type: 'stop-run', jobId, runId, indexes: action.indexes });
   if (action.action === 'renew') return submission({ type: 'renew-run', jobId, runId });
   const base = { type: 'change-run', jobId, runId, isAdmin: permissions.isAdmin } as const;
-  if (action.action === 'set')
-    return prepareTimeLimit(request, {
-      ...base,
-      action: 'set',
-      timeoutSeconds: amountOf(DURATION, action.timeout) ?? 0,
-    });
+  if (action.action === 'set') {
+    const { max_running: maxActive, timeout } = action;
+    if ((maxActive === undefined) === (timeout === undefined))
+      throw invalidFieldsError([{ at: ['timeout'], why: 'specify either "timeout" or "max_running"' }]);
+    if (maxActive !== undefined) return submission({ ...base, action: 'throttle', maxActive });
+    return prepareTimeLimit(request, { ...base, action: 'set', timeoutSeconds: amountOf(DURATION, timeout) ?? 0 });
+  }
   if (action.action !== 'retry') return submission({ ...base, action: action.action });
   const { attached, attached_ranks: attachedRanks } = action;
   const { spec } = run.given?.hasDefinition ? run : job;

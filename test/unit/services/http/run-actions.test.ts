@@ -9,10 +9,10 @@ const refused = (status: number, text: string) => ({
   json: { error: { message: expect.stringContaining(text) } },
 });
 
-async function start() {
+async function start(keys: object = {}) {
   const extendTask = vi.fn(async (_taskId: string, _seconds: number) => {});
   const port = await startNativePort({ extendTask });
-  const { name } = (await port.as('ann').ask('POST', 'runs', { document: JOB })).json;
+  const { name } = (await port.as('ann').ask('POST', 'runs', { document: { ...JOB, ...keys } })).json;
   port.converge();
   const set = (account: string, timeout: string) => port.as(account).act('run', name, 'set', { timeout });
   const limit = () => port.machine.jobs.findRun(name)?.spec.run.timeoutSeconds;
@@ -51,6 +51,29 @@ it.each(['pause', 'resume', 'requeue'])('allows %s only to accounts that may sto
   expect([await statusFor('bob'), await statusFor('vic'), await statusFor('ann')]).toEqual([404, 403, 200]);
 });
 
+it.each([
+  ['ann', { max_running: 2 }, 200, '1-9%2'],
+  ['bob', { max_running: 2 }, 404, '1-9%1'],
+  ['vic', { max_running: 2 }, 403, '1-9%1'],
+  ['ann', { max_running: 0 }, 422, '1-9%1'],
+  ['ann', { max_running: 2, timeout: '30m' }, 422, '1-9%1'],
+  ['ann', {}, 422, '1-9%1'],
+])('responds to %s setting %j on an array with %i', async (account, keys, status, array) => {
+  const { as, machine, name } = await start({ array: '1-9%1' });
+  const response = await as(account).act('run', name, 'set', keys);
+  expect([response.status, machine.jobs.findRun(name)?.spec.run.array]).toEqual([status, array]);
+});
+
+it('submits a paused run, which its owner resumes', async () => {
+  const { as, converge, machine } = await start();
+  const { name } = (await as('ann').ask('POST', 'runs', { job: JOB.name, paused: true })).json;
+  converge();
+  expect(machine.jobs.findRun(name)).toMatchObject({ state: 'waiting', hold: { account: 'ann' } });
+  await as('ann').act('run', name, 'resume');
+  converge();
+  expect(machine.jobs.findRun(name)?.state).toBe('running');
+});
+
 it("lets only an administrator lift an administrator's hold", async () => {
   const { act, as, name } = await start();
   await act('run', name, 'pause');
@@ -59,10 +82,15 @@ it("lets only an administrator lift an administrator's hold", async () => {
 });
 
 it('refuses changes and "requeue" while a master of 0.3.0 could take over', async () => {
-  const { act, apply, extendTask, masters, name, set } = await start();
+  const { act, apply, ask, extendTask, masters, name, set } = await start();
   masters.push({ name: 'm2', features: 6 });
-  const responses = [await set('ops', '2h'), await act('run', name, 'pause'), await apply([{ ...JOB, requeue: 1 }])];
-  expect(responses).toMatchObject(Array(3).fill(refused(409, 'master m2 runs an earlier release')));
+  const responses = [
+    await set('ops', '2h'),
+    await act('run', name, 'pause'),
+    await apply([{ ...JOB, requeue: 1 }]),
+    await ask('POST', 'runs', { job: JOB.name, paused: true }),
+  ];
+  expect(responses).toMatchObject(Array(4).fill(refused(409, 'master m2 runs an earlier release')));
   expect(extendTask).not.toHaveBeenCalled();
 });
 

@@ -1613,6 +1613,8 @@ struct PerformActionRequest {
   std::optional<std::int64_t> attached_ranks{};
   /// The new time limit, counted from the start. Only an administrator extends a started run.
   std::optional<std::string> timeout{};
+  /// The new `%N` of an array. No index is stopped.
+  std::optional<std::int64_t> max_running{};
   /// The default is the project's `rollback_to`.
   std::optional<std::int64_t> release{};
   /// Keeps the current versions of the secrets.
@@ -2074,6 +2076,8 @@ struct SubmitRunRequest {
   std::optional<std::string> interactive{};
   /// Stops the run after this long without the action `renew`. From `5s` to `24h`.
   std::optional<std::string> lease{};
+  /// Starts no task until the action `resume`.
+  std::optional<bool> paused{};
   /// Replaces the command for this run.
   Box<std::vector<std::string>> args{};
   /// Adds variables for this run.

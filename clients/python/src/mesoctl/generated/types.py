@@ -1186,6 +1186,8 @@ class PerformActionRequest(TypedDict):
     """The number of gang members whose output the client reads."""
     timeout: NotRequired[str]
     """The new time limit, counted from the start. Only an administrator extends a started run."""
+    max_running: NotRequired[int]
+    """The new `%N` of an array. No index is stopped."""
     release: NotRequired[int]
     """The default is the project's `rollback_to`."""
     keep_secrets: NotRequired[bool]
@@ -1509,6 +1511,8 @@ class SubmitRunRequest(TypedDict):
     """What the client attaches to. The default of `lease` is then two minutes."""
     lease: NotRequired[str]
     """Stops the run after this long without the action `renew`. From `5s` to `24h`."""
+    paused: NotRequired[bool]
+    """Starts no task until the action `resume`."""
     args: NotRequired[list[str]]
     """Replaces the command for this run."""
     env: NotRequired[Mapping[str, str]]
@@ -1705,6 +1709,8 @@ class RunOptions(TypedDict):
     """What the client attaches to. The default of `lease` is then two minutes."""
     lease: NotRequired[str]
     """Stops the run after this long without the action `renew`. From `5s` to `24h`."""
+    paused: NotRequired[bool]
+    """Starts no task until the action `resume`."""
     args: NotRequired[list[str]]
     """Replaces the command for this run."""
     env: NotRequired[Mapping[str, str]]

@@ -2493,6 +2493,10 @@ public final class Types {
     public String timeout() { return readField("timeout", STRING); }
     /** The new time limit, counted from the start. Only an administrator extends a started run. */
     public PerformActionRequest timeout(String value) { set("timeout", value); return this; }
+    /** The new <code>%N</code> of an array. No index is stopped. */
+    public Long maxRunning() { return readField("max_running", LONG); }
+    /** The new <code>%N</code> of an array. No index is stopped. */
+    public PerformActionRequest maxRunning(long value) { set("max_running", value); return this; }
     /** The default is the project's <code>rollback_to</code>. */
     public Long release() { return readField("release", LONG); }
     /** The default is the project's <code>rollback_to</code>. */
@@ -3020,6 +3024,10 @@ public final class Types {
     public String lease() { return readField("lease", STRING); }
     /** Stops the run after this long without the action <code>renew</code>. From <code>5s</code> to <code>24h</code>. */
     public SubmitRunRequest lease(String value) { set("lease", value); return this; }
+    /** Starts no task until the action <code>resume</code>. */
+    public Boolean paused() { return readField("paused", BOOLEAN); }
+    /** Starts no task until the action <code>resume</code>. */
+    public SubmitRunRequest paused(boolean value) { set("paused", value); return this; }
     /** Replaces the command for this run. */
     public List<String> args() { return readField("args", listOf(STRING)); }
     /** Replaces the command for this run. */
