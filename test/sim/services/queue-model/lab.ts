@@ -238,6 +238,8 @@ export class Lab {
   /** Restarts the agent. The excluded GPU is the one that tasks take last, so it has a task only if all are in use. */
   #excludeGpu(machine: Machine, isExcluded: boolean): void {
     const { agent } = machine;
+    // The fake agent already has the tasks of these messages, and a new connection would discard them.
+    for (const message of agent.messages.splice(0)) this.obey(machine, message);
     const users = [...this.tasks.values()].filter((task) => task.machine === machine && task.job.gpus > 0);
     machine.hasExcludedGpu = isExcluded;
     machine.gpus += isExcluded ? -1 : 1;

@@ -8,6 +8,8 @@ import { isFortnight, scenarioOf } from './scenario.js';
 
 /** Many seeds check no estimate, so these are always played. The last two have estimates under a quota limit. */
 const SEEDS_WITH_ESTIMATES = [160, 303, 495, 31_000_077];
+/** An agent restarts to exclude a GPU at the moment at which it gets a task. */
+const REGRESSION_SEEDS = [920_154];
 const SHORT_FORM_SEED_COUNT = 3;
 const SOAK_MS = isLong ? soakDurationMs('1h') : 0;
 /** A fortnight that begins late in the soak is played to its end. */
@@ -15,7 +17,7 @@ const DEADLINE_MS = isLong ? 3_600_000 : 600_000;
 const MAX_SEEDS_FOR_BUG = 499;
 
 function* seeds(): Generator<number> {
-  yield* SEEDS_WITH_ESTIMATES;
+  yield* [...SEEDS_WITH_ESTIMATES, ...REGRESSION_SEEDS];
   const [first, endMs] = [testSeed(), performance.now() + SOAK_MS];
   for (let seed = first; isLong ? performance.now() < endMs : seed < first + SHORT_FORM_SEED_COUNT; seed++)
     if (isLong || !isFortnight(seed)) yield seed;
