@@ -104,11 +104,12 @@ export function describeSocketError(error: Error): string {
  */
 export async function sendRequest(options: HttpRequest): Promise<HttpResponse> {
   const { access, signal } = options;
-  if (access?.refresh !== undefined) await orAborted(access.refresh(), signal);
+  if (access?.refresh !== undefined) await orAborted(access.refresh, signal);
   const presented = access?.authorization?.();
   const response = await sendByAnyRoute(options);
-  if (response.status !== 401 || access?.renew === undefined) return response;
-  const isRenewed = await orAborted(access.renew(presented), signal).catch((error: unknown) => {
+  const renew = access?.renew;
+  if (response.status !== 401 || renew === undefined) return response;
+  const isRenewed = await orAborted(() => renew(presented), signal).catch((error: unknown) => {
     response.body.destroy();
     throw error;
   });
@@ -117,14 +118,16 @@ export async function sendRequest(options: HttpRequest): Promise<HttpResponse> {
   return sendByAnyRoute(options);
 }
 
-/** Waits for `work` until `signal` aborts. The work is not cancelled, because other requests may share it. */
-function orAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return work;
+/** Starts `work`, and waits for it until `signal` aborts. It is not cancelled, because other requests may share it. */
+async function orAborted<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return work();
   signal.throwIfAborted();
   return new Promise((resolve, reject) => {
     const onAbort = () => reject(signal.reason);
     signal.addEventListener('abort', onAbort, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
+    work()
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener('abort', onAbort));
   });
 }
 
@@ -214,7 +217,7 @@ async function sendThrough(
 ): Promise<HttpResponse> {
   const { access, address, signal } = options;
   const through = `the relay at ${formatAddress(gateway.address)}`;
-  if (gateway.access.refresh !== undefined) await orAborted(gateway.access.refresh(), signal);
+  if (gateway.access.refresh !== undefined) await orAborted(gateway.access.refresh, signal);
   const response = await send({ ...options, ...toRelayedHead(options, gateway, agentAuthorizationOf(access)) }).catch(
     (error: unknown) => {
       if (!(error instanceof ConnectionFailure)) throw error;

@@ -1,5 +1,7 @@
 /** Tests tickets that a master rejects before they expire, for example after a clock step or a CA rotation. */
 import { expect, onTestFinished, test } from 'vitest';
+import { accessForRole } from '../../../src/client/access.js';
+import { sendRequest } from '../../../src/client/http-request.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { AutoRenewingAccess } from '../../../src/client/renewed-access.js';
 import { SchedulerClient } from '../../../src/client/scheduler-client.js';
@@ -48,4 +50,13 @@ test('a request fails if its new ticket is refused too', async () => {
   tickets.oldestValid = Number.POSITIVE_INFINITY;
   await expect(client.getAgents()).rejects.toMatchObject({ code: 'NOT_AUTHENTICATED' });
   expect(tickets.issued).toBe(2);
+});
+
+test('an aborted request asks for no ticket, whose failure would be an unhandled rejection', async () => {
+  const { options, tickets } = await start();
+  const access = accessForRole('master', options.access);
+  const request = { access, address: { host: '127.0.0.1', port: 1 }, path: '/', headers: {} };
+  const sent = sendRequest({ ...request, connectTimeoutMs: 1, responseTimeoutMs: 1, signal: AbortSignal.abort() });
+  await expect(sent).rejects.toMatchObject({ name: 'AbortError' });
+  expect(tickets.issued).toBe(0);
 });
