@@ -6,6 +6,7 @@
 import type { Duplex } from 'node:stream';
 import { SIGKILL, SIGTERM } from '../../base/signals.js';
 import { deferred } from '../../base/system/deferred.js';
+import { pause } from '../../base/system/pause.js';
 import { Semaphore } from '../../base/system/semaphore.js';
 import { dial } from '../../net/dial.js';
 import type { Cgroup } from '../cgroups/cgroup.js';
@@ -30,6 +31,20 @@ const SIGCONT = 18;
 const SIGSTOP = 19;
 /** Signal that makes init kill its descendants. See supervisor/descendants.h. */
 const KILL_DESCENDANTS_SIGNAL = 64;
+const KILL_DESCENDANTS_TIMEOUT_MS = 5_000;
+const EXIT_POLL_MS = 10;
+
+/**
+ * Lets an init inside another container's pid namespace kill and reap its descendants, which the task must not inherit.
+ * Does nothing for any other init. Call it before the cgroup is killed.
+ */
+export async function stopJoinedInit(pid: number): Promise<void> {
+  const isJoined = async () => ((await findNamespacePids(pid)).slice(1).at(-1) ?? 1) !== 1;
+  if (!(await isJoined())) return;
+  for (const signal of [KILL_DESCENDANTS_SIGNAL, SIGCONT]) sendSignal(pid, signal);
+  for (let waited = 0; waited < KILL_DESCENDANTS_TIMEOUT_MS && (await isJoined()); waited += EXIT_POLL_MS)
+    await pause(EXIT_POLL_MS);
+}
 
 /**
  * Kills a container's init. An init with neither a cgroup nor its own pid namespace is signalled to kill its
@@ -104,6 +119,7 @@ export class Container implements RunningContainer {
    */
   async kill(): Promise<void> {
     try {
+      if (await this.#isInitAlive()) await stopJoinedInit(this.initPid);
       await this.cgroup?.kill();
     } finally {
       if (await this.#isInitAlive()) await killInitProcess(this.initPid, this.cgroup !== undefined);

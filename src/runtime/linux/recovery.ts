@@ -10,7 +10,7 @@ import { findMemoryRecord } from '../cgroups/read-memory.js';
 import { type CgroupRoot, isContainerId } from '../cgroups/root.js';
 import type { ContainerCheckpoint, ContainerTermination } from '../containerizer.js';
 import { isSameProcess } from '../process/process-tree.js';
-import { killInitProcess } from './container.js';
+import { killInitProcess, stopJoinedInit } from './container.js';
 import type { HostRuntime } from './host-runtime.js';
 import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
 import { killedTermination, statusRecordToTermination, unknownTermination } from './termination.js';
@@ -47,7 +47,9 @@ export async function killOrphanedInit(containerId: string, runtime: HostRuntime
   if (record === undefined || record.bootId !== runtime.bootId) return;
   if (await isSameProcess(record.initPid, record.initStartTicks)) {
     try {
-      await killInitProcess(record.initPid, record.cgroup !== undefined);
+      await stopJoinedInit(record.initPid);
+      if (await isSameProcess(record.initPid, record.initStartTicks))
+        await killInitProcess(record.initPid, record.cgroup !== undefined);
     } catch {
       // The process has already exited.
     }

@@ -100,10 +100,25 @@ static void reap(struct container *c) {
   }
 }
 
-static void kill_init(const struct container *c) {
-  bool kills_descendants = is_tracked_by_init(c->plan);
-  kill(c->init, kills_descendants ? KILL_DESCENDANTS_SIGNAL : SIGKILL);
-  if (kills_descendants) kill(c->init, SIGCONT);
+/* Waits briefly for a child to exit, and reaps it. */
+static void poll_children(struct container *c) {
+  struct pollfd child = {.fd = c->signals, .events = POLLIN};
+  if (poll(&child, 1, KILL_POLL_MS) > 0) {
+    struct signalfd_siginfo info;
+    (void)!read(c->signals, &info, sizeof info);
+  }
+  reap(c);
+}
+
+static void kill_init(struct container *c) {
+  if (kills_own_descendants(c->plan)) {
+    kill(c->init, KILL_DESCENDANTS_SIGNAL);
+    kill(c->init, SIGCONT);
+    /* Without a cgroup, only init can find the processes. */
+    if (c->cgroup < 0) return;
+    for (int waited = 0; !c->init_dead && waited < KILL_DESCENDANTS_TIMEOUT_MS; waited += KILL_POLL_MS) poll_children(c);
+  }
+  if (!c->init_dead) kill(c->init, SIGKILL);
 }
 
 /* Kills all of the container's processes and waits for them, even those in uninterruptible sleep (state D). */
@@ -112,15 +127,9 @@ static void kill_everything(struct container *c) {
   if (c->init > 0 && !c->init_dead) kill_init(c);
   bool populated = c->cgroup >= 0 && cgroup_populated(c->cgroup);
   if (populated) cgroup_kill(c->cgroup);
-  for (;;) {
-    reap(c);
+  for (reap(c);; poll_children(c)) {
     if (populated) populated = cgroup_populated(c->cgroup);
     if ((c->init <= 0 || c->init_dead) && !populated) return;
-    struct pollfd child = {.fd = c->signals, .events = POLLIN};
-    if (poll(&child, 1, KILL_POLL_MS) > 0) {
-      struct signalfd_siginfo info;
-      (void)!read(c->signals, &info, sizeof info);
-    }
     if (populated) cgroup_kill(c->cgroup);
   }
 }

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
-bool is_tracked_by_init(const struct plan *plan) {
-  return plan->join != 0 && plan->cgroup == NULL;
+bool kills_own_descendants(const struct plan *plan) {
+  return plan->join != 0;
 }
 
 static bool has_child(idtype_t type, pid_t pid) {

@@ -361,7 +361,7 @@ static bool is_from_outside(const struct signalfd_siginfo *info) {
 }
 
 static _Noreturn void exit_init(const struct plan *plan) {
-  if (is_tracked_by_init(plan)) kill_descendants();
+  if (kills_own_descendants(plan)) kill_descendants();
   _exit(0);
 }
 
@@ -374,7 +374,7 @@ static bool handle_signals(struct watch *watch, int signals) {
   bool any = false;
   while (read(signals, &info, sizeof info) == sizeof info) {
     any = true;
-    if (info.ssi_signo == KILL_DESCENDANTS_SIGNAL && is_tracked_by_init(watch->plan)) exit_init(watch->plan);
+    if (info.ssi_signo == KILL_DESCENDANTS_SIGNAL && kills_own_descendants(watch->plan)) exit_init(watch->plan);
     if (info.ssi_signo == SIGCHLD || !is_from_outside(&info)) continue;
     if (watch->plan->process_mode == PROCESS_UNDER_INIT) {
       if (!watch->task_ended) kill(watch->task, (int)info.ssi_signo);
@@ -444,7 +444,7 @@ _Noreturn void init_run(const struct plan *plan, struct init_pipes *pipes) {
   sigfillset(&all);
   int signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
   if (signals < 0) fail(pipes->setup, STAGE_FORK, "");
-  if (is_tracked_by_init(plan)) prctl(PR_SET_PDEATHSIG, KILL_DESCENDANTS_SIGNAL);
+  if (kills_own_descendants(plan)) prctl(PR_SET_PDEATHSIG, KILL_DESCENDANTS_SIGNAL);
   pid_t task = uses_vfork ? vfork_task(plan, pipes) : fork();
   if (task < 0) fail(pipes->setup, STAGE_FORK, "");
   if (task == 0) run_task(plan, pipes);

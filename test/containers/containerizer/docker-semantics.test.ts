@@ -17,6 +17,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { ContainerSpec, DockerSemanticsSpec } from '../../../src/runtime/containerizer.js';
 import { dockerUlimitToRlimit } from '../../../src/runtime/isolators/posix/posix-rlimits.js';
+import type { ContainerStreams } from '../../../src/runtime/streams/container-streams.js';
 import { secretValue, secretVolume } from '../../harness/secret-messages.js';
 import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
@@ -139,6 +140,45 @@ describe.each(['root', 'nobody'])('an image with Docker semantics and the host u
     await agent.printed(task, 'ready');
     await agent.containerizer.signal(task.containerId, SIGTERM);
     expect((await agent.ended(task.containerId)).waitStatus).toBe((128 + 9) << 8);
+  });
+
+  it('does not inherit the processes of an exec that exits, is destroyed, is abandoned or outlives the agent', async () => {
+    // Process 1 never waits, so each orphan that it inherits stays as a zombie.
+    const task = await agent.shell('echo ready; exec sleep 1000', spec());
+    await agent.printed(task, 'ready');
+    const exec = { joins: task.containerId, user: hostUser, workingDir: '/' };
+    const script = 'sleep 1000 & echo started; wait';
+    const countZombies = () => outputOf('cat /proc/[0-9]*/stat | grep -c ") Z 1 "', exec);
+    await agent.run('sleep 1000 & exit 0', exec);
+    expect(await countZombies()).toBe('0\n');
+
+    const destroyed = await agent.shell(script, exec);
+    await agent.printed(destroyed, 'started');
+    await agent.containerizer.destroy(destroyed.containerId);
+    await agent.ended(destroyed.containerId);
+    expect(await countZombies()).toBe('0\n');
+
+    let streams: ContainerStreams | undefined;
+    const abandoned = await agent.launch(
+      ['sh', '-c', script],
+      { ...exec, streams: { isDetachable: false } },
+      async (it) => {
+        streams = await agent.containerizer.attach(it.containerId);
+      },
+    );
+    await streams?.read().next();
+    streams?.close();
+    await agent.ended(abandoned.containerId);
+    expect(await countZombies()).toBe('0\n');
+
+    const surviving = agent.spec(['sh', '-c', script], exec);
+    await agent.printed(await agent.containerizer.launch(surviving, () => Promise.resolve()), 'started');
+    await agent.containerizer.close();
+    await agent.reopen(agentOptions());
+    await agent.containerizer.recover([task.checkpoint]);
+    expect(await countZombies()).toBe('0\n');
+    await agent.containerizer.destroy(task.containerId);
+    await agent.ended(task.containerId);
   });
 
   it('keeps its user for exec, and its stop signal, over a restart of the agent', async () => {
