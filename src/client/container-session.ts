@@ -13,6 +13,7 @@ import type * as mesos from '../wire/gen/mesos.js';
 import { APPLICATION_PROTOBUF, APPLICATION_RECORDIO } from '../wire/media-type.js';
 import { encodeMessage } from '../wire/message-body.js';
 import { encodeRecord } from '../wire/recordio.js';
+import { RELAY_OUTCOME_HEADER, type RelayOutcome } from '../wire/relay-protocol.js';
 import { type Access, accessForRole, agentAuthorizationOf, authorizationHeader } from './access.js';
 import { readRecordBatches } from './event-records.js';
 import { type HttpResponse, sendRequest } from './http-request.js';
@@ -38,6 +39,12 @@ const LAUNCH_TIMEOUT_MS = 30_000;
 const CONFLICT = 409;
 /** Inactivity timeout of the output stream: three agent heartbeats. */
 const INACTIVITY_TIMEOUT_MS = 100_000;
+/** Load balancers close idle connections, often after a minute or less, so idle input sends heartbeats. */
+const HEARTBEAT_INTERVAL_MS = 15_000;
+const HEARTBEAT: agent.ProcessIO = {
+  type: 'CONTROL',
+  control: { type: 'HEARTBEAT', heartbeat: { interval: { nanoseconds: HEARTBEAT_INTERVAL_MS * 1_000_000 } } },
+};
 
 /** Address of the agent that runs the container, with the credentials for it. */
 export interface SessionEndpoint extends Address {
@@ -95,48 +102,34 @@ export type InputFailure = 'taken' | 'lost';
 
 /** Streams a client's input to a process. Never throws; the output stream shows whether the process still runs. */
 export class SessionInput {
-  readonly #request: ClientRequest;
-  #isOpen = true;
+  /** Resolves to undefined if the agent cannot be reached. Waiting callers continue in the order of their calls. */
+  readonly #request: Promise<ClientRequest | undefined>;
+  readonly #heartbeat = setInterval(() => void this.#sendIo(HEARTBEAT), HEARTBEAT_INTERVAL_MS).unref();
 
-  /**
-   * Create it after `openOutput`, which refreshes the credentials and selects the route. Once `onFailure` is called, writes are discarded.
-   */
+  /** Once `onFailure` is called, writes are discarded. */
   constructor(
     endpoint: SessionEndpoint,
     containerId: mesos.ContainerID,
     onFailure: (why: InputFailure) => void = () => undefined,
   ) {
-    const direct = {
-      address: endpoint,
-      path: PATH,
-      headers: { 'Content-Type': APPLICATION_RECORDIO, 'Message-Content-Type': APPLICATION_PROTOBUF },
-      access: accessForRole('agent', endpoint.access),
-    };
-    const gateway = direct.access?.relay?.gatewayInUse(endpoint);
-    const { access, address, headers, path } =
-      gateway === undefined ? direct : toRelayedHead(direct, gateway, agentAuthorizationOf(direct.access));
-    this.#request = startHttpRequest(address, {
-      path,
-      method: 'POST',
-      headers: { ...headers, ...authorizationHeader(access), Host: formatAddress(address) },
-      trust: access?.trust,
-    });
-    // A response before the request has finished means that the agent accepts no more input.
-    const stop = () => {
-      this.#isOpen = false;
-      this.#request.destroy();
-    };
     let isAnswered = false;
-    this.#request.on('error', stop).on('close', () => {
-      stop();
+    const onClose = () => {
+      clearInterval(this.#heartbeat);
       if (!isAnswered) onFailure('lost');
-    });
-    this.#request.on('response', (response) => {
-      isAnswered = true;
-      if (response.statusCode === CONFLICT) onFailure('taken');
-      response.resume();
-      response.on('end', stop);
-    });
+    };
+    this.#request = startInputRequest(endpoint).then(
+      (request) =>
+        request
+          .on('error', () => request.destroy())
+          .on('close', onClose)
+          .on('response', (response) => {
+            isAnswered = response.headers[RELAY_OUTCOME_HEADER] !== ('failed' satisfies RelayOutcome);
+            if (response.statusCode === CONFLICT) onFailure('taken');
+            // A response before the request has finished means that the agent accepts no more input.
+            response.resume().on('end', () => request.destroy());
+          }),
+      () => void onClose(),
+    );
     void this.#send({ type: 'CONTAINER_ID', container_id: containerId });
   }
 
@@ -159,16 +152,43 @@ export class SessionInput {
 
   /** Detaches from the input and leaves the process's stdin open. */
   close(): void {
-    if (this.#isOpen) this.#request.end();
+    void this.#request.then((request) => request?.end());
   }
 
   #sendIo(processIo: agent.ProcessIO): Promise<void> {
     return this.#send({ type: 'PROCESS_IO', process_io: processIo });
   }
 
-  #send(input: agent.Call_AttachContainerInput): Promise<void> {
-    if (!this.#isOpen) return Promise.resolve();
+  async #send(input: agent.Call_AttachContainerInput): Promise<void> {
+    const request = await this.#request;
+    if (request === undefined || request.destroyed || request.writableEnded) return;
     const call: agent.Call = { type: 'ATTACH_CONTAINER_INPUT', attach_container_input: input };
-    return writeWithBackPressure(this.#request, encodeRecord(encodeMessage('protobuf', agent.Call, call)));
+    return writeWithBackPressure(request, encodeRecord(encodeMessage('protobuf', agent.Call, call)));
   }
+}
+
+/** Starts the input request. Input cannot be sent twice, so the ticket and the route are settled first. */
+async function startInputRequest(endpoint: SessionEndpoint): Promise<ClientRequest> {
+  const direct = {
+    address: endpoint,
+    path: PATH,
+    headers: { 'Content-Type': APPLICATION_RECORDIO, 'Message-Content-Type': APPLICATION_PROTOBUF },
+    access: accessForRole('agent', endpoint.access),
+  };
+  const relay = direct.access?.relay;
+  await direct.access?.refresh?.();
+  const isRouteUnknown = relay?.gatewayFor(endpoint) !== undefined && relay.gatewayInUse(endpoint) === undefined;
+  if (isRouteUnknown) {
+    const timeouts = { connectTimeoutMs: CONNECT_TIMEOUT_MS, responseTimeoutMs: LAUNCH_TIMEOUT_MS };
+    (await sendRequest({ ...direct, ...timeouts, path: '/health', headers: {} })).body.resume();
+  }
+  const gateway = relay?.gatewayInUse(endpoint);
+  const { access, address, headers, path } =
+    gateway === undefined ? direct : toRelayedHead(direct, gateway, agentAuthorizationOf(direct.access));
+  return startHttpRequest(address, {
+    path,
+    method: 'POST',
+    headers: { ...headers, ...authorizationHeader(access), Host: formatAddress(address) },
+    trust: access?.trust,
+  });
 }

@@ -98,6 +98,11 @@ step('passes input to exec, and forwards a port', async () => {
   expect(await page.text()).toBe('hello\n');
 });
 
+step('passes input to a one-off command', async () => {
+  const run = start(['project', 'run', 'blog', 'site', '--', 'busybox', 'cat'], 'from stdin\n');
+  expect(await run.done).toMatchObject({ status: 0, stdout: 'from stdin\n' });
+});
+
 step('runs a framework, and opens a tunnel to the leader', async () => {
   const launch = ['task', 'launch', '--role', 'a', '--', 'echo', 'from a framework'];
   expect(await start(launch).done).toMatchObject({ status: 0, stdout: expect.stringContaining('from a framework') });

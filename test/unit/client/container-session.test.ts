@@ -2,6 +2,8 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it, vi } from 'vitest';
+import { deferred } from '../../../src/base/system/deferred.js';
+import { relaySession } from '../../../src/cli/workloads/task/relay-session.js';
 import { openSessionOutput, SessionInput } from '../../../src/client/container-session.js';
 import * as agent from '../../../src/wire/gen/agent.js';
 import { encodeMessage } from '../../../src/wire/message-body.js';
@@ -50,4 +52,34 @@ it('reports that another client is attached to the input', async () => {
   });
   expect(failure).toBe('taken');
   await input?.write(Buffer.from('for nobody'));
+});
+
+it('sends heartbeats while the input is idle', async () => {
+  const received = deferred<void>();
+  const heartbeat = encodeMessage('protobuf', agent.ProcessIO_Control, { type: 'HEARTBEAT' });
+  const address = await startAgent(({ req }) =>
+    req.on('data', (chunk) => chunk.includes(heartbeat) && received.resolve()),
+  );
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const input = new SessionInput(address, containerId);
+  vi.advanceTimersByTime(30_000);
+  await received.promise;
+  input.close();
+});
+
+it('fails a session whose input is lost while its output stays open', async () => {
+  const address = await startAgent((response) => {
+    if (response.req.headers['content-length'] === undefined) response.destroy();
+    else response.flushHeaders();
+  });
+  const session = relaySession({
+    address,
+    containerId,
+    call: { type: 'ATTACH_CONTAINER_OUTPUT', attach_container_output: { container_id: containerId } },
+    hasTerminal: false,
+    input: 'closed',
+    write: () => Promise.resolve(),
+    leave: new AbortController().signal,
+  });
+  await expect(session).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
 });

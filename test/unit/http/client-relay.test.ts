@@ -5,9 +5,11 @@ import { type AddressInfo, connect, createServer as createTcpServer, type Server
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
+import { deferred } from '../../../src/base/system/deferred.js';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { type Access, accessForRole, withRelay } from '../../../src/client/access.js';
 import { CallPipeline } from '../../../src/client/call-pipeline.js';
+import { SessionInput } from '../../../src/client/container-session.js';
 import { type HttpRequest, sendRequest } from '../../../src/client/http-request.js';
 import { LeaderRoute } from '../../../src/client/leader-route.js';
 import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
@@ -114,6 +116,16 @@ describe('the choice of a route', () => {
     const relayed = await send(access, { body: 'change' });
     expect([relayed.address, await text(relayed.body)]).toEqual([hidden, 'target']);
     expect(seen.map(({ method, url }) => `${method} ${url}`)).toEqual(['GET /a%2Fb?c=d', 'POST /a%2Fb?c=d']);
+  });
+
+  it("finds the route for a task's input, which can be the first request to its agent", async () => {
+    const received = deferred<string>();
+    const { hidden, logIn } = await start((request) => void text(request).then(received.resolve));
+    const input = new SessionInput({ ...hidden, access: await logIn('ann') }, { value: 'c' }, received.resolve);
+    void input.write(Buffer.from('first'));
+    void input.write(Buffer.from('second'));
+    input.close();
+    expect(await received.promise).toMatch(/first.*second/s);
   });
 
   it('does not wait for the timeout of a direct connection that hangs', async () => {

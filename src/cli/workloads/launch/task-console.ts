@@ -68,18 +68,16 @@ export function openTaskConsole(
   return {
     showsOutput: false,
     task: { labels: { labels: [ATTACHED_INPUT_LABEL] } },
-    join: async (address, containerId, finished) => {
+    join: (address, containerId, finished) => {
       const onFailure = () => {
         if (finished.aborted) return;
         printMessage('lost the connection to the agent; some input was not delivered');
         onInputLost();
       };
-      // Refreshes the credentials first: a secured agent requires a ticket, and none may have been fetched yet.
-      await address.access?.refresh?.().catch(onFailure);
-      if (finished.aborted) return true;
+      if (finished.aborted) return Promise.resolve(true);
       const stop = forwardStdin(address, containerId, onFailure);
       finished.addEventListener('abort', stop, { once: true });
-      return true;
+      return Promise.resolve(true);
     },
   };
 }

@@ -1,4 +1,7 @@
 /** Connects the user's standard streams to a program in a container, with backpressure in both directions. */
+import { MesoError } from '../../../base/error.js';
+import { deferred } from '../../../base/system/deferred.js';
+import { pause } from '../../../base/system/pause.js';
 import {
   type OutputStreamingCall,
   openSessionOutput,
@@ -41,6 +44,8 @@ export type SessionOutcome = 'ended' | 'detached' | 'left';
 
 /** The terminal's end-of-file character. */
 const CTRL_D = Buffer.of(4);
+/** The input's connection can also break when the program exits, so the output gets this long to end. */
+const INPUT_LOSS_GRACE_MS = 3_000;
 
 /** Runs the session. Throws the agent's rejection, or CONNECTION_LOST. */
 export async function relaySession(job: RelaySessionOptions): Promise<SessionOutcome> {
@@ -53,13 +58,13 @@ export async function relaySession(job: RelaySessionOptions): Promise<SessionOut
   if (output === undefined) return 'left';
   job.onJoined?.();
   const keys = new AbortController();
+  const inputLost = deferred<void>();
   const input =
     job.input === 'none'
       ? undefined
-      : new SessionInput(job.address, job.containerId, (why) => {
-          // A lost connection is reported through the output stream instead.
-          if (why === 'taken') job.onInputBusy?.();
-        });
+      : new SessionInput(job.address, job.containerId, (why) =>
+          why === 'taken' ? job.onInputBusy?.() : inputLost.resolve(),
+        );
   const passthrough = { hasKeys: job.input === 'forwarded', forcesRedraw: job.forcesRedraw === true };
   const restoreTerminal =
     input === undefined || !job.hasTerminal ? undefined : await startTerminalPassthrough(input, passthrough);
@@ -68,7 +73,11 @@ export async function relaySession(job: RelaySessionOptions): Promise<SessionOut
   const stopReading = input === undefined ? undefined : feed(input, job, detachKeys, () => keys.abort());
   const modes = job.hasTerminal ? new TerminalModeTracker() : undefined;
   try {
-    return await copyOutput(output, job, keys.signal, modes);
+    return await copyOutput(output, job, modes, {
+      detach: keys.signal,
+      finished: signal,
+      inputLost: inputLost.promise,
+    });
   } finally {
     stopReading?.();
     const undo = modes?.undo() ?? '';
@@ -79,28 +88,37 @@ export async function relaySession(job: RelaySessionOptions): Promise<SessionOut
   }
 }
 
-/** Copies output until the stream closes or the user detaches or interrupts. */
+/** Copies output until the stream closes, the user detaches or interrupts, or the running program loses its input. */
 async function copyOutput(
   output: AsyncGenerator<SessionOutput>,
   { leave, write }: RelaySessionOptions,
-  detach: AbortSignal,
   modes: TerminalModeTracker | undefined,
+  { detach, finished, inputLost }: { detach: AbortSignal; finished: AbortSignal; inputLost: Promise<void> },
 ): Promise<SessionOutcome> {
   const left = new Promise<SessionOutcome>((resolve) => {
     detach.addEventListener('abort', () => resolve('detached'), { once: true });
     leave.addEventListener('abort', () => resolve('left'), { once: true });
     if (leave.aborted) resolve('left');
   });
+  let isWriting = false;
   const copied = (async (): Promise<SessionOutcome> => {
     for await (const { data, name } of output) {
       modes?.push(data);
+      isWriting = true;
       await write(name, data);
+      isWriting = false;
     }
     return 'ended';
   })();
   // Ignore the error caused by closing the connection after the user has left.
   copied.catch(() => undefined);
-  return Promise.race([left, copied]);
+  const broken = inputLost.then(async (): Promise<never> => {
+    // A slow reader may still be receiving the output of a program that has exited.
+    do await pause(INPUT_LOSS_GRACE_MS, finished);
+    while (isWriting && !finished.aborted);
+    throw new MesoError('CONNECTION_LOST', 'lost the connection to the agent; some input was not delivered');
+  });
+  return Promise.race([left, copied, broken]);
 }
 
 /**
