@@ -15,7 +15,7 @@ import { explainAppPlacement } from './explain-placement.js';
 import { type ExplainClient, explainVerdict, withEvidence } from './explanation.js';
 import { explainForeignReservations } from './foreign-reservations.js';
 import { describeActivity, explainImpairedTasks } from './impaired-tasks.js';
-import { concernsApp, explainLimitWarnings } from './limit-warnings.js';
+import { concernsApp, explainLeaderWarnings } from './leader-warnings.js';
 import { explainOccupiedReservation } from './occupied-reservation.js';
 import { explainSilentAgents } from './silent-agents.js';
 
@@ -30,8 +30,8 @@ export async function explainApp(
     .flatMap(liveTaskIds);
   const taskId = findUnhealthyTask(report) ?? (problem?.code === 'restarted' ? taskIds[0] : problem?.taskId);
   const mayAdvise = verdict.advice === undefined && problem === undefined;
-  const [ofLimits, activity, ofPorts, ofMaster, ...ofAgents] = await Promise.all([
-    explainLimitWarnings(client, { concerns: concernsApp(report), mayAdvise }, signal),
+  const [ofLeader, activity, ofPorts, ofMaster, ...ofAgents] = await Promise.all([
+    explainLeaderWarnings(client, { concerns: concernsApp(report), mayAdvise }, signal),
     taskId && taskIds.includes(taskId) && describeActivity(client, { reservedCpus: spec.cpus, taskId }, signal),
     describePrivatePorts(client, report, signal),
     explainAppPlacement(client, report, signal),
@@ -43,7 +43,7 @@ export async function explainApp(
   ]);
   const ofReservations = await explainForeignReservations(client, report, ofMaster, signal);
   const ofAgent = ofAgents.find((one) => one?.first_step) ?? ofAgents.find(Boolean);
-  return withEvidence(explainAppState(report), ofLimits, ofMaster, ofReservations, ofAgent, activity, ofPorts);
+  return withEvidence(explainAppState(report), ofLeader, ofMaster, ofReservations, ofAgent, activity, ofPorts);
 }
 
 export function findUnhealthyTask({ instances = [] }: AppReport): string | undefined {

@@ -162,6 +162,41 @@ it('lists one problem for the running tasks of an agent whose private ports do n
   expect(reportFor('b')).toEqual([]);
 });
 
+describe('an agent that advertises loopback', () => {
+  const FIX = 'On laptop, restart the agent with an --ip that the other machines reach, and then restart its apps.';
+
+  it.each([
+    ['another machine has a routable agent', { ip: '192.0.2.2', machineName: 'box' }, [FIX]],
+    ['the routable agent is on the same machine', { ip: '192.0.2.2', machineName: 'laptop' }, []],
+    ['all agents use loopback', { ip: '127.0.0.2', machineName: 'box' }, []],
+  ])('is judged when %s', (_, other, advice) => {
+    const { advance, harness, list } = leaderOf();
+    harness.agent({ ip: '127.0.0.1', machineName: 'laptop' }).register();
+    harness.agent(other).register();
+    advance(1);
+    expect(list().map((problem) => problem.advice?.text)).toEqual(advice);
+  });
+
+  it("is the cause of its own unanswered connections, but not of another agent's", () => {
+    const { agent, harness } = runningPair(['a'], {}, {}, { ip: '192.0.2.2' });
+    const { advance, list } = leaderOf(harness);
+    const [framework_id = ''] = harness.core.view.frameworks.keys();
+    const scope = { role: 'shop', name: 'shop' };
+    const port = { framework_id, task_id: 'a', scope, agent_id: agent.id, ip: '192.0.2.2', port: 80 };
+    for (const options of [
+      { ip: '127.0.0.1', machineName: 'laptop' },
+      { ip: '192.0.2.3', machineName: 'box' },
+    ])
+      harness
+        .agent(options)
+        .register()
+        .frame({ update_agent: { unanswered_ports: [port] } });
+    advance(1);
+    const advice = list(viewerOfRole('shop')).map((problem) => problem.advice?.text);
+    expect(advice.sort()).toEqual([expect.stringMatching(/must arrive from 192.0.2.3.*--advertise-ip/), FIX]);
+  });
+});
+
 it('derives the symptoms of another framework, and forgets its failures after five minutes', () => {
   const { agent, harness } = runningPair(['a', 'b', 'c'], {}, { config: { maxAgentPingTimeouts: 100 } });
   const { advance, list } = leaderOf(harness);

@@ -6,7 +6,7 @@ import type { ProjectResource } from '../../../services/api/projects.js';
 import { isRequestProblem, type ServiceProblem } from '../../../services/records/problems.js';
 import { projectNameOf } from '../../../services/spec/project-spec.js';
 import { explainVerdict, toEvidence, withEvidence } from '../../../views/explain/explanation.js';
-import { concernsProject, explainLimitWarnings } from '../../../views/explain/limit-warnings.js';
+import { concernsProject, explainLeaderWarnings } from '../../../views/explain/leader-warnings.js';
 import { projectDetails } from '../../../views/fields/details/project.js';
 import { projectRow, releaseRow } from '../../../views/fields/services/project-rows.js';
 import { PROJECT_COLUMNS, RELEASE_COLUMNS } from '../../../views/fields/services/service-fields.js';
@@ -109,7 +109,7 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
     const limits = { concerns: concernsProject(id), mayAdvise: verdict.advice === undefined };
     const explanation = withEvidence(
       explainVerdict(verdict),
-      await send(session, (signal) => explainLimitWarnings(session.cluster.client, limits, signal)),
+      await send(session, (signal) => explainLeaderWarnings(session.cluster.client, limits, signal)),
       ...problems.map(({ advice, reason, title }) =>
         toEvidence(`The ${title}${reason ? `: ${reason}` : ''}.`, {
           text: advice?.text ?? 'Check its details.',

@@ -10,7 +10,7 @@ import { findLimitProblem, LIMITS_SOURCE, listAgentReadings, readingIdOf } from 
 import { limitProblems } from './limits.js';
 import { describeMissingScheduler, findMissingMasters } from './masters.js';
 import { GRACE_SECONDS, type Observation, Onsets, recoveryEndOf } from './observation.js';
-import { listPrivatePortSymptoms } from './private-ports.js';
+import { listReachabilitySymptoms } from './reachability.js';
 
 export interface ProblemTransition {
   /** `changed` means that the cause, the severity or the set of symptoms differs. */
@@ -101,7 +101,7 @@ export class TermProblems {
     const isSilent = this.areAppsUnknown && !isMissing;
     if (isSilent && now - this.#onsets.of('silent', now) >= SOURCE_TIMEOUT_SECONDS) this.report(SCHEDULER, []);
     this.report('frameworks', listFrameworkSymptoms(observation));
-    this.report('private-ports', listPrivatePortSymptoms(observation));
+    this.report('private-ports', listReachabilitySymptoms(observation));
     const ofScheduler = new Set(hasLease || isMissing ? this.#schedulerReadings : []);
     const sourceOf = (reading: LimitReading) => (ofScheduler.has(reading) ? SCHEDULER : LIMITS_SOURCE);
     const all = [...readings, ...ofScheduler, ...listAgentReadings(view)];

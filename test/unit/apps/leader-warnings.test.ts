@@ -1,11 +1,11 @@
-/** `why app` and `why project` repeat the leader's warnings of the volumes and agents that the workload uses. */
+/** `why app` and `why project` repeat the leader's warnings of the workload's ports, volumes and agents. */
 import { expect, test } from 'vitest';
 import { findLimitProblem } from '../../../src/daemon/master/problems/limit-problems.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { formatPersistenceId } from '../../../src/services/spec/rules/resident-rules.js';
 import { explainApp } from '../../../src/views/explain/explain-app.js';
-import { concernsProject } from '../../../src/views/explain/limit-warnings.js';
-import type { LimitReading } from '../../../src/wire/gen/mesoctl-problems.js';
+import { concernsProject } from '../../../src/views/explain/leader-warnings.js';
+import type { LimitReading, Symptom } from '../../../src/wire/gen/mesoctl-problems.js';
 import { instanceOf } from '../../harness/fake-services.js';
 import { reportOf } from './fixtures.js';
 
@@ -22,11 +22,22 @@ const nearlyFull = (id: string) => ({
   limit: 100,
 });
 
-function explain(reading: LimitReading | Error, more: Partial<AppReport> = {}) {
+const unreachable = (id: string): Symptom => ({
+  id: 'private-port/1',
+  subject: { kind: 'app', id },
+  code: 'port-unreachable',
+  severity: 'CRITICAL',
+  title: `app ${id} cannot be reached`,
+  since: 0,
+  advice: { text: 'Remove the NAT.' },
+});
+
+function explain(reading: LimitReading | Symptom | Error, more: Partial<AppReport> = {}) {
   const client = {
     find: async () => ({ matches: [] }),
     callExtension: async () => {
       if (reading instanceof Error) throw reading;
+      if ('code' in reading) return { problems: { problems: [{ id: 'agent/a1', symptoms: [reading] }] } };
       return { problems: { problems: [findLimitProblem({ before: new Map(), now: 0 }, reading)] } };
     },
   };
@@ -43,6 +54,7 @@ test.each([
   ['its volume is overfull', overfull('/shop/db'), 'has outgrown its size', 'Deploy it with a larger size'],
   ['its shared volume is overfull', overfull('/shop:files'), 'has outgrown its size', 'Deploy it with a larger size'],
   ["its agent's disk is nearly full", nearlyFull(OWN_AGENT), 'on agent a1 is nearly full', 'Free space'],
+  ['its port does not answer', unreachable('/shop/db'), 'cannot be reached', 'Remove the NAT.'],
 ])('a ready app needs action if %s', async (_, reading, summary, advice) => {
   expect(await explain(reading)).toMatchObject({
     summary: expect.stringContaining(summary),
@@ -54,6 +66,7 @@ test.each([
   ["another app's volume is overfull", overfull('/shop/db2')],
   ['a shared volume that it does not mount is overfull', overfull('/shop:other')],
   ["another agent's disk is nearly full", nearlyFull(`${OWN_AGENT}0`)],
+  ["another app's port does not answer", unreachable('/shop/db2')],
   ['the leader lists no problems', new Error('unknown call')],
 ])('a ready app needs no action if %s', async (_, reading) => {
   expect(await explain(reading)).toMatchObject({
@@ -70,7 +83,9 @@ test("a warning does not replace the verdict's advice", async () => {
   });
 });
 
-test('a project is concerned by its own volumes only', () => {
+test('a project is concerned by its own volumes and apps only', () => {
   const owners = ['/shop/db', '/shop:files', '/shop-staging/db', '/shop-staging:files'];
   expect(owners.map(volumeOf).map(concernsProject('shop'))).toEqual([true, true, false, false]);
+  const apps = ['/shop/db', '/shop-staging/db'].map((id) => ({ kind: 'app', id }));
+  expect(apps.map(concernsProject('shop'))).toEqual([true, false]);
 });

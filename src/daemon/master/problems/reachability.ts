@@ -1,8 +1,9 @@
-/** Turns the private ports that do not answer other members of their scope into symptoms. Pure. */
+/** Finds the tasks that other machines cannot reach: on unanswered private ports, or on agents at loopback. Pure. */
 
 import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { isLoopback } from '../../../net/ip.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { agentNameOf } from '../../../wire/machine-name.js';
@@ -10,7 +11,50 @@ import { appIdOfTask } from '../core/model/task-evidence.js';
 import type { AgentView, MasterView } from '../core/model/view.js';
 import type { Observation } from './observation.js';
 
-export function listPrivatePortSymptoms({ now, view }: Observation): Symptom[] {
+const nameOf = ({ id, info }: AgentView) => agentNameOf(id, info);
+const machineOf = ({ info, machineName }: AgentView) => machineName ?? info.hostname.toLowerCase();
+const subjectOf = (agent: AgentView) => ({ kind: 'agent', id: agent.id, name: nameOf(agent) });
+
+export function listReachabilitySymptoms({ now, view }: Observation): Symptom[] {
+  const isolated = findIsolatedAgents(view);
+  return [
+    ...listPortSymptoms(view, isolated, now),
+    ...[...isolated].flatMap((agent): Symptom[] => {
+      if (agent.deactivation !== undefined) return [];
+      const { advice, shared_cause } = explainIsolation(agent);
+      const reason = 'agents, masters and ingresses on other machines cannot connect to it or its tasks';
+      const id = `loopback/${agent.id}`;
+      const fields = { id, code: 'loopback-address', severity: 'WARNING', since: now, reason, advice } as const;
+      return [{ ...fields, ...shared_cause, shared_cause }];
+    }),
+  ];
+}
+
+/** Returns the agents that advertise a loopback address, although an agent on another machine does not. */
+function findIsolatedAgents({ agents }: MasterView): ReadonlySet<AgentView> {
+  const local: AgentView[] = [];
+  const machines = new Set<string>();
+  for (const agent of agents.values()) {
+    if (!agent.connected) continue;
+    if (isLoopback(agent.ip)) local.push(agent);
+    // Two names suffice, because one of them differs from any given name.
+    else if (machines.size < 2) machines.add(machineOf(agent));
+  }
+  return new Set(local.filter((agent) => [...machines].some((name) => name !== machineOf(agent))));
+}
+
+function explainIsolation(agent: AgentView) {
+  const text = `On ${machineOf(agent)}, restart the agent with an --ip that the other machines reach, and then restart its apps.`;
+  return {
+    advice: { text, commands: [sh`mesoctl agent show ${agent.id}`] },
+    shared_cause: {
+      subject: subjectOf(agent),
+      title: `the agent on ${machineOf(agent)} advertises the loopback address ${agent.ip}`,
+    },
+  };
+}
+
+function listPortSymptoms(view: MasterView, isolated: ReadonlySet<AgentView>, now: number): Symptom[] {
   const failures = [...listFailures(view)];
   const serverCounts = new Map(
     Array.from(
@@ -18,8 +62,10 @@ export function listPrivatePortSymptoms({ now, view }: Observation): Symptom[] {
       ([client, own]) => [client, new Set(own.map(({ server }) => server)).size],
     ),
   );
-  const nameOf = ({ id, info }: AgentView) => agentNameOf(id, info);
-  const byTask = groupBy(failures, ({ task }) => `private-port/${task.frameworkId}/${task.id}`);
+  const byTask = groupBy(failures, ({ client, task }) => {
+    // An isolated client has a cause of its own, which the task's other clients do not share.
+    return `private-port/${task.frameworkId}/${task.id}${isolated.has(client) ? `/${client.id}` : ''}`;
+  });
   return Array.from(byTask, ([id, own]): Symptom => {
     const [{ client, port, server, task }] = own;
     const others = new Set(own.map((one) => one.client)).size - 1;
@@ -30,7 +76,8 @@ export function listPrivatePortSymptoms({ now, view }: Observation): Symptom[] {
     const subject = app === undefined ? { kind: 'framework', id: task.frameworkId } : { kind: 'app', id: app };
     const text = port.withheld?.includes(client.ip)
       ? `The port drops connections from ${client.ip} until every agent there is connected, upgraded, and runs as root with nftables.`
-      : `Check that no firewall or NAT is between ${client.ip} and ${port.ip}:${port.port}, and that the task accepts connections.`;
+      : `Check that no firewall is between ${client.ip} and ${port.ip}:${port.port}, and that the task accepts connections. They must arrive from ${client.ip}: remove a NAT that changes this address, or use 1:1 NAT and give that agent the outer address as --advertise-ip.`;
+    const culprit = [client, server].find((agent) => isolated.has(agent));
     return {
       id,
       subject,
@@ -46,9 +93,10 @@ export function listPrivatePortSymptoms({ now, view }: Observation): Symptom[] {
       agent_ids: [client, server].flatMap((agent) => (agent.firewallBlock === undefined ? [] : agent.id)),
       uses_bridge: true,
       shared_cause: {
-        subject: { kind: 'agent', id: blamed.id, name: nameOf(blamed) },
+        subject: subjectOf(blamed),
         title: `connections ${blamed === client ? 'from' : 'to'} services on agent ${nameOf(blamed)} get no answer`,
       },
+      ...(culprit && explainIsolation(culprit)),
     };
   });
 }
