@@ -15,7 +15,7 @@ name: shop
 release: {stable_for: 0s}
 services:
   db: {cmd: exec /srv/busybox httpd -f -p 5432 -h /etc, ports: [5432], cpus: 0.1, mem: 64M}
-  query: {kind: job, cmd: 'until /srv/busybox wget -qO- http://db:5432/hostname; do sleep 1; done', needs: {db: ready}, cpus: 0.1, mem: 64M}`;
+  query: {kind: job, cmd: 'until /srv/busybox wget -qO- http://db:5432/debian_version; do sleep 1; done', needs: {db: ready}, cpus: 0.1, mem: 64M}`;
 
 export function declareDebian13Tests(scratch: string, release: () => Release): void {
   const step = createSteps();
@@ -44,7 +44,7 @@ export function declareDebian13Tests(scratch: string, release: () => Release): v
   step(
     'the units start, and a task is killed at its memory limit',
     async () => {
-      await guest.run('systemctl enable --now mesoctl-master mesoctl-agent');
+      await guest.run("systemctl enable --now mesoctl-master mesoctl-agent || ! journalctl -n 50 -u 'mesoctl-*'");
       const output = await guest.run('mesoctl task launch --mem 32 -- tail /dev/zero || echo "status $?"');
       assert.match(output, /memory[\s\S]*status [1-9]/i);
     },
@@ -55,7 +55,7 @@ export function declareDebian13Tests(scratch: string, release: () => Release): v
     "a project's services reach each other's private ports",
     async () => {
       await guest.run(`mesoctl project deploy --timeout 8m -f - <<'END'\n${PROJECT}\nEND`);
-      assert.match(await guest.run('mesoctl job run shop.query'), /^guest$/m);
+      assert.match(await guest.run('mesoctl job run shop.query'), /^13\./m);
       assert.match(await guest.run('nft list set ip mesoctl0 served'), /elements = \{ 3\d{4} \}/);
     },
     SLOW,
@@ -64,11 +64,11 @@ export function declareDebian13Tests(scratch: string, release: () => Release): v
   step(
     'tasks keep running while the daemons restart',
     async () => {
-      const pidOfServer = () => guest.run('/srv/busybox pgrep -of "busybox http[d]"');
-      const before = await pidOfServer();
+      const findServer = () => guest.run("/srv/busybox ps -o pid,args | grep '[0-9] /srv/busybox httpd'");
+      const before = await findServer();
       await guest.run('systemctl restart mesoctl-master mesoctl-agent');
       await guest.run('timeout 300 sh -c "until mesoctl app exec shop/db -- true; do sleep 1; done"');
-      assert.equal(await pidOfServer(), before);
+      assert.equal(await findServer(), before);
     },
     SLOW,
   );

@@ -81,6 +81,8 @@ async function makeDisk(directory: string, root: string, files: Readonly<Record<
   const [tree, disk] = [join(directory, 'root'), join(directory, 'disk')];
   await execa('cp', ['-a', root, tree]);
   writeFileSync(join(tree, 'etc/hostname'), 'guest\n');
+  // Debian's installer writes this file, and no package does.
+  writeFileSync(join(tree, 'etc/hosts'), '127.0.0.1 localhost\n127.0.1.1 guest\n');
   writeFileSync(join(tree, 'listener'), LISTENER);
   const units = join(tree, 'etc/systemd/system');
   writeFileSync(join(units, 'listener.service'), LISTENER_UNIT);
