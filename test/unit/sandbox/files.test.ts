@@ -5,6 +5,7 @@ import {
   openSync,
   readdirSync,
   realpathSync,
+  statSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
@@ -24,8 +25,12 @@ function statusOf(value: unknown): number {
   return isRejection(value) ? HTTP_STATUS_OF_REJECTION[value.code] : 200;
 }
 
-function openDescriptors(): number {
-  return readdirSync('/proc/self/fd').length;
+/** Identifies each descriptor by its number and inode. A count would fall when those of earlier test files are closed. */
+function openDescriptors(): readonly string[] {
+  return readdirSync('/proc/self/fd').flatMap((fd) => {
+    const stat = statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false });
+    return stat === undefined ? [] : `${fd} ${stat.dev} ${stat.ino}`;
+  });
 }
 
 describe('SandboxFiles', () => {
@@ -238,7 +243,7 @@ describe('SandboxFiles', () => {
       await files.read(`${VIRTUAL}/a/none/f`, 0);
       await files.list(`${VIRTUAL}/a`);
     }
-    expect(openDescriptors()).toBe(before);
+    expect(before).toEqual(expect.arrayContaining([...openDescriptors()]));
   });
 
   it('closes a file whose real path is too long to authorize (a leak is fatal on Node 25+)', async () => {
@@ -249,7 +254,7 @@ describe('SandboxFiles', () => {
     try {
       const before = openDescriptors();
       expect(statusOf(await files.list(`${VIRTUAL}/in/${half}`, { allows: () => true }))).toBe(400);
-      expect(openDescriptors()).toBeLessThanOrEqual(before);
+      expect(before).toEqual(expect.arrayContaining([...openDescriptors()]));
     } finally {
       execFileSync('rm', ['-rf', `${dir}/${name}`]);
     }
