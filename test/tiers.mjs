@@ -55,6 +55,18 @@ const GUEST = ['qemu-system-x86', 'busybox-static', 'cpio', 'kmod', 'xz-utils'];
 /** The tiers of `npm run test:system`. @type {Tier[]} */
 export const SYSTEM_TIERS = [
   {
+    name: 'year',
+    summary: 'two teams and a seeded operator use a secured cluster while its clocks advance by months',
+    needs: [
+      ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'curl', 'micromamba', 'restic'],
+      ...SERVERS,
+    ],
+    conda: { traefik: 3, 'minio-server': 2025 },
+    hasLongForm: true,
+    isNeverRerun: true,
+    hasPrivateNetwork: true,
+  },
+  {
     name: 'frameworks',
     summary: 'Singularity, Toil, task_processing and libmesos, as published, through failovers and restarts',
     needs: [...DOCKER, 'micromamba', 'maven', 'zookeeper', 'libsvn1', 'libsasl2-modules', 'openssl', 'curl'],
@@ -351,7 +363,7 @@ export const JOBS = {
   ],
   compatibility: [
     ...['guest', 'upgrade', 'scripts', 'frameworks', 'clients', 'release', 'node', 'interop', 'drivers', 'languages'],
-    ...['engines', 'tutorial', 'images', 'backups', 'docker', 'api', 'properties', 'simulation'],
+    ...['engines', 'tutorial', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
   ],
 };
 

@@ -175,11 +175,8 @@ function parseReady(path) {
   }
 }
 
-/**
- * Sends SIGKILL to every process that has `dir` in its command line or environment, then removes `dir`, the bridges of
- * its agents and the cgroups that are named after it.
- */
-export async function sweep(dir) {
+/** Sends SIGKILL to every process that has `dir` in its command line or environment, and waits until none is left. */
+export async function killProcessesOf(dir) {
   await until(
     `no process of ${dir} is left`,
     () => {
@@ -189,6 +186,11 @@ export async function sweep(dir) {
     },
     { deadlineMs: 60_000, explain: () => findProcesses(dir).map(describe).join('\n') },
   );
+}
+
+/** Kills the processes of `dir`, then removes `dir`, the bridges of its agents and the cgroups that are named after it. */
+export async function sweep(dir) {
+  await killProcessesOf(dir);
   removeAgentState(dir);
   rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
   const mount = cgroupMount();

@@ -19,6 +19,7 @@ import { cleanEnvironment, type Daemon } from '../harness/cluster.mjs';
 import { mesoctlPath, StartedProcess, until } from '../harness/process.mjs';
 import { adminSocketOf, MASTERS, NamespacedCluster } from '../secured/namespaced-cluster.js';
 import { tar } from '../unit/fetcher/archives.js';
+import type { ReleasedCheckout } from '../upgrade/released.js';
 import { type HttpOptions, type HttpResult, sendHttps } from './https.js';
 
 export { MASTERS };
@@ -46,6 +47,8 @@ interface MultihostOptions {
   readonly agents?: readonly string[];
   /** With this file, the daemons follow `site.setClock`. */
   readonly clockFile?: string;
+  /** The build of the daemons and commands. The default is this checkout. */
+  readonly release?: ReleasedCheckout;
 }
 
 export class MultihostCluster {
@@ -55,14 +58,16 @@ export class MultihostCluster {
   readonly site: NamespacedCluster;
   /** The master that `token create --join agent` named. */
   joinedAt = '';
-  readonly #commands = new CommandHost();
+  readonly #commands: CommandHost;
   readonly #tokens = new Map<User, string>();
 
-  constructor({ agents = AGENTS, clockFile, masters }: MultihostOptions) {
+  constructor({ agents = AGENTS, clockFile, masters, release }: MultihostOptions) {
     this.masters = MASTERS.slice(0, masters);
     this.agents = agents;
     this.network = Network.createAroundTest([...this.masters, ...agents]);
     this.site = new NamespacedCluster(this.network, clockFile);
+    this.site.binPath = release?.binPath;
+    this.#commands = new CommandHost(release && { root: release.dir });
   }
 
   /** Call `stop` even if this rejects. */
