@@ -125,7 +125,7 @@ export const ACTIONS = {
 
 export type ActionName = keyof typeof ACTIONS;
 
-/** Does what no advice has asked for. It follows only a violation, so that the run can go on to find others. */
+/** Renews the tokens and the certificate, and redeploys. Runs only after a violation, so that the test can find more. */
 export async function rescue(scene: Scene): Promise<void> {
   const { framework, judge, shop, site } = scene;
   site.note('repair what the product has not reported');
