@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { AgentHandle } from '../../../src/daemon/agent/agent-handle.js';
 import { startAgent } from '../../../src/daemon/agent/main.js';
 import type { AgentOverrides } from '../../../src/daemon/agent/wiring/components.js';
+import { BACKUP_PLAN_VARIABLE } from '../../../src/wire/backup-task.js';
 import { silentLogger, until } from '../http/fixture.js';
 import { AgentFixture } from './agent-fixture.js';
 import { AGENT_ID, BOOT_ID, FRAMEWORK_ID } from './core-harness.js';
@@ -80,6 +81,16 @@ describe('an agent', () => {
     await fixture.master.waitFor('t1', 'TASK_KILLED');
     expect(machine.containerizer?.signals).toEqual([[containerId, 15]]);
     expect(fixture.master.states('t1')).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLING', 'TASK_KILLED']);
+  });
+
+  test('stops a backup with SIGINT, after which every version of restic removes its lock', async () => {
+    await fixture.start(parts);
+    const environment = { variables: [{ name: BACKUP_PLAN_VARIABLE, value: '{}' }] };
+    fixture.master.run('t1', 'true', { command: { value: 'true', environment } });
+    await fixture.master.waitFor('t1', 'TASK_RUNNING');
+    fixture.master.kill('t1');
+    await fixture.master.waitFor('t1', 'TASK_KILLED');
+    expect(machine.containerizer?.signals).toEqual([[expect.any(String), 2]]);
   });
 
   test('leaves containers running on stop and recovers them with the same ID and port', async () => {

@@ -11,7 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { unreachable } from '../../../base/assert.js';
 import { getErrorMessage } from '../../../base/error.js';
 import { formatUuid } from '../../../base/random.js';
-import { SIGTERM } from '../../../base/signals.js';
+import { SIGINT, SIGTERM } from '../../../base/signals.js';
 import { systemRandom } from '../../../base/system/random.js';
 import type { TlsTrustConfig } from '../../../net/trust.js';
 import type { ContainerSpec, ContainerTermination } from '../../../runtime/containerizer.js';
@@ -416,9 +416,11 @@ export class AgentShell {
     }
   }
 
-  /** Sends SIGTERM. The grace period starts even if signaling fails. */
+  /** Sends SIGTERM, or SIGINT to a backup. The grace period starts even if signaling fails. */
   #terminate(containerId: string): Promise<void> {
-    const send = () => this.#options.containerizer.signal(containerId, SIGTERM);
+    // Every process gets the signal, and restic before 0.17 removes its lock from the repository only after SIGINT.
+    const signal = this.#backups.has(containerId) ? SIGINT : SIGTERM;
+    const send = () => this.#options.containerizer.signal(containerId, signal);
     // Cancels any volume clone that has frozen the container before signalling, so that the task can use its grace
     // period.
     const sent = this.#options.clones.interrupt(containerId)?.then(send) ?? send();

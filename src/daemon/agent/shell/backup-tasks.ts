@@ -99,6 +99,10 @@ export class BackupTasks {
     };
   }
 
+  has(containerId: string): boolean {
+    return this.#sockets.has(containerId);
+  }
+
   release(containerId: string): void {
     this.#sockets.get(containerId)?.();
     this.#sockets.delete(containerId);

@@ -38,7 +38,7 @@ async function main(signal: AbortSignal): Promise<void> {
 }
 
 const stopped = new AbortController();
-process.on('SIGTERM', () => stopped.abort(new Error('the task was stopped')));
+for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => stopped.abort(new Error('the task was stopped')));
 main(stopped.signal).catch((error: unknown) => {
   process.stderr.write(`${describeFailure(stopped.signal.reason ?? error)}\n`);
   process.exitCode = 1;
