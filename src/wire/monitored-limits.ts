@@ -137,7 +137,8 @@ export const MONITORED_LIMITS = {
     ...EXPIRY,
     summary: "A route's certificate",
     title: ({ item, name }) => `the certificate for ${item} on ingress ${name}`,
-    remedy: "Replace it in --cert-dir. If it comes from ACME, the ingress's log says why the renewal fails.",
+    remedy:
+      "Replace or delete each old certificate for that host in --cert-dir. If it comes from ACME, the ingress's log says why the renewal fails.",
   },
   'node-certificate': {
     ...EXPIRY,

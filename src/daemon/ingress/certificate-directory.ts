@@ -1,5 +1,6 @@
 /** Loads the certificates of `--cert-dir`. They are paired with keys by their public key, so any layout works. */
 import { X509Certificate } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../base/clock.js';
 import { getErrorMessage } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -29,9 +30,12 @@ export class CertificateDirectory {
     this.#directory = new PolledDirectory(path, /\.(pem|crt|cer|cert|key)$/i, logger);
   }
 
-  /** Returns whether any file has changed. */
-  refresh(): Promise<boolean> {
-    return this.#directory.loadIfChanged((files) => this.#load(files));
+  /** Returns whether any file has changed, or another certificate has become valid. */
+  async refresh(): Promise<boolean> {
+    const before = this.certificates;
+    if (await this.#directory.loadIfChanged((files) => this.#load(files))) return true;
+    this.certificates = selectNewest([...this.#byFile.values()], this.clock.now().unixMs);
+    return !isDeepStrictEqual(before, this.certificates);
   }
 
   #load(files: ReadonlyMap<string, string | undefined>): void {
@@ -45,7 +49,7 @@ export class CertificateDirectory {
       const certificate = parseCertificate(text, keys);
       if (certificate !== undefined) this.#byFile.set(file, certificate);
     });
-    const newest = selectNewest([...this.#byFile.values()]);
+    const newest = selectNewest([...this.#byFile.values()], this.clock.now().unixMs);
     for (const { expiresMs, hosts } of newest)
       if (expiresMs < this.clock.now().unixMs)
         this.logger.warn({ hosts }, 'a certificate has expired; renew or delete it');
@@ -87,10 +91,14 @@ function parseCertificate(text: string, keys: ReadonlyMap<string, string>): Load
   };
 }
 
-/** Omits certificates that newer ones replace. Of certbot's cert.pem and fullchain.pem, the longer chain is kept. */
-function selectNewest(certificates: LoadedCertificate[]): readonly LoadedCertificate[] {
+/**
+ * Omits certificates that newer ones replace. One that is not valid yet replaces none. Of certbot's cert.pem and
+ * fullchain.pem, the longer chain is kept.
+ */
+function selectNewest(certificates: LoadedCertificate[], nowMs: number): readonly LoadedCertificate[] {
   const covered = new Set<string>();
-  certificates.sort((a, b) => b.expiresMs - a.expiresMs || b.chainPem.length - a.chainPem.length);
+  const rankOf = ({ expiresMs, issuedMs }: LoadedCertificate) => (issuedMs > nowMs ? 0 : expiresMs);
+  certificates.sort((a, b) => rankOf(b) - rankOf(a) || b.chainPem.length - a.chainPem.length);
   return certificates.filter(({ hosts }) => {
     const isNeeded = hosts.some((host) => !covered.has(host));
     for (const host of hosts) covered.add(host);

@@ -4,7 +4,10 @@ import type { RouteCertificate } from '../../services/records/traffic.js';
 import { wildcardOf } from '../../services/spec/network/match-request.js';
 import type { CertificateValidity } from './certificate-directory.js';
 
-/** A wildcard route may use several certificates, and gets the one that expires first. `files` has the newest first. */
+/**
+ * A route that may use several certificates gets the one that expires first, because Traefik ignores the dates when it
+ * chooses among those that name a host.
+ */
 export function findRouteCertificates(
   routes: readonly Route[],
   files: readonly CertificateValidity[],
@@ -15,7 +18,13 @@ export function findRouteCertificates(
       hosts.map((host) => [host, { source, issuedAt: issuedMs, expiresAt: expiresMs }] as const),
     );
   // Traefik keeps serving an ACME certificate after a file for its host was added.
-  const byHost = new Map([...entriesOf('files', files).reverse(), ...entriesOf('acme', acme)]);
+  const byHost = new Map([
+    ...entriesOf(
+      'files',
+      files.toSorted((a, b) => b.expiresMs - a.expiresMs),
+    ),
+    ...entriesOf('acme', acme),
+  ]);
   const byPattern = new Map(
     [...byHost]
       // ACME orders nothing for a wildcard route, and its storage keeps the expired certificates of deleted routes.

@@ -103,10 +103,11 @@ test.each([
   ['*.shop.test', 20],
   ['acme.test', 10],
   ['*', 20],
+  ['twice.test', 20],
   ['other.test', undefined],
 ])('the certificate of the route %s expires at %s', (host, expected) => {
   const until = (expiresMs: number, ...hosts: string[]) => ({ hosts, issuedMs: 0, expiresMs });
-  const files = [until(30, '*.shop.test', 'acme.test'), until(20, 'a.shop.test')];
+  const files = [until(30, '*.shop.test', 'acme.test', 'twice.test'), until(20, 'a.shop.test', 'twice.test')];
   expect(findRouteCertificates([routeOf(host)], files, [until(10, 'acme.test')])[0]?.expiresAt).toBe(expected);
 });
 

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { type IngressFlags, parseIngressFlags } from '../../../src/cli/cluster/daemon/ingress-flags.js';
@@ -10,6 +10,8 @@ import { createTerminalLogger } from '../../../src/cli/cluster/daemon/terminal-l
 import { CertificateDirectory } from '../../../src/daemon/ingress/certificate-directory.js';
 import { buildTraefikConfig } from '../../../src/daemon/ingress/traefik-config.js';
 import { identityOf, newAuthority } from '../../harness/identities.js';
+
+const DAY_MS = 86_400_000;
 
 const optionsOf = (flags: Partial<IngressFlags> = {}, args: readonly string[] = []) =>
   parseIngressFlags({ 'http-port': 80, 'https-port': 443, name: 'edge', ...flags }, args);
@@ -91,7 +93,7 @@ describe('--cert-dir', () => {
   const authority = newAuthority();
   const issue = (name: string, days = 1) => identityOf(authority, 'agent', { names: [name], days });
 
-  function openDirectory() {
+  function openDirectory(clock = systemClock) {
     const root = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
     onTestFinished(() => rmSync(root, { recursive: true }));
     const warnings: string[] = [];
@@ -101,7 +103,7 @@ describe('--cert-dir', () => {
       nowMs: () => 0,
       write: (line) => warnings.push(line),
     });
-    const directory = new CertificateDirectory(root, systemClock, logger);
+    const directory = new CertificateDirectory(root, clock, logger);
     /** Writes the files, and returns the chains that are then served. */
     const load = async (files: Record<string, string>) => {
       for (const [name, text] of Object.entries(files)) {
@@ -111,7 +113,7 @@ describe('--cert-dir', () => {
       await directory.refresh();
       return directory.certificates.map(({ chainPem }) => chainPem);
     };
-    return { load, root, warnings };
+    return { directory, load, root, warnings };
   }
 
   test("reads certbot's layout, pairs and combined files, and prefers the newest certificate", async () => {
@@ -131,6 +133,21 @@ describe('--cert-dir', () => {
     });
     expect(chains).toEqual([a.certificate + authority.certificate, b.certificate, c.certificate]);
     expect(warnings).toEqual([]);
+  });
+
+  test('serves a renewed certificate only once it is valid', async () => {
+    let unixMs = Date.now();
+    const { directory, load } = openDirectory({ ...systemClock, now: () => ({ unixMs, monotonicMs: 0 }) });
+    const old = issue('a.test', 9);
+    const later = vi.spyOn(Date, 'now').mockReturnValue(unixMs + 5 * DAY_MS);
+    const renewed = issue('a.test', 9);
+    later.mockRestore();
+    const files = { 'old.pem': old.certificate + old.key, 'new.pem': renewed.certificate + renewed.key };
+    expect(await load(files)).toEqual([old.certificate]);
+    expect(await directory.refresh()).toBe(false);
+    unixMs += 6 * DAY_MS;
+    expect(await directory.refresh()).toBe(true);
+    expect(await load({})).toEqual([renewed.certificate]);
   });
 
   test('keeps the old pair until both files are renewed, and drops a deleted certificate', async () => {
