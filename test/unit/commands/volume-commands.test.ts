@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { MesoError } from '../../../src/base/error.js';
 import { AgentVolumes } from '../../../src/cli/workloads/volume/agent-volumes.js';
 import { withImportTarget } from '../../../src/cli/workloads/volume/import-target.js';
 import type { VolumeCatalog } from '../../../src/cli/workloads/volume/volume-catalog.js';
@@ -127,6 +128,26 @@ test.each([
   });
   expect(query.get('user')).toBe(owner);
   expect(printMessage.mock.calls).toEqual(owner ? [] : [[expect.stringContaining('run as nobody and daemon')]]);
+});
+
+test('an import whose archive cannot be read fails with that error, because its outcome is known', async () => {
+  const row = { ...chooseVolume(matchVolumes(ROWS, 'db'), 'db'), appId: undefined };
+  const server = createServer((request, response) =>
+    request.resume().on('end', () => response.end(JSON.stringify({ volumes: [row] }))),
+  ).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
+  const catalog = { cluster: { timeoutMs: 60_000 } };
+  const agent: AgentVolumes = Reflect.construct(AgentVolumes, ['S1', 'h1', { address }, catalog]);
+  const failure = new MesoError('REFUSED', 'restic dump failed');
+  async function* dump() {
+    yield Buffer.from('tar');
+    throw failure;
+  }
+  await expect(agent.import(row, dump(), { replace: true, signal: new AbortController().signal })).rejects.toBe(
+    failure,
+  );
 });
 
 /** Plans `volume import REFERENCE --agent S2` for an app with the instance aaaa on S1 and one other volume. */

@@ -4,7 +4,13 @@ import type { IncomingMessage } from 'node:http';
 import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { accessForRole } from '../../../client/access.js';
-import { type HttpRequest, type HttpResponse, readBody, sendRequest } from '../../../client/http-request.js';
+import {
+  ConnectionFailure,
+  type HttpRequest,
+  type HttpResponse,
+  readBody,
+  sendRequest,
+} from '../../../client/http-request.js';
 import { connectionFailureToError, readResponseError } from '../../../client/response-error.js';
 import { DEFAULT_AGENT_PORT } from '../../../net/address.js';
 import { sharedVolumeIn } from '../../../services/records/reservations.js';
@@ -181,6 +187,8 @@ export class AgentVolumes {
       if (response.status !== 200) throw await readResponseError(response, what, 'agent');
       return await read(response);
     } catch (error) {
+      // The source of the upload has failed. An agent imports only a whole request, so the outcome is known.
+      if (request.upload && error instanceof ConnectionFailure && error.cause instanceof MesoError) throw error.cause;
       throw connectionFailureToError(error, what, request.upload === undefined);
     }
   }
