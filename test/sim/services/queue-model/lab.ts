@@ -178,6 +178,13 @@ export class Lab {
       const limit = { action: 'set', timeoutSeconds: change.limit, extendedTaskIds } as const;
       id = this.world.submitJobChange({ type: 'change-run', ...target, ...limit });
     } else if (change.do === 'stop') id = this.world.submitJobChange({ type: 'stop-run', ...target });
+    else if (change.do === 'throttle')
+      id = this.world.submitJobChange({
+        type: 'change-run',
+        ...target,
+        action: 'throttle',
+        maxActive: change.maxActive,
+      });
     else id = this.world.submitJobChange({ type: 'change-run', ...target, action: change.do });
     this.stepScheduler();
     return this.world.jobAnswers.get(id)?.type === 'done';

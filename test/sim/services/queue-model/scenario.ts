@@ -17,12 +17,12 @@ export interface Job extends Size {
   readonly mem?: number | undefined;
   /** How long its command needs, which may be longer than `limit`. Indexes differ by up to a half. */
   readonly seconds: number;
-  /** A session changes the limit in its own copy of the job. */
+  /** A session changes this limit and `maxActive` in its own copy of the job. */
   limit?: number | undefined;
   /** The value of `--requeue`. The command then saves its progress when it is killed. */
   readonly requeue?: number | undefined;
   readonly indexes?: number | undefined;
-  readonly maxActive?: number | undefined;
+  maxActive?: number | undefined;
   readonly nodes?: number | undefined;
   /** The agents alternate between the racks 0 and 1. */
   readonly rack?: number | undefined;
@@ -43,6 +43,7 @@ export interface Outage {
 export type RunChange = { readonly id: string } & (
   | { readonly do: 'stop' | 'pause' | 'resume' | 'requeue' }
   | { readonly do: 'set'; readonly limit: number }
+  | { readonly do: 'throttle'; readonly maxActive: number }
 );
 
 type Action = Job | Outage | RunChange | { readonly do: 'take-over' };
@@ -142,7 +143,13 @@ function withChanges(random: Random, steps: readonly Step[], agents: number, sca
       ]) ?? [job]
     );
   };
-  return steps.flatMap((step) => (step.do === 'submit' ? follow(step) : step)).sort((a, b) => a.at - b.at);
+  const changed = steps.flatMap((step) => (step.do === 'submit' ? follow(step) : step));
+  const throttles = steps.flatMap((step): readonly Step[] => {
+    if (step.do !== 'submit' || step.indexes === undefined) return [];
+    const maxActive = maybeOf(random, 0.25, [1, 4]);
+    return maxActive === undefined ? [] : [{ at: step.at + delay(), do: 'throttle', id: step.id, maxActive }];
+  });
+  return [...changed, ...throttles].sort((a, b) => a.at - b.at);
 }
 
 interface Lab {

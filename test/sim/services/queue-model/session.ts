@@ -101,6 +101,7 @@ export class Session {
     usefulPreemptions: 0,
     holds: 0,
     changedLimits: 0,
+    throttles: 0,
     requeuesOnRequest: 0,
     requeuesAtLimit: 0,
     excludedGpus: 0,
@@ -170,6 +171,7 @@ export class Session {
     this.#victims.clear();
     this.#freeLimits(run);
     if (change.do === 'set') this.#setLimit(run, change.limit, tasks);
+    else if (change.do === 'throttle') this.#throttle(run, change.maxActive);
     else if (change.do === 'requeue') for (const task of tasks) unitOf(run, task).isRequeued = true;
     else if (change.do !== 'stop') {
       Object.assign(run, { isHeld: change.do === 'pause', couldStartSince: undefined });
@@ -186,6 +188,12 @@ export class Session {
     this.counts.changedLimits++;
     // A lower limit also lets a waiting run fit in ahead of others.
     this.#release(() => true);
+  }
+
+  #throttle(run: Run, maxActive: number): void {
+    run.job.maxActive = maxActive;
+    this.counts.throttles++;
+    this.#arrive(run);
   }
 
   /** A new scheduler does not know since when a task is unreachable, so it waits the whole time again. */
