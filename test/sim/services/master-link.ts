@@ -1,7 +1,7 @@
 /** Connects a services core to a real master core, as the scheduler's shell does. */
 
 import { isRejection } from '../../../src/base/rejection.js';
-import type { ServicesEffect } from '../../../src/services/core/protocol/protocol.js';
+import type { OperationToReconcile, ServicesEffect } from '../../../src/services/core/protocol/protocol.js';
 import { RECLAIMS_LABEL } from '../../../src/wire/claims.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { toOfferBudgetRequest } from '../../../src/wire/offer-budget.js';
@@ -43,7 +43,7 @@ export class MasterLink {
   deliver(): boolean {
     const { scheduler, world } = this;
     if (scheduler.events.length === 0) return false;
-    for (const { message, offers, rescind, update } of scheduler.events.splice(0)) {
+    for (const { message, offers, rescind, update, update_operation_status: operation } of scheduler.events.splice(0)) {
       if (offers?.offers !== undefined) world.post({ kind: 'offers', offers: offers.offers });
       const report = message && parseOfferReport(message);
       if (report !== undefined) world.post({ kind: 'offer-report', report });
@@ -51,6 +51,7 @@ export class MasterLink {
       if (digest !== undefined && !isRejection(digest)) world.post({ kind: 'digest', digest });
       if (rescind !== undefined) world.post({ kind: 'rescinded', offerId: rescind.offer_id.value });
       if (update !== undefined) world.post({ kind: 'status', status: update.status });
+      if (operation !== undefined) world.post({ kind: 'operation', status: operation.status });
     }
     return true;
   }
@@ -74,7 +75,13 @@ export class MasterLink {
     else if (effect.kind === 'kill') scheduler.kill(effect.taskId, effect.agentId);
     else if (effect.kind === 'acknowledge') scheduler.acknowledge(effect.status);
     else if (effect.kind === 'reconcile') scheduler.reconcile(...effect.tasks);
+    else if (effect.kind === 'reconcile-operations') this.#reconcileOperations(effect.operations);
     else if (effect.kind === 'claim') this.#claim(effect, hasSeveralClaims);
+  }
+
+  #reconcileOperations(all: readonly OperationToReconcile[]): void {
+    const operations = all.map(({ agentId, id }) => ({ operation_id: { value: id }, agent_id: { value: agentId } }));
+    this.scheduler.call({ type: 'RECONCILE_OPERATIONS', reconcile_operations: { operations } });
   }
 
   setRoles(roles: readonly string[]): void {

@@ -31,8 +31,8 @@ export interface ImportTarget {
 }
 
 const POLL_MS = 250;
-/** Exceeds the time after which the scheduler gives up on a reservation. */
-const CREATE_TIMEOUT_MS = 90_000;
+/** Exceeds the time after which the scheduler gives up on a reservation, including a preemption's default grace period. */
+const CREATE_TIMEOUT_MS = 210_000;
 
 /** Calls `fill` with the target. A reservation that was created for it is deleted again if `fill` rejects. */
 export async function withImportTarget<T>(

@@ -18,7 +18,7 @@ import type { ClaimHandler, ServicesContext } from '../step/context.js';
 import { type Claim, createClaim, hasProgressToLose, relevantStatusOf, statusForPlanOf } from './claim.js';
 import { buildClaimRequest, type ClaimFacts, claimStateOf, factsOf, pinsIn, waitReasonOf } from './claim-request.js';
 import { type Claimant, listSteeringClaimants, toClaimant, withSteering } from './claimants.js';
-import { listAppClaimCandidates, listAppTaskPriorities } from './demand.js';
+import { listAppTaskPriorities } from './demand.js';
 import type { PlanManager } from './plan-manager.js';
 
 /** How long work other than a gang waits before it claims. */
@@ -75,12 +75,12 @@ export class ClaimManager implements ClaimHandler {
   /** True once the current leader has accepted a claim. */
   isSupported = false;
   readonly #plans: PlanManager;
-  readonly #waitingAppIds: () => Iterable<string>;
+  readonly #listServices: (context: ServicesContext) => readonly ClaimCandidate[];
 
-  /** `waitingAppIds` returns the apps that wait for offers. */
-  constructor(plans: PlanManager, waitingAppIds: () => Iterable<string>) {
+  /** `listServices` returns the apps and volumes that wait for offers, in order. */
+  constructor(plans: PlanManager, listServices: (context: ServicesContext) => readonly ClaimCandidate[]) {
     this.#plans = plans;
-    this.#waitingAppIds = waitingAppIds;
+    this.#listServices = listServices;
   }
 
   /** Discards all claims, as the leader does when the framework disconnects. */
@@ -161,8 +161,8 @@ export class ClaimManager implements ClaimHandler {
 
   /** Returns the first waiting apps of each role that the cluster could start. */
   listApps(context: ServicesContext): AppsByRole {
-    const { capacity, now, state } = context;
-    const all = listAppClaimCandidates(state, this.#waitingAppIds(), now.monotonicMs);
+    const { capacity } = context;
+    const all = this.#listServices(context);
     this.#plans.loads.cost += all.length;
     return firstByRole(all, ({ key, profile }) => !this.#skipped.has(key) && capacity.of(profile).agents > 0);
   }
@@ -324,10 +324,10 @@ export class ClaimManager implements ClaimHandler {
   }
 
   /** Time in launch backoff does not count as waiting, or each restart of a crashing app would displace a claim. */
-  #listApps({ now, state }: ServicesContext): readonly ClaimCandidate[] {
-    const apps = listAppClaimCandidates(state, this.#waitingAppIds(), now.monotonicMs).map((app) => ({
+  #listApps(context: ServicesContext): readonly ClaimCandidate[] {
+    const apps = this.#listServices(context).map((app) => ({
       ...app,
-      since: Math.max(app.since, this.#appsSince.get(app.key) ?? now.unixMs),
+      since: Math.max(app.since, this.#appsSince.get(app.key) ?? context.now.unixMs),
     }));
     this.#appsSince = new Map(apps.map(({ key, since }) => [key, since]));
     return apps;

@@ -5,7 +5,7 @@ import type { TaskPriority } from '../../../wire/gen/mesoctl-claims.js';
 import { preemptionDelayMs } from '../../diagnosis/failure-streak.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
 import type { PlacementDemand, WaitingTask } from '../../placement/placement.js';
-import { compareRanks, type QueueRank } from '../../placement/queue-order.js';
+import type { QueueRank } from '../../placement/queue-order.js';
 import { pinnedProfileOf, resourceProfileOf } from '../../placement/resource-profile.js';
 import { findDelegableCheck } from '../../placement/task/check-targets.js';
 import { formatInstanceId } from '../../records/instance-id.js';
@@ -112,13 +112,12 @@ export function listAppClaimCandidates(
   state: ServicesState,
   appIds: Iterable<string>,
   monotonicMs: number,
-): readonly ClaimCandidate[] {
-  const candidates = [...appIds].flatMap((id) => {
+): readonly (ClaimCandidate & QueueRank)[] {
+  return [...appIds].flatMap((id) => {
     const appEntry = state.appEntry(id);
     if (appEntry === undefined) return [];
     return wantedOf(state, appEntry, monotonicMs).flatMap((wanted) => claimCandidateOf(state, appEntry, wanted) ?? []);
   });
-  return candidates.sort(compareRanks);
 }
 
 const roleIfPrioritized = ({ priority, role }: AppSpec) => (priority === undefined ? [] : [role]);

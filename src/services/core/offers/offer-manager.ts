@@ -12,12 +12,18 @@ import { measureOffers } from '../../placement/capacity.js';
 import { withLentResources } from '../../placement/lent-resources.js';
 import { offeredAmountsOf } from '../../placement/open-offer.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../placement/placement.js';
+import { compareRanks } from '../../placement/queue-order.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
 import { isVolumeUnfilled } from '../state/volume-sets.js';
 import type { OfferHandler, ServicesContext, VolumeSearch } from '../step/context.js';
 import { limitHomeWait } from '../volumes/host-paths.js';
 import { ClaimManager } from './claim-manager.js';
-import { buildAppOfferDemand, buildAppPlacementDemands, listLaunchableConfigIds } from './demand.js';
+import {
+  buildAppOfferDemand,
+  buildAppPlacementDemands,
+  listAppClaimCandidates,
+  listLaunchableConfigIds,
+} from './demand.js';
 import { batchByGang, buildAccept, recordPlacements, selectLaunchable } from './launches.js';
 import { type MergedOffers, mergeOffers, roleOf } from './merge-offers.js';
 import { MAX_OFFERS, OfferRequester } from './offer-requester.js';
@@ -25,6 +31,7 @@ import { PlanManager } from './plan-manager.js';
 import { JOBS, type OfferDemand, RoleDemandTracker, reviveIntervalMs, VOLUMES } from './role-demand.js';
 import type { Offered } from './role-plan.js';
 import { SpreadWaits } from './spread-waits.js';
+import { listVolumeClaimCandidates } from './volume-claims.js';
 
 /** Maximum number of placement slices, and of accepted tasks, per core step. */
 const SLICES_PER_STEP = 150;
@@ -70,7 +77,12 @@ interface Pass extends MergedOffers {
 
 export class OfferManager implements OfferHandler {
   readonly plans = new PlanManager();
-  readonly claims = new ClaimManager(this.plans, () => this.#requester?.listLacking() ?? this.#demand.waiting);
+  readonly claims = new ClaimManager(this.plans, ({ now, state }) =>
+    [
+      ...listAppClaimCandidates(state, this.#requester?.listLacking() ?? this.#demand.waiting, now.monotonicMs),
+      ...listVolumeClaimCandidates(this.#volumeSearches),
+    ].sort(compareRanks),
+  );
   /** Outstanding offers by id, in order of arrival. */
   readonly #held = new Map<string, HeldOffer>();
   /** Ids of held offers that have not been matched against the current demand. */
@@ -178,6 +190,7 @@ export class OfferManager implements OfferHandler {
   }
 
   volumesChanged(searches: readonly VolumeSearch[]): void {
+    if ([...this.#volumeSearches, ...searches].some(({ room }) => room !== undefined)) this.plans.invalidate();
     this.#volumeSearches = searches;
     const roles = [...new Set(searches.map(({ role }) => role))];
     this.#changed(VOLUMES, { roles, key: String(++this.#sequence) });

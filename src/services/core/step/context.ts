@@ -16,7 +16,7 @@ import type { OfferRequestReport } from '../../../wire/offer-requests.js';
 import { DEFAULT_STABILITY_PERIOD_MS } from '../../diagnosis/failure-streak.js';
 import { ClusterCapacity, type measureOffers } from '../../placement/capacity.js';
 import type { PlacementInput, PlacementResult } from '../../placement/placement.js';
-import { resourceProfileOf } from '../../placement/resource-profile.js';
+import { resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { App, Rollout } from '../../records/apps.js';
 import type { InstancePlacement } from '../../records/instances.js';
 import type { Reservation } from '../../records/reservations.js';
@@ -134,11 +134,19 @@ export interface VolumeSearch {
   readonly role: string;
   /** Returns the agents of which one must make that offer. */
   listAgentIds(): readonly string[];
+  /** What the offer must contain, if that is worth a claim. */
+  readonly room?: VolumeRoom | undefined;
+}
+
+/** The resources of new volumes, and of the tasks that will have to run beside them. */
+export interface VolumeRoom extends Pick<ClaimCandidate, 'id' | 'key' | 'priority'> {
+  readonly amounts: ScalarMilliAmounts;
 }
 
 /** Keeps the scheduler's claims. `ClaimManager` implements it. */
 export interface ClaimHandler extends Pick<ClaimsView, 'reasonOf'> {
   requestReview(): void;
+  pinsOf(role: string, key: string): ReadonlyMap<string, number> | undefined;
   handleResult(context: ServicesContext, event: Extract<ServicesEvent, { readonly kind: 'claim-result' }>): void;
 }
 

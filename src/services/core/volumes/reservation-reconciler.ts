@@ -34,7 +34,7 @@ import { ReservationResizer } from './reservation-resizer.js';
 import { deleteReservationRecord, isVolumeMounted, putReservation, requestNewOffers } from './reservations.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from './restored-reservations.js';
 import { SharedVolumeReconciler } from './shared-volume-reconciler.js';
-import { awaitsImportOffer, deleteOrphan, reserveForImport } from './volume-requests.js';
+import { awaitsImportOffer, deleteOrphan, reserveForImport, roomForImport } from './volume-requests.js';
 
 /** How long idle roles are revived to search offers for lost reservations. */
 const SEARCH_MS = 60_000;
@@ -94,12 +94,16 @@ export class ReservationReconciler implements ReservationHandler {
     const imports = all.filter((one) => awaitsImportOffer(one, context.now.unixMs));
     this.#imports = imports.map(({ instanceId }) => instanceId);
     const sought = [
-      ...imports,
       ...all.filter((one) => needsUnreserve(one) || isOutOfReach(context, one) || needsTrim(context, one)),
       ...all.filter((one) => this.resizer.needsOffer(one) || (this.#search !== undefined && one.state === 'lost')),
     ];
+    const searchFor = (one: Reservation) => ({
+      role: one.role,
+      listAgentIds: () => state.inventory.locate(one, state.agents),
+    });
     offerManager.volumesChanged([
-      ...sought.map((one) => ({ role: one.role, listAgentIds: () => state.inventory.locate(one, state.agents) })),
+      ...imports.map((one) => ({ ...searchFor(one), room: roomForImport(context, one) })),
+      ...sought.map(searchFor),
       ...this.#shared.review(context),
     ]);
     for (const reservation of all) this.#freeWithoutOffer(context, reservation);
@@ -227,11 +231,15 @@ export class ReservationReconciler implements ReservationHandler {
    * whether it was marked gone.
    */
   #reconcile(context: ServicesContext): void {
-    const { state, outbox } = context;
+    const { now, offerManager, outbox, state } = context;
     this.#nextReconciliation = undefined;
     this.invalidateDemand();
     const all = [...state.reservations.all()];
     for (const one of all) if (hasExpired(context, one) || isFreed(context, one)) deleteReservationRecord(context, one);
+    // An import does not time out while tasks are being preempted for it, which their grace period limits.
+    for (const one of all.filter((one) => awaitsImportOffer(one, now.unixMs)))
+      if (offerManager.claims.pinsOf(one.role, one.instanceId)?.size)
+        putReservation(context, { ...one, createdAt: now.unixMs });
     const toReconcile = all
       .filter((one) => one.state === 'creating' || (one.state !== 'lost' && !state.agents.has(one.place.agentId)))
       .map(({ instanceId, place }) => ({ id: formatOperationId('create', instanceId), agentId: place.agentId }));

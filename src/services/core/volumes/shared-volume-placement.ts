@@ -5,7 +5,7 @@ import { isReservedResource } from '../../../client/remaining-offer.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { describeAgentObstacle, formatShortage } from '../../api/messages/reservation-messages.js';
-import { SCALAR_NAMES } from '../../placement/capacity.js';
+import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import { agentMeetsConstraint, isAgentOnlyConstraint } from '../../placement/fixed-constraints.js';
 import { buildReserveOperations, placedVolumesOf } from '../../placement/reserved-resources.js';
 import { takeShortfall } from '../../placement/resize-operations.js';
@@ -14,6 +14,7 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { uuidOf } from '../../records/instance-id.js';
 import type { Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import { priorityOf } from '../../spec/priority.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { formatPersistenceId } from '../../spec/rules/resident-rules.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
@@ -50,18 +51,24 @@ export function findSetShortage(
   const agent = state.agents.get(offer.agent_id.value);
   const mismatch = agent === undefined ? 'is not in the cluster' : findAgentMismatch(state, agent, set);
   if (mismatch !== undefined) return mismatch;
-  const awaited = set === undefined ? [] : awaitedInstancesOf(state, set, offer.agent_id.value);
-  const scalars = SCALAR_NAMES.map((name) => {
+  const { amounts, ports } = roomForSet(state, offer.agent_id.value, diskMb, set);
+  const scalars = new Map(SCALAR_NAMES.flatMap((name) => (amounts[name] > 0 ? [[name, amounts[name]] as const] : [])));
+  const taken = takeShortfall(offer, { scalars, ports, newVolumes: [] }, { instanceId: '', random });
+  return 'missing' in taken ? `lacks ${formatShortage(taken.missing)}` : undefined;
+}
+
+/** Returns what `diskMb` of volumes, all instances of `set` and its largest job need on an agent, and their lowest priority. */
+export function roomForSet(state: ServicesState, agentId: string, diskMb: number, set: VolumeSet | undefined) {
+  const awaited = set === undefined ? [] : awaitedInstancesOf(state, set, agentId);
+  const amounts = buildTaskSize((name) => {
     const ofVolumes = (volumes: readonly { size: number; type: string }[]) =>
       name === 'disk' ? volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? toMilli(size) : 0), 0) : 0;
     const ofJob = Math.max(0, ...(set?.jobs ?? []).map((job) => toMilli(job[name])));
     const base = ofJob + ofVolumes([{ size: diskMb, type: 'root' }]);
-    return [name, awaited.reduce((sum, one) => sum + one.amounts[name] + ofVolumes(one.volumes), base)] as const;
+    return awaited.reduce((sum, one) => sum + one.amounts[name] + ofVolumes(one.volumes), base);
   });
   const ports = [...new Set(awaited.flatMap(({ namedPorts }) => namedPorts))];
-  const shortfall = { scalars: new Map(scalars.filter(([, milli]) => milli > 0)), ports, newVolumes: [] };
-  const taken = takeShortfall(offer, shortfall, { instanceId: '', random });
-  return 'missing' in taken ? `lacks ${formatShortage(taken.missing)}` : undefined;
+  return { amounts, ports, priority: Math.min(...[...(set?.apps ?? []), ...(set?.jobs ?? [])].map(priorityOf)) };
 }
 
 /**

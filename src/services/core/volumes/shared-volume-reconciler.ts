@@ -11,12 +11,18 @@ import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { declaredSpecOf, declaringPlanOf, type VolumeSet, volumeSetsOf, wantedSetsOf } from '../state/volume-sets.js';
-import type { ServicesContext, VolumeSearch } from '../step/context.js';
+import type { ServicesContext, VolumeRoom, VolumeSearch } from '../step/context.js';
 import { anchorsOf } from '../validation/shared-volume-changes.js';
 import { findHomeOf } from './host-paths.js';
 import { OperationAttempts, retryDelayMs } from './operation-attempts.js';
 import { newReservation, putReservation, requestNewOffers } from './reservations.js';
-import { createSharedVolume, findAgentMismatch, findSetShortage, takeDisk } from './shared-volume-placement.js';
+import {
+  createSharedVolume,
+  findAgentMismatch,
+  findSetShortage,
+  roomForSet,
+  takeDisk,
+} from './shared-volume-placement.js';
 import { ACCEPT_TIMEOUT_MS } from './volume-requests.js';
 
 type Operations = readonly mesos.Offer_Operation[];
@@ -64,6 +70,7 @@ export class SharedVolumeReconciler {
       if (!this.#pending.some(({ set }) => set.volumes.has(volume))) state.volumeShortages.delete(volume);
     return this.#pending.map(({ role, set }) => ({
       role,
+      room: roomForNewSet(context, set),
       listAgentIds: () => {
         const requiredId = findRequiredAgent(context, set);
         if (requiredId !== undefined) return [requiredId];
@@ -122,6 +129,16 @@ function smallVolumesOf({ state }: ServicesContext, { volumes }: VolumeSet) {
     const lacking = Math.max(size, copy?.wantedSize ?? 0) - (copy?.size ?? size);
     return copy?.state === 'created' && lacking > 0 ? { copy, lacking, volume } : [];
   });
+}
+
+/** Returns the room that the set's first volumes need. Later ones need only disk space. */
+function roomForNewSet(context: ServicesContext, set: VolumeSet): VolumeRoom | undefined {
+  const missing = missingVolumesOf(context, set);
+  const [[name] = []] = missing;
+  if (name === undefined || anchorsOf(context.state, set.volumes.keys(), set.apps).length > 0) return undefined;
+  const diskMb = missing.reduce((sum, [, size]) => sum + size, 0);
+  const room = roomForSet(context.state, findRequiredAgent(context, set) ?? '', diskMb, set);
+  return { ...room, id: `/${name}`, key: `volume ${name}` };
 }
 
 /** Returns the id of the agent that has the set's other volumes or host paths, if one has. */

@@ -6,9 +6,11 @@
  */
 
 import { assertPresent } from '../../../base/assert.js';
+import { toMilli } from '../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { type ArchivedVersion, hasWritesBeyond } from '../../../wire/volume-transfer.js';
 import { adviseToStop, describeAgentObstacle, formatShortage } from '../../api/messages/reservation-messages.js';
+import { buildTaskSize } from '../../placement/capacity.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { assignReservedPorts, reservationContentsOf, shortfallOf } from '../../placement/reservation-sizing.js';
 import { buildReserveOperations, placedVolumesOf } from '../../placement/reserved-resources.js';
@@ -19,13 +21,15 @@ import { uuidOf } from '../../records/instance-id.js';
 import { dataVersionOf, type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
+import { priorityOf } from '../../spec/priority.js';
 import { removeInstance } from '../instances/instances.js';
+import { scalarNeedsOf } from '../offers/claim-request.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { lineageOf } from '../state/backup-jobs.js';
 import { agentBlockingReason, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findImportableVolume } from '../state/volume-sets.js';
-import type { ServicesContext } from '../step/context.js';
+import type { ServicesContext, VolumeRoom } from '../step/context.js';
 import {
   isVolumeMounted,
   newReservation,
@@ -33,7 +37,7 @@ import {
   releaseReservation,
   requestNewOffers,
 } from './reservations.js';
-import { createSharedVolume, findAgentMismatch, findSetShortage } from './shared-volume-placement.js';
+import { createSharedVolume, findAgentMismatch, findSetShortage, roomForSet } from './shared-volume-placement.js';
 
 type Request<Type> = Extract<ServicesChange, { readonly type: Type }>;
 
@@ -178,6 +182,17 @@ export function awaitsImportOffer({ createdAt, isImporting, place, state }: Rese
   return (
     isImporting === true && state === 'creating' && place.volumes === undefined && unixMs < createdAt + OFFER_TIMEOUT_MS
   );
+}
+
+/** Returns the room that an import's reservation needs on its agent. */
+export function roomForImport({ state }: ServicesContext, reservation: Reservation): VolumeRoom {
+  const { appId, instanceId, place, size = 0 } = reservation;
+  const spec = state.apps.get(appId)?.spec;
+  const names = { id: appId, key: instanceId };
+  if (spec === undefined)
+    return { ...names, ...roomForSet(state, place.agentId, size, findImportableVolume(state, appId)?.set) };
+  const needs = scalarNeedsOf(resourceProfileOf(spec));
+  return { ...names, amounts: buildTaskSize((name) => toMilli(needs[name] ?? 0)), priority: priorityOf(spec) };
 }
 
 /** Returns RESERVE and CREATE for an import's reservation, or nothing if the offer does not suit it. */
