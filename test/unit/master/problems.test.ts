@@ -168,6 +168,7 @@ describe('an agent that advertises loopback', () => {
   it.each([
     ['another machine has a routable agent', { ip: '192.0.2.2', machineName: 'box' }, [FIX]],
     ['the routable agent is on the same machine', { ip: '192.0.2.2', machineName: 'laptop' }, []],
+    ['the other agent is emulated', { ip: '240.0.0.1', hostname: 'emulated-1.invalid' }, []],
     ['all agents use loopback', { ip: '127.0.0.2', machineName: 'box' }, []],
   ])('is judged when %s', (_, other, advice) => {
     const { advance, harness, list } = leaderOf();

@@ -35,7 +35,8 @@ function findIsolatedAgents({ agents }: MasterView): ReadonlySet<AgentView> {
   const local: AgentView[] = [];
   const machines = new Set<string>();
   for (const agent of agents.values()) {
-    if (!agent.connected) continue;
+    // An emulated agent has a host name in the reserved domain `invalid`, and no machine.
+    if (!agent.connected || agent.info.hostname.endsWith('.invalid')) continue;
     if (isLoopback(agent.ip)) local.push(agent);
     // Two names suffice, because one of them differs from any given name.
     else if (machines.size < 2) machines.add(machineOf(agent));
