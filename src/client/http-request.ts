@@ -11,7 +11,7 @@ import { getErrorMessage, MesoError } from '../base/error.js';
 import { setIoTimeout } from '../base/system/io-timeout.js';
 import { clampTimerDelay } from '../base/timer-delay.js';
 import { type Address, formatAddress } from '../net/address.js';
-import { startHttpRequest } from '../net/dial.js';
+import { startHttpRequest, whenConnected } from '../net/dial.js';
 import { isPlaintextServerError } from '../net/trust.js';
 import { RELAY_OUTCOME_HEADER, type RelayOutcome } from '../wire/relay-protocol.js';
 import { agentAuthorizationOf, authorizationHeader, type NodeAccess } from './access.js';
@@ -325,25 +325,19 @@ class RequestTimeouts {
   }
 
   onSocket(socket: Socket): void {
-    if (!socket.connecting) {
-      this.#isConnected = true;
-      this.#onConnected?.();
-      return;
+    const isNew = socket.connecting;
+    if (isNew) {
+      this.#arm(this.#options.connectTimeoutMs, false);
+      socket.once('connect', () => {
+        this.#isShakingHands = this.#options.access?.trust !== undefined;
+        if (this.#isShakingHands) this.#arm(this.#options.connectTimeoutMs, false);
+      });
     }
-    this.#arm(this.#options.connectTimeoutMs, false);
-    const isSecure = this.#options.access?.trust !== undefined;
-    socket.once('connect', () => {
-      this.#isShakingHands = isSecure;
-      if (isSecure) this.#arm(this.#options.connectTimeoutMs, false);
-    });
-    // Nothing is sent until the server's certificate has been verified.
-    socket.once(isSecure ? 'secureConnect' : 'connect', () => {
+    whenConnected(socket, () => {
       this.#isShakingHands = false;
-      // Verification failed, so the request was never sent.
-      if (socket.destroyed) return;
       this.#isConnected = true;
       this.#onConnected?.();
-      this.onSending();
+      if (isNew) this.onSending();
     });
   }
 

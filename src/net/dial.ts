@@ -17,7 +17,13 @@ import {
 import { connect, isIP, Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { connect as connectTls, createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import {
+  connect as connectTls,
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+  TLSSocket,
+} from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import type { Address } from './address.js';
 import type { SocketEndpoint } from './socket-endpoint.js';
@@ -60,6 +66,16 @@ function dialWithPlaintextFallback(address: Address, trust: TlsTrustConfig, done
   socket.once('error', onError).once('secureConnect', () => {
     if (!socket.destroyed) done(null, socket.off('error', onError));
   });
+}
+
+/**
+ * Calls `listener` once the server of a request's socket is connected and verified, from which point it may receive the
+ * request. A socket also stops `connecting` when it fails, which happens at once if there is no route to the server.
+ */
+export function whenConnected(socket: Socket, listener: () => void): void {
+  const check = () => socket.destroyed || listener();
+  if (socket.connecting) socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', check);
+  else check();
 }
 
 /** Connects to a Unix socket. */

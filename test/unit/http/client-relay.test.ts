@@ -1,7 +1,7 @@
 /** The master's relay, and the client's choice between it and a direct connection. */
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
-import { type AddressInfo, connect, createServer as createTcpServer, type Server, type Socket } from 'node:net';
+import { Agent, createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
+import { type AddressInfo, connect, createServer as createTcpServer, type Server, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
@@ -116,6 +116,20 @@ describe('the choice of a route', () => {
     const relayed = await send(access, { body: 'change' });
     expect([relayed.address, await text(relayed.body)]).toEqual([hidden, 'target']);
     expect(seen.map(({ method, url }) => `${method} ${url}`)).toEqual(['GET /a%2Fb?c=d', 'POST /a%2Fb?c=d']);
+  });
+
+  it('uses the master if there is no route to the target, so that the connection fails at once', async () => {
+    const { hidden, logIn, send } = await start(answer);
+    const agent = new Agent();
+    agent.createConnection = ({ port }) => {
+      if (port !== hidden.port) return connect(Number(port), '127.0.0.1');
+      // Node calls connect(2) in the next tick, before the request gets its socket.
+      const socket = Object.assign(new Socket(), { connecting: true });
+      process.nextTick(() => socket.destroy(Object.assign(new Error('connect'), { code: 'ENETUNREACH' })));
+      return socket;
+    };
+    expect(await text((await send(await logIn('ann'), { agent, body: 'change' })).body)).toBe('target');
+    await expect(send({}, { agent, body: 'change' })).rejects.toMatchObject({ maybeSeen: false });
   });
 
   it("finds the route for a task's input, which can be the first request to its agent", async () => {

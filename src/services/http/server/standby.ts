@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isRejection } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
 import { type Address, formatAddress } from '../../../net/address.js';
-import { startHttpRequest } from '../../../net/dial.js';
+import { startHttpRequest, whenConnected } from '../../../net/dial.js';
 import type { TlsTrustConfig } from '../../../net/trust.js';
 import { parseWaitMs } from '../../api/wait-parameter.js';
 import { isNativeRequest } from '../native/errors.js';
@@ -161,7 +161,7 @@ function requestTo(
 function send(
   exchange: Exchange,
   call: ClientRequest,
-  { holder, self, target, trust }: StandbyOptions & { readonly target: Address },
+  { holder, self, target }: StandbyOptions & { readonly target: Address },
   body: Buffer,
 ): Promise<'answered' | 'retry'> {
   let isConnected = false;
@@ -186,10 +186,7 @@ function send(
     clearInterval(watch);
   };
   return new Promise((resolve) => {
-    call.once('socket', (socket) => {
-      if (!socket.connecting) onConnected();
-      else socket.once(trust === undefined ? 'connect' : 'secureConnect', () => socket.destroyed || onConnected());
-    });
+    call.once('socket', (socket) => whenConnected(socket, onConnected));
     call.once('response', (answer) => {
       stopTimers();
       exchange.relay(answer.statusCode ?? 502, answerHeaders(answer.headers, self()), answer);

@@ -18,7 +18,7 @@ import type { Route } from '../../../../http/router.js';
 import { acceptUpgrade, endWith, type UpgradeRoute } from '../../../../http/server.js';
 import type { RequestHead } from '../../../../http/transport.js';
 import { type Address, formatAddress, splitAddress } from '../../../../net/address.js';
-import { startHttpRequest } from '../../../../net/dial.js';
+import { startHttpRequest, whenConnected } from '../../../../net/dial.js';
 import { unmapIpv4 } from '../../../../net/ip.js';
 import { isEncrypted } from '../../../../net/peer.js';
 import { spliceConnections } from '../../../../net/splice.js';
@@ -185,14 +185,14 @@ export class ClientRelay {
       return reject('forbidden', 'libprocess messages cannot be relayed: connect the driver directly');
     const upstream = await this.#findUpstream(request, target, caller, unauthenticated);
     if (isRejection(upstream)) return upstream;
-    const { hop, pool, trust } = upstream;
+    const { hop, pool } = upstream;
     const call = startHttpRequest(hop.address, {
       method,
       path: hop.kind === 'leader' ? RELAY_PATH : path,
       headers: requestHeaders(request, hop),
       agent: pool,
     });
-    const error = await waitUntilConnected(call, trust !== undefined);
+    const error = await waitUntilConnected(call);
     if (error === undefined && !socket.destroyed) return { call, upstream };
     upstream.close();
     const cause = error === undefined ? 'the client has disconnected' : describeSocketError(error);
@@ -242,7 +242,7 @@ export function withClientPort(route: Route): Route {
 }
 
 /** Resolves with undefined once the server is connected and verified, or with the error. */
-function waitUntilConnected(call: ClientRequest, isSecure: boolean): Promise<Error | undefined> {
+function waitUntilConnected(call: ClientRequest): Promise<Error | undefined> {
   return new Promise((resolve) => {
     const settle = (error?: Error) => {
       cancelTimer();
@@ -250,10 +250,7 @@ function waitUntilConnected(call: ClientRequest, isSecure: boolean): Promise<Err
       resolve(error);
     };
     const cancelTimer = setIoTimeout(CONNECT_TIMEOUT_MS, () => settle(new Error('timeout')));
-    call.on('error', settle).once('socket', (socket) => {
-      if (!socket.connecting) settle();
-      else socket.once(isSecure ? 'secureConnect' : 'connect', () => socket.destroyed || settle());
-    });
+    call.on('error', settle).once('socket', (socket) => whenConnected(socket, settle));
   });
 }
 
