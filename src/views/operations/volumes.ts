@@ -5,6 +5,7 @@ import { MesoError } from '../../base/error.js';
 import { formatMegabytes, workloadName } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { withinTimeout } from '../../client/within-timeout.js';
+import { ADVICE_TO_STOP_RUNS } from '../../services/api/messages/reservation-messages.js';
 import type { VolumesReport } from '../../services/api/reports.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
 import { outlivesApp, reservingFrameworkOf, sharedVolumeIn } from '../../services/records/reservations.js';
@@ -85,7 +86,8 @@ function volumesOfAgent({
 export function volumeInUseError({ appId, reference, state }: VolumeRow, user = 'a task'): MesoError {
   const [project] = sharedVolumeIn({ appId })?.split(':') ?? [];
   const stop = project === undefined ? sh`app scale ${workloadName(appId ?? '')} 0` : sh`project stop ${project}`;
-  return new MesoError('REFUSED', `the volume ${reference} is in use by ${user}`, {
+  const advice = project === undefined ? '' : `. ${ADVICE_TO_STOP_RUNS}, and its project`;
+  return new MesoError('REFUSED', `the volume ${reference} is in use by ${user}${advice}`, {
     suggestions: appId === undefined || state !== 'in-use' ? [] : [`mesoctl ${stop}`],
   });
 }

@@ -9,8 +9,10 @@ import { AgentVolumes } from '../../../src/cli/workloads/volume/agent-volumes.js
 import { withImportTarget } from '../../../src/cli/workloads/volume/import-target.js';
 import type { VolumeCatalog } from '../../../src/cli/workloads/volume/volume-catalog.js';
 import { chooseVolume, matchVolumes } from '../../../src/cli/workloads/volume/volume-reference.js';
+import { adviseToStop } from '../../../src/services/api/messages/reservation-messages.js';
 import type { VolumeReport } from '../../../src/services/api/reports.js';
 import { toVolumeRows } from '../../../src/views/fields/services/volume-rows.js';
+import { volumeInUseError } from '../../../src/views/operations/volumes.js';
 import { residentSpec } from '../../sim/services/resident-simulation.js';
 import { specOf } from '../apps/fixtures.js';
 
@@ -128,6 +130,15 @@ test.each([
   });
   expect(query.get('user')).toBe(owner);
   expect(printMessage.mock.calls).toEqual(owner ? [] : [[expect.stringContaining('run as nobody and daemon')]]);
+});
+
+test.each([
+  ['/shop:data', true],
+  ['/db', false],
+])('the advice for a volume of %s that is in use includes runs, which outlast a stop: %s', (appId, includesRuns) => {
+  const errors = toVolumeRows([volume(appId, 'aaaa', 'data', 'in-use')]).map((row) => volumeInUseError(row).message);
+  const mentions = [...errors, adviseToStop({ appId })].map((text) => text.includes('mesoctl job queue --all'));
+  expect(mentions).toEqual([includesRuns, includesRuns]);
 });
 
 test('an import whose archive cannot be read fails with that error, because its outcome is known', async () => {

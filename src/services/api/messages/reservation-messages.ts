@@ -47,12 +47,15 @@ export function describeVolumeWait(reservation: ReservationStatus): string | und
   );
 }
 
+/** Runs continue after `project stop`, and keep a shared volume in use. */
+export const ADVICE_TO_STOP_RUNS = 'Stop any run that mounts it ("mesoctl job queue --all" lists runs)';
+
 /** Returns a sentence with the command that stops the tasks on a reservation. */
 export function adviseToStop({ appId }: Pick<ReservationStatus, 'appId'>): string {
   const project = sharedVolumeIn({ appId })?.split(':')[0];
   return project === undefined
     ? `Stop its app first: ${sh`mesoctl app scale ${appId.slice(1)} 0`}`
-    : `Stop its project first: ${sh`mesoctl project stop ${project}`}`;
+    : `${ADVICE_TO_STOP_RUNS}, and its project: ${sh`mesoctl project stop ${project}`}`;
 }
 
 function describeSnapshotHold({ isMissing, place, restoreHold }: ReservationStatus): string {
