@@ -30,6 +30,16 @@ test.for([
   expect(expected.filter((text) => !code.includes(text))).toEqual([]);
 });
 
+test('appends a C++ member wherever the schema has it, so that positional initializers keep their meaning', () => {
+  const api = extendedApi();
+  const { SubmitRunRequest } = api.components.schemas;
+  SubmitRunRequest.properties = { first: { type: 'string' }, ...SubmitRunRequest.properties };
+  const header = generateCpp(buildModel(api))['clients/cpp/include/mesoctl/generated/api.hpp'] ?? '';
+  const [body = ''] = /^struct SubmitRunRequest \{$.*?^\};/ms.exec(header) ?? [];
+  const members = Array.from(body.matchAll(/ (\w+)\{\};/g), ([, name]) => name);
+  expect([...members.slice(0, 3), ...members.slice(-2)]).toEqual(['job', 'document', 'if_version', 'first', 'extra']);
+});
+
 test('refuses a schema that would take the name of an existing type', () => {
   const api = extendedApi();
   api.components.schemas.RunState = { type: 'object', properties: {} };

@@ -289,8 +289,6 @@ struct AppDocument {
   std::optional<std::int64_t> priority{};
   /// Apps and jobs with the same role and scope reach those apps by name.
   std::optional<std::string> scope{};
-  /// Other projects or scopes of the role whose apps it reaches by name.
-  Box<std::vector<std::string>> reaches{};
   /// The host name in the image's container. `{instance}` in it stands for the short id of the instance or run.
   std::optional<std::string> hostname{};
   /// The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use.
@@ -333,8 +331,6 @@ struct AppDocument {
   Box<std::variant<HealthSpec, bool>> health{};
   /// Gives the program a terminal. The default is `false`.
   std::optional<bool> tty{};
-  /// `{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check.
-  Box<std::variant<ImageCheckSpec, bool>> image_check{};
   /// Replaces the image's working directory. In a job without an image, it is a directory of the agent.
   std::optional<std::string> workdir{};
   /// Additional groups of the image's user.
@@ -363,14 +359,18 @@ struct AppDocument {
   Box<std::variant<std::int64_t, std::string, InstancesSpec>> instances{};
   /// The addresses at which an ingress serves it. An item may be only a `url`.
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
-  /// With `false`, failed requests fail no deployment and are no problem. The default is `true`.
-  std::optional<bool> request_check{};
   /// Whether an instance restarts after it exits. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
   /// How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set.
   Box<RolloutSpec> rollout{};
   /// Settings without a native key, in Marathon's spelling.
   std::optional<Json> marathon{};
+  /// Other projects or scopes of the role whose apps it reaches by name.
+  Box<std::vector<std::string>> reaches{};
+  /// `{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check.
+  Box<std::variant<ImageCheckSpec, bool>> image_check{};
+  /// With `false`, failed requests fail no deployment and are no problem. The default is `true`.
+  std::optional<bool> request_check{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static AppDocument from_json(const Json& json);
@@ -416,8 +416,6 @@ struct JobDocument {
   std::optional<std::int64_t> priority{};
   /// Apps and jobs with the same role and scope reach those apps by name.
   std::optional<std::string> scope{};
-  /// Other projects or scopes of the role whose apps it reaches by name.
-  Box<std::vector<std::string>> reaches{};
   /// The host name in the image's container. `{instance}` in it stands for the short id of the instance or run.
   std::optional<std::string> hostname{};
   /// The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use.
@@ -484,8 +482,6 @@ struct JobDocument {
   Box<std::variant<std::int64_t, std::string>> retries{};
   /// The time limit for all attempts of a run together.
   std::optional<std::string> timeout{};
-  /// How often a run returns to the queue at its `timeout`, which then restarts. The default is `0`.
-  std::optional<std::int64_t> requeue{};
   /// How long a run may wait for resources. The default is `unlimited`.
   std::optional<std::string> wait{};
   /// The file for stdout and stderr. `%j` is the run, `%a` the index and `%t` the rank.
@@ -502,6 +498,10 @@ struct JobDocument {
   std::optional<bool> preemptible{};
   /// Settings without a native key, in Metronome's spelling.
   std::optional<Json> metronome{};
+  /// Other projects or scopes of the role whose apps it reaches by name.
+  Box<std::vector<std::string>> reaches{};
+  /// How often a run returns to the queue at its `timeout`, which then restarts. The default is `0`.
+  std::optional<std::int64_t> requeue{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static JobDocument from_json(const Json& json);
@@ -576,14 +576,14 @@ struct PodDocument {
   Box<std::variant<std::int64_t, std::string, InstancesSpec>> instances{};
   /// The addresses at which an ingress serves it. An item may be only a `url`.
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
-  /// With `false`, failed requests fail no deployment and are no problem. The default is `true`.
-  std::optional<bool> request_check{};
   /// Whether an instance restarts after it exits. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
   /// How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set.
   Box<RolloutSpec> rollout{};
   /// Settings without a native key, in Marathon's spelling.
   std::optional<Json> marathon{};
+  /// With `false`, failed requests fail no deployment and are no problem. The default is `true`.
+  std::optional<bool> request_check{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static PodDocument from_json(const Json& json);
@@ -606,8 +606,6 @@ struct ProjectServiceSpec {
   /// Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is `50`.
   std::optional<std::int64_t> priority{};
   Box<std::variant<std::string, bool>> scope{};
-  /// Other projects or scopes of the role whose apps it reaches by name.
-  Box<std::vector<std::string>> reaches{};
   /// The host name in the image's container. `{instance}` in it stands for the short id of the instance or run.
   std::optional<std::string> hostname{};
   /// The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use.
@@ -649,8 +647,6 @@ struct ProjectServiceSpec {
   Box<std::variant<HealthSpec, bool>> health{};
   /// Gives the program a terminal. The default is `false`.
   std::optional<bool> tty{};
-  /// `{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check.
-  Box<std::variant<ImageCheckSpec, bool>> image_check{};
   /// Replaces the image's working directory. In a job without an image, it is a directory of the agent.
   std::optional<std::string> workdir{};
   /// Additional groups of the image's user.
@@ -679,8 +675,6 @@ struct ProjectServiceSpec {
   Box<std::variant<std::int64_t, std::string, InstancesSpec>> instances{};
   /// The addresses at which an ingress serves it. An item may be only a `url`.
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
-  /// With `false`, failed requests fail no deployment and are no problem. The default is `true`.
-  std::optional<bool> request_check{};
   /// Whether an instance restarts after it exits. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
   /// How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set.
@@ -699,8 +693,6 @@ struct ProjectServiceSpec {
   Box<std::variant<std::int64_t, std::string>> retries{};
   /// The time limit for all attempts of a run together.
   std::optional<std::string> timeout{};
-  /// How often a run returns to the queue at its `timeout`, which then restarts. The default is `0`.
-  std::optional<std::int64_t> requeue{};
   /// How long a run may wait for resources. The default is `unlimited`.
   std::optional<std::string> wait{};
   /// The file for stdout and stderr. `%j` is the run, `%a` the index and `%t` the rank.
@@ -719,6 +711,14 @@ struct ProjectServiceSpec {
   std::optional<Json> metronome{};
   /// Once this job has started, a rollback leaves the services that need it. The default is `false`.
   std::optional<bool> irreversible{};
+  /// Other projects or scopes of the role whose apps it reaches by name.
+  Box<std::vector<std::string>> reaches{};
+  /// `{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check.
+  Box<std::variant<ImageCheckSpec, bool>> image_check{};
+  /// With `false`, failed requests fail no deployment and are no problem. The default is `true`.
+  std::optional<bool> request_check{};
+  /// How often a run returns to the queue at its `timeout`, which then restarts. The default is `0`.
+  std::optional<std::int64_t> requeue{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ProjectServiceSpec from_json(const Json& json);
@@ -801,8 +801,6 @@ struct ProjectDocument {
   std::map<std::string, ProjectServiceSpec> services{};
   /// The default for the `pull_secret` of the services' images.
   std::optional<std::string> pull_secret{};
-  /// Whether ports without `host` or `private` are private. The default is `true`.
-  std::optional<bool> private_ports{};
   /// Volumes by name. A value is an object, or only a `size`. An app or job mounts one with `volumes: {PATH: NAME}` or `{PATH: {name, read_only}}`.
   Box<std::map<std::string, std::variant<std::string, ProjectVolumeSpec>>> volumes{};
   /// Secrets by name, which services use as `{secret: PROJECT/NAME}`. The command stores the value of `{from: LOCAL_PATH}` or `{env: VARIABLE}`, and sends `{version}`. Services get a new version only with a release.
@@ -811,6 +809,8 @@ struct ProjectDocument {
   Box<ProjectBackupSpec> backup{};
   /// `{stable_for: 10s, deadline: 10m, on_failure: rollback}`: how long changed services must stay ready, the time limit without progress, and `rollback`, `pause` or `none`.
   Box<ProjectReleaseSpec> release{};
+  /// Whether ports without `host` or `private` are private. The default is `true`.
+  std::optional<bool> private_ports{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ProjectDocument from_json(const Json& json);
@@ -953,12 +953,12 @@ struct Task {
   std::optional<std::string> started_at{};
   /// When it ended.
   std::optional<std::string> ended_at{};
-  /// What ended the task of a run. A drain counts as `preempted`, and a time or disk limit as `killed`. See TaskCause.
-  std::optional<std::string> cause{};
   /// The exit status of its command, or 128 plus the number of the signal that ended it.
   std::optional<std::int64_t> exit_status{};
   /// The latest status or failed check, for people.
   std::optional<std::string> message{};
+  /// What ended the task of a run. A drain counts as `preempted`, and a time or disk limit as `killed`. See TaskCause.
+  std::optional<std::string> cause{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static Task from_json(const Json& json);
@@ -1206,14 +1206,14 @@ struct ProjectChange {
   std::vector<std::string> migrations{};
   /// The volumes of the document.
   std::vector<VolumeChange> volumes{};
-  /// The secrets of which a service gets another version. Absent if there are none.
-  Box<std::vector<SecretChange>> secrets{};
-  /// The change of `backup` in words. Absent if there is none.
-  std::optional<std::string> backup{};
   /// The services that `prune` or a rollback removes.
   std::vector<std::string> removed{};
   /// The services that stay, although neither the document nor `keep` has them.
   std::vector<std::string> left_over{};
+  /// The secrets of which a service gets another version. Absent if there are none.
+  Box<std::vector<SecretChange>> secrets{};
+  /// The change of `backup` in words. Absent if there is none.
+  std::optional<std::string> backup{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ProjectChange from_json(const Json& json);
@@ -1262,11 +1262,11 @@ struct ChangeResponse {
   std::optional<std::int64_t> release{};
   /// Whether the request has created that release.
   std::optional<bool> new_{};
+  /// Warnings about a part of a document, which have a path, and about the request as a whole.
+  Box<std::vector<Warning>> warnings{};
   /// The duration of a renewed lease, or 0 if there is none to renew.
   std::optional<std::int64_t> lease_seconds{};
   Box<ProjectChange> plan{};
-  /// Warnings about a part of a document, which have a path, and about the request as a whole.
-  Box<std::vector<Warning>> warnings{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ChangeResponse from_json(const Json& json);
@@ -1611,18 +1611,18 @@ struct PerformActionRequest {
   std::optional<bool> attached{};
   /// The number of gang members whose output the client reads.
   std::optional<std::int64_t> attached_ranks{};
+  /// The default is the project's `rollback_to`.
+  std::optional<std::int64_t> release{};
+  /// Rolls a project's service back even if that risks its data.
+  std::optional<bool> accept_data_risk{};
   /// The new time limit, counted from the start. Only an administrator extends a started run.
   std::optional<std::string> timeout{};
   /// The new `%N` of an array. No index is stopped.
   std::optional<std::int64_t> max_running{};
-  /// The default is the project's `rollback_to`.
-  std::optional<std::int64_t> release{};
   /// Keeps the current versions of the secrets.
   std::optional<bool> keep_secrets{};
   /// Changes nothing, and returns the `plan` or the refusal.
   std::optional<bool> dry_run{};
-  /// Rolls a project's service back even if that risks its data.
-  std::optional<bool> accept_data_risk{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static PerformActionRequest from_json(const Json& json);
@@ -1678,12 +1678,12 @@ struct PlanRequest {
   std::optional<bool> no_start{};
   /// Accepts documents whose secrets are not usable yet. Their tasks wait for them.
   std::optional<bool> allow_missing_secrets{};
-  /// Accepts only new jobs, and deletes each after this long without the action `renew`. From `5s` to `24h`.
-  std::optional<std::string> lease{};
   /// Secrets that the client will set before it applies the documents.
   Box<std::vector<PlanRequestPendingSecret>> pending_secrets{};
   /// Images that the client will push before it applies the documents.
   Box<std::vector<PlanRequestPendingImage>> pending_images{};
+  /// Accepts only new jobs, and deletes each after this long without the action `renew`. From `5s` to `24h`.
+  std::optional<std::string> lease{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static PlanRequest from_json(const Json& json);
@@ -1851,9 +1851,9 @@ struct Release {
   std::optional<std::string> ended_at{};
   /// Its services, each after those that it needs.
   std::vector<ReleaseStep> services{};
+  Verdict verdict{};
   /// The secrets of which a service gets another version. Absent if there are none.
   Box<std::vector<SecretChange>> secrets{};
-  Verdict verdict{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static Release from_json(const Json& json);
@@ -2000,6 +2000,13 @@ struct Run {
   /// The lowest failed index of an ended array, or the rank of a gang that failed first.
   std::optional<std::int64_t> failed_index{};
   Verdict verdict{};
+  Box<Document> definition{};
+  /// The digests that tasks run, by the image references of the definition. An image without one is not pinned.
+  Box<std::map<std::string, std::string>> image_digests{};
+  /// The task of each attempt, oldest first. For an array or gang, one page with the latest task of each index that has had one.
+  std::vector<Task> tasks{};
+  /// The `after` of the next page. Absent on the last page. A page may be short although more follow.
+  std::optional<std::string> next{};
   /// The account that it is charged to.
   std::optional<std::string> account{};
   /// Its job's label `mesoctl.name`, which need not be unique.
@@ -2011,13 +2018,6 @@ struct Run {
   std::optional<std::string> deadline_at{};
   /// The mean of those tasks' GPUs over ten minutes, from 0 to 1. Absent if none was measured.
   std::optional<double> gpu_utilization{};
-  Box<Document> definition{};
-  /// The digests that tasks run, by the image references of the definition. An image without one is not pinned.
-  Box<std::map<std::string, std::string>> image_digests{};
-  /// The task of each attempt, oldest first. For an array or gang, one page with the latest task of each index that has had one.
-  std::vector<Task> tasks{};
-  /// The `after` of the next page. Absent on the last page. A page may be short although more follow.
-  std::optional<std::string> next{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static Run from_json(const Json& json);
@@ -2064,20 +2064,12 @@ struct SubmitRunRequest {
   std::optional<std::string> job{};
   /// A job to store and run. Without a name, it is deleted a day after the run.
   Box<AnyDocument> document{};
-  /// `PROJECT/SERVICE`: runs `args` in a temporary job with that definition. Excludes `job` and `document`.
-  std::optional<std::string> service{};
-  /// With `service`, replaces the image's entrypoint.
-  std::optional<std::string> entrypoint{};
   /// Refuses the change unless each object has this version. With null, none may exist yet.
   Box<std::variant<std::string, std::nullptr_t>> if_version{};
   /// If the job exists, `document` applies only to this run and its retries.
   std::optional<bool> keep_job{};
   /// What the client attaches to. The default of `lease` is then two minutes. See SubmitRunRequestInteractive.
   std::optional<std::string> interactive{};
-  /// Stops the run after this long without the action `renew`. From `5s` to `24h`.
-  std::optional<std::string> lease{};
-  /// Starts no task until the action `resume`.
-  std::optional<bool> paused{};
   /// Replaces the command for this run.
   Box<std::vector<std::string>> args{};
   /// Adds variables for this run.
@@ -2088,14 +2080,22 @@ struct SubmitRunRequest {
   std::optional<std::int64_t> priority{};
   std::optional<bool> preemptible{};
   Box<std::variant<double, std::string>> wait{};
-  /// How often the run returns to the queue at its time limit.
-  std::optional<std::int64_t> requeue{};
   /// The runs that must end first.
   Box<std::vector<SubmitRunRequestAfter>> after{};
   /// The client reads the output, so the task waits for it before it ends.
   std::optional<bool> attached{};
   /// The number of gang members whose output the client reads.
   std::optional<std::int64_t> attached_ranks{};
+  /// `PROJECT/SERVICE`: runs `args` in a temporary job with that definition. Excludes `job` and `document`.
+  std::optional<std::string> service{};
+  /// With `service`, replaces the image's entrypoint.
+  std::optional<std::string> entrypoint{};
+  /// Stops the run after this long without the action `renew`. From `5s` to `24h`.
+  std::optional<std::string> lease{};
+  /// Starts no task until the action `resume`.
+  std::optional<bool> paused{};
+  /// How often the run returns to the queue at its time limit.
+  std::optional<std::int64_t> requeue{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static SubmitRunRequest from_json(const Json& json);
