@@ -8,9 +8,11 @@ import { type Harm, outcomesOf } from '../../diagnosis/request-harm.js';
 import { RECENT_CHANGE_MS } from '../../diagnosis/route-incident.js';
 import { withVersionNumbers } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
-import { taskIdOf } from '../../records/instances.js';
+import { GRACE_MS } from '../../records/grace-periods.js';
+import { type Instance, taskIdOf } from '../../records/instances.js';
 import { SEVERITIES, type ServiceProblem } from '../../records/problems.js';
 import type { Advice } from '../../records/verdict.js';
+import { isResidentApp } from '../../spec/app-traits.js';
 import { dependenciesOf, findFailingDependency } from '../decisions/failing-dependency.js';
 import { TRAFFIC_BUCKET_MS } from '../model/traffic-store.js';
 import type { ServicesView } from '../model/view.js';
@@ -45,9 +47,12 @@ export function findRequestProblem(view: ServicesView, app: App, now: number): S
   const change = findLastChange(view, app, since);
   const logs = sh`mesoctl app logs ${workloadName(id)}`;
   const dependency = suspectDependency(view, app, since, now);
+  const lastAt = (kind === 'failed' ? view.traffic.lastFailureAt(id) : undefined) ?? now;
   const { advice, agentIds, clause }: Suspect =
     dependency ??
     (areOthersServing ? suspectInstances(failing) : undefined) ??
+    suspectFullAgent(view, app) ??
+    suspectRestart(view, app, since, lastAt, logs) ??
     (change && suspectChange(change, logs)) ??
     suspectTraffic(surge !== undefined, isUnanswered, logs);
   const cause = [
@@ -114,6 +119,43 @@ function suspectDependency(view: ServicesView, app: App, since: number, now: num
     advice: { text: `Repair ${name} first.`, commands: [sh`mesoctl why app ${name}`] },
     agentIds: dependency.agentId === undefined ? [] : [dependency.agentId],
   };
+}
+
+/** A database on a full disk refuses writes, although it passes its health checks. */
+function suspectFullAgent(view: ServicesView, app: App): Suspect | undefined {
+  for (const { spec } of dependenciesOf(view, app).filter((one) => isResidentApp(one.spec)))
+    for (const { place } of view.instancesOf(spec.id).values()) {
+      if (place === undefined || view.agents.get(place.agentId)?.full === undefined) continue;
+      return {
+        clause: `, and its dependency ${workloadName(spec.id)} is on ${place.host}, which is full`,
+        advice: {
+          text: 'Free the exhausted resource of that agent.',
+          commands: [sh`mesoctl agent show ${place.host}`],
+        },
+        agentIds: [place.agentId],
+      };
+    }
+  return undefined;
+}
+
+/** A problem outlasts its failures, so it can still be open when the dependency that caused them is back. */
+function suspectRestart(
+  view: ServicesView,
+  app: App,
+  since: number,
+  lastAt: number,
+  logs: string,
+): Suspect | undefined {
+  const isBack = ({ health, isReady, phaseSince }: Instance) =>
+    isReady && phaseSince > since && lastAt - (health[0]?.firstSuccessAt ?? phaseSince) < GRACE_MS.recentFailure;
+  const restarted = dependenciesOf(view, app).find(({ spec }) => {
+    const instances = [...view.instancesOf(spec.id).values()];
+    return instances.length > 0 && instances.every(isBack);
+  });
+  if (restarted === undefined) return undefined;
+  const name = workloadName(restarted.spec.id);
+  const text = `${name} runs again, which may have ended the failures. If they continue, check the logs.`;
+  return { clause: `, and its dependency ${name} has restarted`, advice: { text, commands: [logs] } };
 }
 
 function suspectInstances(failing: ReturnType<typeof findFailingInstances>['failing']): Suspect | undefined {

@@ -15,6 +15,7 @@ import { explainAppState } from '../../../../src/views/explain/explain-app.js';
 import { ROLE } from '../reserving-cluster.js';
 import { httpCheck } from '../specs.js';
 import { app, job, ProjectSimulation, shop } from './project-simulation.js';
+import { sharing } from './volume-scenario.js';
 
 const WEB = '/shop/web';
 const ROUTED: Partial<AppSpec> = {
@@ -343,6 +344,52 @@ describe('the problem of failing requests', () => {
     site.brokenInstance = undefined;
     site.run(70);
     expect(site.severities).toEqual([undefined, 'CRITICAL', undefined]);
+  });
+
+  function interruptDatabase(): Site {
+    const site = serving();
+    site.release(project(web('v2')));
+    site.run(30);
+    site.change(app('db', 'serve db', {}, { instances: 0 }));
+    site.sharedRate = 1;
+    site.run(60);
+    site.change(app('db', 'serve db'));
+    site.run(4);
+    return site;
+  }
+
+  test('does not blame the last release once a stopped database is back', () => {
+    const site = interruptDatabase();
+    site.sharedRate = 0;
+    const titles = new Set<string | undefined>();
+    for (let left = 90; left > 0; left--) {
+      titles.add(site.symptom?.title);
+      site.run(1);
+    }
+    expect([...titles]).toEqual([expect.stringMatching(/its dependency shop.db has restarted$/), undefined]);
+  });
+
+  test('names the last release if the failures outlast the restart of the database', () => {
+    const site = interruptDatabase();
+    site.run(70);
+    expect(site.symptom?.title).toContain('after version');
+  });
+
+  test('names the full agent of a database instead of the last release', () => {
+    const site = new Site();
+    // A shared volume is placed only once a new term has got the whole list of agents.
+    site.restart();
+    const volumes = { data: { size: 100, isFilled: true, allowsRollback: false } };
+    for (const version of ['v1', 'v2'])
+      expect(site.release(shop([web(version), sharing('db', ['data'])], { volumes }))).toBe('succeeded');
+    site.run(30);
+    site.tellOf('a1', { isDraining: true, full: 'the disk is full' });
+    site.sharedRate = 1;
+    site.run(60);
+    expect(site.symptom).toMatchObject({
+      title: expect.stringMatching(/its dependency shop.db is on a1, which is full$/),
+      agent_ids: ['a1'],
+    });
   });
 
   test('warns of one broken instance among 25, but not of its burst', () => {
