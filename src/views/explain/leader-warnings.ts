@@ -14,7 +14,8 @@ const TIMEOUT_MS = 2_000;
 
 /** Selects the app, the volumes that it mounts and the agents on which it runs. */
 export function concernsApp({ id: appId, instances = [], spec }: AppReport): SubjectFilter {
-  const owners = [instanceIdPrefix(appId), ...(spec.sharedVolumes ?? []).map(({ volume }) => volume)];
+  // The persistence id of the shared volume `shop:data` is `shop#data#UUID`.
+  const owners = [instanceIdPrefix(appId), ...(spec.sharedVolumes ?? []).map(({ volume }) => volume.replace(':', '#'))];
   return ({ id, kind }) => {
     if (kind === 'app') return id === appId;
     if (kind === 'volume') return owners.some((owner) => id.startsWith(`${owner}#`));
@@ -27,7 +28,7 @@ export function concernsProject(name: string): SubjectFilter {
   return ({ id, kind }) =>
     kind === 'app'
       ? id.startsWith(`/${name}/`)
-      : kind === 'volume' && (id.startsWith(`${name}_`) || id.startsWith(`${name}:`));
+      : kind === 'volume' && (id.startsWith(`${name}_`) || id.startsWith(`${name}#`));
 }
 
 /**

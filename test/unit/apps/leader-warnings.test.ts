@@ -12,7 +12,11 @@ import { reportOf } from './fixtures.js';
 const INSTANCE = instanceOf('/shop/db', 0, { isReady: true, health: [] });
 const OWN_AGENT = INSTANCE.place?.agentId ?? '';
 
-const volumeOf = (owner: string) => ({ kind: 'volume', id: formatPersistenceId(owner, 'data', '1'), name: 'data' });
+/** The id of a shared volume has its project in place of an app, and its name in place of a path. */
+function volumeOf(owner: string) {
+  const [appOrProject = '', name = 'data'] = owner.split(':');
+  return { kind: 'volume', id: formatPersistenceId(appOrProject, name, '1'), name };
+}
 const overfull = (owner: string) => ({ kind: 'volume', subject: volumeOf(owner), item: 'a1', used: 2048, limit: 1024 });
 const nearlyFull = (id: string) => ({
   kind: 'agent-disk',
