@@ -6,7 +6,7 @@ import { setApp } from '../../../src/cli/workloads/app/set-app.js';
 import { deployFiles } from '../../../src/cli/workloads/deploy/deploy-files.js';
 import { actOnProject } from '../../../src/cli/workloads/project/change-project.js';
 import { deployProjectFiles } from '../../../src/cli/workloads/project/deploy-project.js';
-import { runWhyProject } from '../../../src/cli/workloads/project/show-project.js';
+import { runWhyProject, showProject } from '../../../src/cli/workloads/project/show-project.js';
 import { AgentVolumes } from '../../../src/cli/workloads/volume/agent-volumes.js';
 import { withImportTarget } from '../../../src/cli/workloads/volume/import-target.js';
 import { VolumeCatalog } from '../../../src/cli/workloads/volume/volume-catalog.js';
@@ -40,7 +40,8 @@ async function start() {
   const session = {
     services,
     cluster: { client: { callExtension: async () => ({}) }, timeoutMs: 60_000 },
-    console: { printMessage: (line: string) => lines.push(line), print: (text: string) => lines.push(text) },
+    console: { printMessage: (line: string) => lines.push(line), print: (text: string) => lines.push(text), hint() {} },
+    nowMs: Date.now,
   };
   vi.mocked(withServicesSession).mockImplementation((_, run) => run(session as never));
   const finish = async (command: Promise<number>) => {
@@ -166,7 +167,7 @@ it("excludes a volume from the backups by Docker's name, although it is stored u
   expect(await deploy(file)).toContain('backup added');
 });
 
-it('why project names the failing requests of a ready service', async () => {
+it('why project and project show name the failing requests of a ready service', async () => {
   const { deploy, finish, world } = await start();
   await deploy({ services: { db: { ...PLAIN, 'x-mesoctl': { ports: { http: 0 }, routes: ['http://shop.test'] } } } });
   const samples = [{ app: '/shop/db', route: 'http://shop.test', requests: 50, failures: 50, latency: [] }];
@@ -177,6 +178,7 @@ it('why project names the failing requests of a ready service', async () => {
   expect(await finish(runWhyProject('shop', { json: true } as never).then(() => 0))).toContain(
     '/shop/db fails requests',
   );
+  expect(await finish(showProject('shop', {} as never).then(() => 0))).toMatch(/^shop ready.*db fails requests/s);
 });
 
 it('why project names the lost volume of a stopped project', async () => {

@@ -80,7 +80,11 @@ export function showProject(name: string, flags: AppShowFlags & { readonly defin
     if (format === 'name') return console.print(`${project.name}\n`);
     if (format === 'json' || format === 'yaml') return console.print(await formatJsonOrYaml(format, project));
     await console.print(formatDetails(projectDetails(project), nowMs() / 1000));
-    const next = project.verdict.state === 'ok' ? [] : suggestionsOf(project.verdict).slice(0, 2);
+    const isOk = project.verdict.state === 'ok';
+    const warnings = isOk ? (await fetchWarnings(project.name, project.verdict, session)).warnings : [];
+    for (const { summary } of warnings) console.printMessage(`\n${summary}`);
+    if (warnings.length > 0) console.hint(`\nNext: mesoctl why project ${project.name}`);
+    const next = isOk ? [] : suggestionsOf(project.verdict).slice(0, 2);
     if (next.length > 0) console.hint(`\nNext: ${withJobName(next, project.verdict.subject).join('   or   ')}`);
   });
 }
@@ -93,34 +97,41 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
     const { name: id, release, verdict: current } = await fetchProject(reference, session);
     // If the services are healthy but the last release has not succeeded, as after a rollback, explains that release.
     const verdict = current.state === 'ok' && release.verdict.state !== 'ok' ? release.verdict : current;
-    // Services that are ready or stopped can still have problems with requests, data or backups. The most urgent comes last,
-    // because its advice replaces the others'.
-    const report = await send(session, (signal) => session.services.problems(signal));
-    const problems = (report?.problems ?? [])
-      .filter(
-        (one) =>
-          isRequestProblem(one) ||
-          (one.ingress !== undefined && verdict.state !== 'pending') ||
-          (verdict.state === 'ok' && DATA_PROBLEMS.includes(one.code)),
-      )
-      .filter((one) => projectNameOf(one.id) === id)
-      .map(toSymptom)
-      .reverse();
-    const limits = { concerns: concernsProject(id), mayAdvise: verdict.advice === undefined };
-    const explanation = withEvidence(
-      explainVerdict(verdict),
-      await send(session, (signal) => explainLeaderWarnings(session.cluster.client, limits, signal)),
-      ...problems.map(({ advice, reason, title }) =>
-        toEvidence(`The ${title}${reason ? `: ${reason}` : ''}.`, {
-          text: advice?.text ?? 'Check its details.',
-          commands: advice?.commands ?? [],
-        }),
-      ),
-    );
+    const { task: failingTask, warnings } = await fetchWarnings(id, verdict, session);
+    const explanation = withEvidence(explainVerdict(verdict), ...warnings);
     if (format === 'name') return session.console.print(`${verdict.code}\n`);
     const subject = { kind: 'project', id, state: release.state } as const;
-    const task = verdict.subject.task ?? problems.findLast(({ task_id }) => task_id)?.task_id;
+    const task = verdict.subject.task ?? failingTask;
     const explained = { subject, explanation, verdict, task };
     return printExplanation(explained, { agents: false, format }, session);
   });
+}
+
+/**
+ * Services that are ready or stopped can still have problems with requests, ports, data or backups. The most urgent comes
+ * last, because its advice replaces the others'.
+ */
+async function fetchWarnings(name: string, verdict: ProjectResource['verdict'], session: ServicesSession) {
+  const report = await send(session, (signal) => session.services.problems(signal));
+  const problems = (report?.problems ?? [])
+    .filter(
+      (one) =>
+        isRequestProblem(one) ||
+        (one.ingress !== undefined && verdict.state !== 'pending') ||
+        (verdict.state === 'ok' && DATA_PROBLEMS.includes(one.code)),
+    )
+    .filter((one) => projectNameOf(one.id) === name)
+    .map(toSymptom)
+    .reverse();
+  const limits = { concerns: concernsProject(name), mayAdvise: verdict.advice === undefined };
+  const warnings = [
+    await send(session, (signal) => explainLeaderWarnings(session.cluster.client, limits, signal)),
+    ...problems.map(({ advice, reason, title }) =>
+      toEvidence(`The ${title}${reason ? `: ${reason}` : ''}.`, {
+        text: advice?.text ?? 'Check its details.',
+        commands: advice?.commands ?? [],
+      }),
+    ),
+  ].filter((one) => one !== undefined);
+  return { warnings, task: problems.findLast(({ task_id }) => task_id)?.task_id };
 }
