@@ -138,7 +138,7 @@ export function adviseOnLostAgent(spec: AppSpec, host: string): Advice {
 export function adviseOnBlocker({ full, host, obstacle }: Omit<RestartBlocker, 'instanceId'>): Required<Advice> {
   if (obstacle === 'draining' && full !== undefined)
     return {
-      text: 'Free that resource. The agent then accepts tasks again.',
+      text: `Free that resource. The agent then accepts tasks again. If a volume has filled the disk, no task can start to delete its files, so enlarge the disk, or move the data ${MOVE_DATA}.`,
       commands: [sh`mesoctl agent show ${host}`, sh`mesoctl volume list --agent ${host}`],
     };
   const command = sh`mesoctl agent ${obstacle === 'draining' ? 'reactivate' : 'show'} ${host}`;

@@ -48,7 +48,10 @@ function explainProblem({ problem, rollout, spec, verdict }: AppReport): WhyExpl
         commands: [sh`mesoctl app resume ${name}`, sh`mesoctl app abort ${name}`],
       });
     case 'backup-missing':
-      return toEvidence(summary, { text: 'Back up that data, or exclude it.', commands: ['mesoctl volume list'] });
+      return toEvidence(summary, {
+        text: 'Back up that data. If it needs no backup, exclude its mount, or mount a tmpfs if the path has none.',
+        commands: ['mesoctl volume list'],
+      });
     case 'volume-unavailable':
       return toEvidence(summary, HELD_DATA_ADVICE);
     case 'data-left-behind':

@@ -156,7 +156,7 @@ describe('the obstacle of a persistent volume', () => {
     ['on a removed agent', /empty volumes. mesoctl app scale web 0/, volume({ obstacle: 'absent' })],
     ['in maintenance', /is over. mesoctl agent show a1$/, volume({ obstacle: 'maintenance', full: 'disk' })],
     ['on a drained agent', /agent. mesoctl agent reactivate a1$/, volume({ obstacle: 'draining' })],
-    ['on a full agent', /volume list --agent a1$/, volume({ obstacle: 'draining', full: 'disk' })],
+    ['on a full agent', /or move the data .* volume list --agent a1$/, volume({ obstacle: 'draining', full: 'disk' })],
     ['of a completed instance', NONE, away, instances({ phase: 'waiting', finished: {} })],
     ['of a ready instance', NONE, away, instances({ isAgentAway: true, isReady: true })],
     ['of a disconnected instance', /^volume-unavailable/, away, instances({ isAgentAway: true })],
