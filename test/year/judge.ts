@@ -118,16 +118,17 @@ export class Judge {
 
   /** `earlier` is the number of messages to ignore. */
   async #awaitAlarm(failure: string, earlier: number, deadlineMs: number): Promise<void> {
-    let titles: readonly string[] = [];
+    // A problem is announced once, and its title can change afterwards.
+    const titles = new Set<string>();
     const isAnnounced = async () => {
-      titles = (await this.advice.read()).problems?.map(({ title }) => title) ?? [];
+      for (const { title } of (await this.advice.read()).problems ?? []) titles.add(title);
       return this.site.chat
         .texts()
         .slice(earlier)
-        .some((text) => titles.some((title) => text.includes(title)));
+        .some((text) => [...titles].some((title) => text.includes(title)));
     };
     await until('an alarm', isAnnounced, { ...WAIT, deadlineMs }).catch(() =>
-      this.report('alarm', `${failure}, but no problem was announced; listed: ${titles.join('; ') || 'none'}`),
+      this.report('alarm', `${failure}, but no problem was announced; listed: ${[...titles].join('; ') || 'none'}`),
     );
   }
 

@@ -17,8 +17,11 @@ import { cgroupMount, killProcessesOf, removeCgroup, until } from '../harness/pr
 import type { MultihostCluster } from '../multihost/cluster.js';
 
 const DISK_MB = { master: 256, agent: 768 };
+const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 
 export class Machines {
+  #hasBooted = false;
+
   constructor(private readonly cluster: MultihostCluster) {}
 
   get names(): readonly string[] {
@@ -67,7 +70,10 @@ export class Machines {
   async boot(name: string): Promise<void> {
     const file = this.cluster.path(`boot-${randomUUID()}`);
     writeFileSync(file, `${randomUUID()}\n`);
-    execFileSync('mount', ['--bind', file, '/proc/sys/kernel/random/boot_id']);
+    // A file that another is mounted over could not be deleted.
+    if (this.#hasBooted) execFileSync('umount', ['--lazy', BOOT_ID]);
+    execFileSync('mount', ['--bind', file, BOOT_ID]);
+    this.#hasBooted = true;
     await this.cluster.daemon(name).restart();
   }
 
