@@ -2,7 +2,7 @@
 
 import { getOrInsert } from '../../base/get-or-insert.js';
 import { groupBy } from '../../base/group-by.js';
-import { toMilli } from '../../offers/resources/resource-value.js';
+import { fromMilli, toMilli } from '../../offers/resources/resource-value.js';
 import type { AgentFeature } from '../../wire/agent-features.js';
 import type { TaskSize, WaitReason } from '../records/queues.js';
 import { type AgentGroup, groupAgents } from './agent-groups.js';
@@ -230,4 +230,11 @@ function countOnAgent(profile: ResourceProfile, { total }: SchedulerAgent): numb
     profile,
     buildTaskSize((name) => toMilli(total?.[name] ?? 0)),
   );
+}
+
+/** Returns the positive scalar amounts that one instance needs. Root volumes count as disk. */
+export function scalarNeedsOf({ amounts, volumes }: ResourceProfile): Readonly<Record<string, number>> {
+  const volumeMb = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size : 0), 0);
+  const all = SCALAR_NAMES.map((name) => [name, fromMilli(amounts[name]) + (name === 'disk' ? volumeMb : 0)] as const);
+  return Object.fromEntries(all.filter(([, value]) => value > 0));
 }

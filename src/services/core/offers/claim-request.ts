@@ -7,7 +7,7 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
 import { selectFrom } from '../../placement/backfill/planner.js';
 import type { Pins } from '../../placement/backfill/slot-guard.js';
-import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
+import { buildTaskSize, scalarNeedsOf } from '../../placement/capacity.js';
 import { constraintFieldsOf, countedConstraintsOf } from '../../placement/counted-constraints.js';
 import { AGENT_ID_FIELD, agentConstraintValue, constraintValuesOf } from '../../placement/field-value.js';
 import { isAgentOnlyConstraint } from '../../placement/fixed-constraints.js';
@@ -167,13 +167,6 @@ function pieceOf(profile: ResourceProfile): mesos.Resource[] {
       ? scalar('ports', anyPorts)
       : [{ name: 'ports', type: 'RANGES', ranges: { range } } as const]),
   ];
-}
-
-/** Returns the positive scalar amounts that one instance needs. Root volumes count as disk. */
-export function scalarNeedsOf({ amounts, volumes }: ResourceProfile): Readonly<Record<string, number>> {
-  const volumeMb = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size : 0), 0);
-  const all = SCALAR_NAMES.map((name) => [name, fromMilli(amounts[name]) + (name === 'disk' ? volumeMb : 0)] as const);
-  return Object.fromEntries(all.filter(([, value]) => value > 0));
 }
 
 /** Returns the constraints that mean the same in an offer constraint. Patterns and numbers are compared differently. */

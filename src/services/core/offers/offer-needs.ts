@@ -4,6 +4,7 @@
  * Invariant: a need with `isComplete` matches every offer that placement would accept for its tasks.
  */
 import { OFFER_REQUEST_LIMITS, type OfferRequest } from '../../../wire/offer-requests.js';
+import { scalarNeedsOf } from '../../placement/capacity.js';
 import { constraintFieldsOf, countedConstraintsOf } from '../../placement/counted-constraints.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { listSpreadCandidates } from '../../placement/matching/spread-candidates.js';
@@ -11,7 +12,7 @@ import type { PlacementDemand } from '../../placement/placement.js';
 import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { ConstraintValues } from '../../placement/spread.js';
 import type { ServicesContext, VolumeSearch } from '../step/context.js';
-import { listEqualities, scalarNeedsOf, selectorOf } from './claim-request.js';
+import { listEqualities, selectorOf } from './claim-request.js';
 
 /** Listing the suitable agents scans the cluster, which pays once work has rejected this many offers. */
 export const LIST_AFTER_MISSES = 16;
