@@ -68,7 +68,9 @@ export class Site {
       symlinkSync(join(buildServerImages(), image), cluster.path('images', image));
     for (const name of machines.names) machines.insertDisk(name);
     // The harness changes these two settings, so restore their defaults.
-    await cluster.start(this.#agentFlags, ['--stability-period', '10secs', ...this.newFlags('--disk-warning', '0.85')]);
+    const defaults = ['--stability-period', '10secs', ...this.newFlags('--disk-warning', '0.85')];
+    // This is the default on a small machine. With more, V8 slowly doubles the young generation to 128 MB, which looks like a leak.
+    await cluster.start(this.#agentFlags, [...defaults, '--services-memory', '1GB']);
     this.s3 = await startS3Server(cluster.network.ipOf(CLIENTS));
     for (const team of TEAMS) {
       await this.must(
