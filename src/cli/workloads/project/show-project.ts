@@ -1,6 +1,8 @@
 /** Implements `project list`, `show` and `history`, and `why project`. */
+
 import { MesoError } from '../../../base/error.js';
 import { withJobName } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import { toSymptom } from '../../../services/api/messages/symptom.js';
 import type { ProjectResource } from '../../../services/api/projects.js';
 import { isRequestProblem, type ServiceProblem } from '../../../services/records/problems.js';
@@ -83,7 +85,7 @@ export function showProject(name: string, flags: AppShowFlags & { readonly defin
     const isOk = project.verdict.state === 'ok';
     const warnings = isOk ? (await fetchWarnings(project.name, project.verdict, session)).warnings : [];
     for (const { summary } of warnings) console.printMessage(`\n${summary}`);
-    if (warnings.length > 0) console.hint(`\nNext: mesoctl why project ${project.name}`);
+    if (warnings.length > 0) console.hint(`\nNext: ${sh`mesoctl why project ${project.name}`}`);
     const next = isOk ? [] : suggestionsOf(project.verdict).slice(0, 2);
     if (next.length > 0) console.hint(`\nNext: ${withJobName(next, project.verdict.subject).join('   or   ')}`);
   });
