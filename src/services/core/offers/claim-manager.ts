@@ -75,12 +75,12 @@ export class ClaimManager implements ClaimHandler {
   /** True once the current leader has accepted a claim. */
   isSupported = false;
   readonly #plans: PlanManager;
-  readonly #listServices: (context: ServicesContext) => readonly ClaimCandidate[];
+  readonly #listAppsAndVolumes: (context: ServicesContext) => readonly ClaimCandidate[];
 
-  /** `listServices` returns the apps and volumes that wait for offers, in order. */
-  constructor(plans: PlanManager, listServices: (context: ServicesContext) => readonly ClaimCandidate[]) {
+  /** `listAppsAndVolumes` returns the apps and volumes that wait for offers, in order. */
+  constructor(plans: PlanManager, listAppsAndVolumes: (context: ServicesContext) => readonly ClaimCandidate[]) {
     this.#plans = plans;
-    this.#listServices = listServices;
+    this.#listAppsAndVolumes = listAppsAndVolumes;
   }
 
   /** Discards all claims, as the leader does when the framework disconnects. */
@@ -162,7 +162,7 @@ export class ClaimManager implements ClaimHandler {
   /** Returns the first waiting apps of each role that the cluster could start. */
   listApps(context: ServicesContext): AppsByRole {
     const { capacity } = context;
-    const all = this.#listServices(context);
+    const all = this.#listAppsAndVolumes(context);
     this.#plans.loads.cost += all.length;
     return firstByRole(all, ({ key, profile }) => !this.#skipped.has(key) && capacity.of(profile).agents > 0);
   }
@@ -325,7 +325,7 @@ export class ClaimManager implements ClaimHandler {
 
   /** Time in launch backoff does not count as waiting, or each restart of a crashing app would displace a claim. */
   #listApps(context: ServicesContext): readonly ClaimCandidate[] {
-    const apps = this.#listServices(context).map((app) => ({
+    const apps = this.#listAppsAndVolumes(context).map((app) => ({
       ...app,
       since: Math.max(app.since, this.#appsSince.get(app.key) ?? context.now.unixMs),
     }));

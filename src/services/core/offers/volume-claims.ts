@@ -17,6 +17,7 @@ const EMPTY_TEMPLATE = {
 
 export function listVolumeClaimCandidates(searches: readonly VolumeSearch[]): readonly (ClaimCandidate & QueueRank)[] {
   return searches.flatMap(({ listAgentIds, room, role }) => {
+    // A volume with no further task to start beside it needs only disk space, and waits for an ordinary offer.
     if (room === undefined || room.amounts.cpus === 0) return [];
     const { amounts, id, key, priority } = room;
     const spec: TaskTemplate = { ...EMPTY_TEMPLATE, ...buildTaskSize((name) => fromMilli(amounts[name])), id, role };
