@@ -17,13 +17,7 @@ import {
 import { connect, isIP, Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import {
-  connect as connectTls,
-  createSecureContext,
-  type SecureContext,
-  type SecureContextOptions,
-  TLSSocket,
-} from 'node:tls';
+import { connect as connectTls, createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import type { Address } from './address.js';
 import type { SocketEndpoint } from './socket-endpoint.js';
@@ -74,7 +68,8 @@ function dialWithPlaintextFallback(address: Address, trust: TlsTrustConfig, done
  */
 export function whenConnected(socket: Socket, listener: () => void): void {
   const check = () => socket.destroyed || listener();
-  if (socket.connecting) socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', check);
+  // `instanceof TLSSocket` would load `node:tls`, which slows the start of commands that do not use it.
+  if (socket.connecting) socket.once('encrypted' in socket ? 'secureConnect' : 'connect', check);
   else check();
 }
 
