@@ -51,7 +51,7 @@ async function start() {
   };
   const app = (id = '/shop/db') => machine.view.apps.get(id);
   return {
-    ...{ app, finish, port, world },
+    ...{ app, finish, port, services, world },
     catalog: new VolumeCatalog(session.cluster as never, services),
     ownVolumes: () => persistentVolumesOf(app()?.spec ?? {}).map(({ containerPath }) => containerPath),
     rows: async () => toVolumeRows((await services.volumes(new AbortController().signal)).volumes),
@@ -179,6 +179,15 @@ it('why project and project show name the failing requests of a ready service', 
     '/shop/db fails requests',
   );
   expect(await finish(showProject('shop', {} as never).then(() => 0))).toMatch(/^shop ready.*db fails requests/s);
+});
+
+it('project show succeeds with a warning if the problem list fails', async () => {
+  const { deploy, finish, services } = await start();
+  await deploy({ services: { db: PLAIN } });
+  vi.spyOn(services, 'problems').mockRejectedValue(new Error('the connection was reset'));
+  expect(await finish(showProject('shop', {} as never).then(() => 0))).toMatch(
+    /^shop ready.*Cannot list the project's problems: the connection was reset/s,
+  );
 });
 
 it('why project names the lost volume of a stopped project', async () => {

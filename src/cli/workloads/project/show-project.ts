@@ -1,6 +1,6 @@
 /** Implements `project list`, `show` and `history`, and `why project`. */
 
-import { MesoError } from '../../../base/error.js';
+import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { withJobName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { toSymptom } from '../../../services/api/messages/symptom.js';
@@ -83,7 +83,13 @@ export function showProject(name: string, flags: AppShowFlags & { readonly defin
     if (format === 'json' || format === 'yaml') return console.print(await formatJsonOrYaml(format, project));
     await console.print(formatDetails(projectDetails(project), nowMs() / 1000));
     const isOk = project.verdict.state === 'ok';
-    const warnings = isOk ? (await fetchWarnings(project.name, project.verdict, session)).warnings : [];
+    // The project has been printed, so a failure to list its problems does not fail the command.
+    const toWarning = (error: unknown) => ({
+      warnings: [{ summary: `Cannot list the project's problems: ${getErrorMessage(error)}` }],
+    });
+    const warnings = isOk
+      ? (await fetchWarnings(project.name, project.verdict, session).catch(toWarning)).warnings
+      : [];
     for (const { summary } of warnings) console.printMessage(`\n${summary}`);
     if (warnings.length > 0) console.hint(`\nNext: ${sh`mesoctl why project ${project.name}`}`);
     const next = isOk ? [] : suggestionsOf(project.verdict).slice(0, 2);
