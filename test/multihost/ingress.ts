@@ -21,14 +21,15 @@ export class IngressRun extends CliRun {
     return Number([...this.stderr.matchAll(/"traefikPid":(\d+)/g)].at(-1)?.[1]);
   }
 
-  /** Polls until `probe` returns `expected`. A timeout reports the last result and the logs. */
-  async until(probe: () => Promise<unknown>, expected: string | number): Promise<void> {
+  /** Polls until `probe` returns `expected`. A timeout reports the last result, the logs and `otherLog`. */
+  async until(probe: () => Promise<unknown>, expected: string | number, otherLog = () => ''): Promise<void> {
     let last: unknown;
     const isExpected = async () => {
       last = await probe().catch(String);
       return last === expected;
     };
-    const explain = () => `last result: ${last}\n${this.stderr.slice(-3000)}\n${this.stdout.slice(-3000)}`;
+    const explain = () =>
+      [`last result: ${last}`, ...[this.stderr, this.stdout, otherLog()].map((log) => log.slice(-3000))].join('\n');
     await until(`${probe} returns ${expected}`, isExpected, { explain, pollMs: 100 });
   }
 

@@ -233,20 +233,22 @@ step('restarts no task when a route changes, or when python3-marathon writes the
 step('serves certificates from files and from ACME, and orders none again after a restart', async () => {
   const root = (await sendHttps('https://127.0.0.1:15000/roots/0', { ca: SITE_CA.certificate })).text;
   const routes = ['https://files.test', 'https://acme.test'];
+  const readPebbleLog = () => readFileSync(pebble.logPath, 'utf8');
+  const untilCertified = (url: string) => ingress.until(() => appAt(url, root), '/api', readPebbleLog);
   await setRoutes('/api', ...routes);
   await untilServed('https://files.test', '/api');
-  await ingress.until(() => appAt('https://acme.test', root), '/api');
+  await untilCertified('https://acme.test');
   expect(await sendHttps('http://acme.test/a?b', {})).toMatchObject({
     status: 301,
     headers: { location: 'https://acme.test/a?b' },
   });
   expect(await ingress.stop()).toBe(0);
   startIngress();
-  await ingress.until(() => appAt('https://acme.test', root), '/api');
+  await untilCertified('https://acme.test');
   // A repeated order would have been sent before this one completes.
   await setRoutes('/api', ...routes, 'https://later.test');
-  await ingress.until(() => appAt('https://later.test', root), '/api');
-  const log = readFileSync(pebble.logPath, 'utf8');
+  await untilCertified('https://later.test');
+  const log = readPebbleLog();
   expect(log).toContain('Attempting to validate w/ HTTP: http://acme.test:80/');
   expect(log.match(/Added order/g)).toHaveLength(2);
 });
