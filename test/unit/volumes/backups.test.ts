@@ -149,9 +149,10 @@ describe('a backup task', () => {
 });
 
 it.each([
-  [0o755, false],
-  [0o644, true],
-])('with Node in a directory of mode %i, a task gets a mount of it: %s', async (mode, isMounted) => {
+  ['755', false],
+  // An agent without root runs tasks as its own user, who can reach its Node.
+  ['644', process.getuid?.() === 0],
+])('with Node in a directory of mode %s, a task gets a mount of it: %s', async (mode, isMounted) => {
   const [home, sandboxDir] = ['home', 'sandbox'].map((name) => mkdtempSync(`${tmpdir()}/mesoctl-${name}-`)) as [
     string,
     string,
