@@ -19,8 +19,11 @@ export type LoadedCertificate = CertificateValidity & HostCertificate;
 export class CertificateDirectory {
   certificates: readonly LoadedCertificate[] = [];
   readonly #directory: PolledDirectory;
-  /** The last usable certificate of each file. A renewal replaces a certificate and its key in two steps. */
-  readonly #byFile = new Map<string, LoadedCertificate>();
+  /**
+   * The last usable certificate of each file, because a renewal replaces a certificate and its key in two steps. If it
+   * was not valid yet, the file's last valid one follows.
+   */
+  readonly #byFile = new Map<string, readonly LoadedCertificate[]>();
 
   constructor(
     path: string,
@@ -34,12 +37,13 @@ export class CertificateDirectory {
   async refresh(): Promise<boolean> {
     const before = this.certificates;
     if (await this.#directory.loadIfChanged((files) => this.#load(files))) return true;
-    this.certificates = selectNewest([...this.#byFile.values()], this.clock.now().unixMs);
+    this.certificates = selectNewest(this.#byFile, this.clock.now().unixMs);
     return !isDeepStrictEqual(before, this.certificates);
   }
 
   #load(files: ReadonlyMap<string, string | undefined>): void {
     for (const file of this.#byFile.keys()) if (!files.has(file)) this.#byFile.delete(file);
+    const nowMs = this.clock.now().unixMs;
     const keys = new Map<string, string>();
     this.#forEachFile(files, (text) => {
       const keyPem = extractPrivateKey(text);
@@ -47,12 +51,13 @@ export class CertificateDirectory {
     });
     this.#forEachFile(files, (text, file) => {
       const certificate = parseCertificate(text, keys);
-      if (certificate !== undefined) this.#byFile.set(file, certificate);
+      if (certificate === undefined) return;
+      const valid = this.#byFile.get(file)?.find(({ issuedMs }) => issuedMs <= nowMs);
+      this.#byFile.set(file, valid && certificate.issuedMs > nowMs ? [certificate, valid] : [certificate]);
     });
-    const newest = selectNewest([...this.#byFile.values()], this.clock.now().unixMs);
+    const newest = selectNewest(this.#byFile, nowMs);
     for (const { expiresMs, hosts } of newest)
-      if (expiresMs < this.clock.now().unixMs)
-        this.logger.warn({ hosts }, 'a certificate has expired; renew or delete it');
+      if (expiresMs < nowMs) this.logger.warn({ hosts }, 'a certificate has expired; renew or delete it');
     this.certificates = newest;
     this.logger.info({ certificates: newest.length }, 'loaded --cert-dir');
   }
@@ -92,13 +97,19 @@ function parseCertificate(text: string, keys: ReadonlyMap<string, string>): Load
 }
 
 /**
- * Omits certificates that newer ones replace. One that is not valid yet replaces none. Of certbot's cert.pem and
- * fullchain.pem, the longer chain is kept.
+ * Omits certificates that newer ones replace. One that is not valid yet is omitted if a valid one names any of its
+ * hosts, because Traefik would serve either. Of certbot's cert.pem and fullchain.pem, the longer chain is kept.
  */
-function selectNewest(certificates: LoadedCertificate[], nowMs: number): readonly LoadedCertificate[] {
+function selectNewest(
+  byFile: ReadonlyMap<string, readonly LoadedCertificate[]>,
+  nowMs: number,
+): readonly LoadedCertificate[] {
+  const hasBegun = ({ issuedMs }: LoadedCertificate) => issuedMs <= nowMs;
+  const all = [...byFile.values()].flatMap((own) => (own.every(hasBegun) ? own.slice(0, 1) : own));
+  const served = new Set(all.flatMap((one) => (hasBegun(one) && nowMs <= one.expiresMs ? one.hosts : [])));
+  const certificates = all.filter((one) => hasBegun(one) || !one.hosts.some((host) => served.has(host)));
+  certificates.sort((a, b) => b.expiresMs - a.expiresMs || b.chainPem.length - a.chainPem.length);
   const covered = new Set<string>();
-  const rankOf = ({ expiresMs, issuedMs }: LoadedCertificate) => (issuedMs > nowMs ? 0 : expiresMs);
-  certificates.sort((a, b) => rankOf(b) - rankOf(a) || b.chainPem.length - a.chainPem.length);
   return certificates.filter(({ hosts }) => {
     const isNeeded = hosts.some((host) => !covered.has(host));
     for (const host of hosts) covered.add(host);

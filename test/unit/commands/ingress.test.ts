@@ -135,15 +135,19 @@ describe('--cert-dir', () => {
     expect(warnings).toEqual([]);
   });
 
-  test('serves a renewed certificate only once it is valid', async () => {
+  test.each([
+    ['in a new file', 'new.pem', ['a.test']],
+    ['with a further name', 'new.pem', ['a.test', 'b.test']],
+    ['in the same file', 'old.pem', ['a.test']],
+  ])('serves a renewed certificate %s only once it is valid', async (_, file, names) => {
     let unixMs = Date.now();
     const { directory, load } = openDirectory({ ...systemClock, now: () => ({ unixMs, monotonicMs: 0 }) });
     const old = issue('a.test', 9);
     const later = vi.spyOn(Date, 'now').mockReturnValue(unixMs + 5 * DAY_MS);
-    const renewed = issue('a.test', 9);
+    const renewed = identityOf(authority, 'agent', { names, days: 9 });
     later.mockRestore();
-    const files = { 'old.pem': old.certificate + old.key, 'new.pem': renewed.certificate + renewed.key };
-    expect(await load(files)).toEqual([old.certificate]);
+    await load({ 'old.pem': old.certificate + old.key });
+    expect(await load({ [file]: `# Renewed\n${renewed.certificate}${renewed.key}` })).toEqual([old.certificate]);
     expect(await directory.refresh()).toBe(false);
     unixMs += 6 * DAY_MS;
     expect(await directory.refresh()).toBe(true);
