@@ -241,10 +241,12 @@ export class MountConverter {
     const [, tmpfs] = parseTmpfs(`${target}:exec,${options}`) ?? [];
     if (tmpfs === undefined)
       return report.fail(
-        `cannot mount a tmpfs with the options "${options}" at ${target}: use only size, mode, uid, gid and noexec`,
+        `cannot mount a tmpfs with the options "${options}" at ${target}: use only size (in bytes, k, m or g), mode, uid, gid and noexec`,
       );
     report.note(`each instance gets its own empty tmpfs at ${target}`);
-    return printTmpfs({ [target]: tmpfs })?.[target] as Json;
+    // Without a mode, the mount would take that of the image's directory but not its owner.
+    const mode = tmpfs.mode ?? '1777';
+    return printTmpfs({ [target]: { ...tmpfs, mode } })?.[target] as Json;
   }
 
   #declare(name: string, source: string, given: Json, { service }: ServiceContext, report: Diagnostics): Json {

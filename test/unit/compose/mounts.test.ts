@@ -115,8 +115,8 @@ test.each([
   ['{external: true, name: real, x-mesoctl: {driver: nfs}}', { driver: 'nfs', name: 'real' }],
   ['{driver: nfs, external: {name: real}}', { driver: 'nfs', name: 'real' }],
   ['{driver_opts: {type: none, o: bind, device: /srv/v}}', { host: '/srv/v' }],
-  ['{driver_opts: {type: tmpfs, device: tmpfs}}', { tmpfs: { exec: true } }],
-  ['{driver_opts: {type: tmpfs, o: "size=64m,noexec"}}', { tmpfs: '64M' }],
+  ['{driver_opts: {type: tmpfs, device: tmpfs}}', { tmpfs: { exec: true, mode: '1777' } }],
+  ['{driver_opts: {type: tmpfs, o: "size=64m,noexec,mode=700"}}', { tmpfs: { size: '64M', mode: '700' } }],
 ])('the volume %s is outside the project', async (volume, expected) => {
   const { document, services } = await convert('volumes: ["v:/a"]', '', `v: ${volume}`);
   expect(services.a?.volumes).toEqual({ '/a': expected });
