@@ -111,6 +111,11 @@ describe.each(isLong ? ['conda-forge', 'Debian'] : ['conda-forge'])('restic from
     expect(filesIn('snapshots')).toEqual([]);
   });
 
+  step("reports a wrong password in restic's words, without its JSON", async () => {
+    const failure = new Restic({ ...env, RESTIC_PASSWORD: 'another-secret' }).snapshots();
+    await expect(failure).rejects.toThrow(/^restic snapshots failed: Fatal: wrong password[^{}]*$/);
+  });
+
   step('marks a backup as incomplete if a later volume fails', async () => {
     cutAt = 1;
     await expect(backUp()).rejects.toThrow('connection to the agent was lost');

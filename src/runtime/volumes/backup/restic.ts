@@ -197,7 +197,7 @@ export class Restic {
       if (status === RESTIC_STATUS.notInstalled)
         throw new MesoError('REFUSED', 'cannot run restic: install version 0.14 or later on this machine');
       const outcome = child.killed ? `did not finish within ${formatElapsedMs(timeoutMs)}` : 'failed';
-      const cause = redact(stderr(), this.settings).slice(-2_000) || exitSignal || `status ${status}`;
+      const cause = redact(unwrapErrors(stderr()), this.settings).slice(-2_000) || exitSignal || `status ${status}`;
       throw new MesoError('REFUSED', `restic ${args[0]} ${outcome}: ${cause}`, {
         details: { resticStatus: child.killed ? undefined : status },
       });
@@ -212,4 +212,15 @@ export class Restic {
     const stdin = (child.stdin as Writable).on('error', () => undefined);
     return { finished, stderr, stdin, stdout: child.stdout as Readable, stop };
   }
+}
+
+/** With `--json`, restic 0.18 prints its fatal error as a line of JSON. Replaces such a line with its message. */
+function unwrapErrors(stderr: string): string {
+  return stderr.replaceAll(/^\{"message_type":"exit_error".*\}$/gm, (line) => {
+    try {
+      return String(JSON.parse(line).message ?? line);
+    } catch {
+      return line;
+    }
+  });
 }
