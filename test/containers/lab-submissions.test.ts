@@ -224,7 +224,10 @@ test('--export passes a venv and the home, keeps the values off the cluster, and
   expect(filesContaining(cluster.daemons.scratchDir, 'marker-7f3a91')).toEqual([]);
   const file: string = shown.definition.run.env.MESOCTL_EXPORT_FILE;
   expect(statSync(file).mode & 0o777).toBe(0o600);
-  await output('bob', 'job run --export -- true');
+  expect(await run('bob', 'job run --export', 'true', { 'BASH_FUNC_module%%': '() { :; }' })).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining('--export omits the shell functions module.'),
+  });
   expect(existsSync(file)).toBe(true);
   await output('bob', 'job delete venv');
   expect(await run('bob', 'job run --export --role other -- true')).toMatchObject({ status: 4 });

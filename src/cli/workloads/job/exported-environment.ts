@@ -26,6 +26,11 @@ export async function submitWithEnvironment(
   session: ServicesSession,
   submit: (file: string) => Promise<ChangeResponse>,
 ): Promise<ChangeResponse> {
+  const functions = Object.keys(process.env).flatMap((name) => /^BASH_FUNC_(.+?)(?:%%|\(\))$/.exec(name)?.[1] ?? []);
+  if (functions.length > 0)
+    session.console.printMessage(
+      `mesoctl: warning: --export omits the shell functions ${functions.join(', ')}. A script that calls them must define them, for example by starting with "#!/bin/bash -l"`,
+    );
   const directory = await findDirectory(session);
   const file = join(directory, randomUUID());
   try {
