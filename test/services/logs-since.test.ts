@@ -136,6 +136,8 @@ step('prints the runs of a job, the containers of a pod and the services of a pr
 step('prints and follows the current tasks of a project without --since', async ({ onTestFinished }) => {
   expect(await mesoctl('project', 'logs', 'shop')).toMatchObject({ status: 0, stdout: 'api | api\n' });
   expect(await mesoctl('project', 'logs', 'shop', 'shop/api')).toMatchObject({ status: 0, stdout: 'api | api\n' });
+  expect(await mesoctl('project', 'logs', 'shop/api')).toMatchObject({ status: 0, stdout: 'api | api\n' });
+  expect(await mesoctl('project', 'logs', 'shop/absent')).toMatchObject({ status: 3, stdout: '' });
   const run = new CliRun(['project', 'logs', 'shop', '-f'], { MESOCTL_MASTER: cluster.master.address });
   onTestFinished(() => void run.child.kill('SIGKILL'));
   await run.shows('stdout', 'api\n');

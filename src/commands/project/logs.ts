@@ -22,6 +22,9 @@ export default class ProjectLogs extends BaseCommand {
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(ProjectLogs);
     const { showProjectLogs } = await import('../../cli/workloads/project/project-logs.js');
-    process.exitCode = await showProjectLogs(args.project, argv.slice(1).map(String), flags);
+    // The first argument may also be PROJECT/SERVICE.
+    const [, project] = /^([^/]+)\/[^/]+$/.exec(args.project) ?? [];
+    const services = argv.slice(project === undefined ? 1 : 0).map(String);
+    process.exitCode = await showProjectLogs(project ?? args.project, services, flags);
   }
 }
