@@ -14,18 +14,20 @@ import type { AppChange, DefinitionChange, GroupChange, ServicesChange } from '.
 import { targetSpecOf, workloadOf } from '../core/read/project-definitions.js';
 import { isRolloutHalted } from '../core/rollouts/rollouts.js';
 import { currentServicesOf, deployedServiceOf, findProject } from '../core/state/projects.js';
-import { isReservationRetained } from '../core/state/reservation-index.js';
+import { isReservationRetained, needsUnreserve } from '../core/state/reservation-index.js';
 import { findImportableVolume } from '../core/state/volume-sets.js';
 import { findLastHealthyVersion } from '../records/app-versions.js';
 import type { App } from '../records/apps.js';
 import { appIdFromInstanceId } from '../records/instance-id.js';
 import { isRunFinished } from '../records/jobs.js';
 import { parentGroupId } from '../spec/app-id.js';
+import { hasPersistentVolumes } from '../spec/app-traits.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { projectNameOf } from '../spec/project-spec.js';
+import { sharedVolumesOf } from '../spec/shared-volumes.js';
 import type { RolesByGroupId } from './group-roles.js';
 import { canViewGroup, findGroupRoles, HIDDEN_MEMBERS_MESSAGE } from './group-roles.js';
-import type { Permissions } from './permissions.js';
+import type { Permissions, Workload } from './permissions.js';
 import { forbiddenIdMessage, ownerOfRelease } from './permissions.js';
 
 type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
@@ -84,6 +86,7 @@ export function authorizeJobChange(
     return (
       permissions.whyNotUnderTeamPolicy(defined.run) ??
       permissions.whyNotDefine(defined.run, current) ??
+      whyNotUseData(permissions, view, sharedVolumeIdsOf(defined.run)) ??
       (current === undefined ? new AppChecks(permissions, view).ofNewJobName(id, defined.run.role) : undefined)
     );
   if (change.type === 'renew-job' || change.type === 'renew-run' || change.type === 'change-run') return undefined;
@@ -94,6 +97,28 @@ export function authorizeJobChange(
     permissions.whyNotUnderTeamPolicy(current) ??
     firstDenialOf(Array.from(new Set([current, ...active]), (workload) => permissions.whyNotRun(workload)))
   );
+}
+
+/** Authorizes the use of the shared and kept volumes that are stored under these app ids. */
+function whyNotUseData(permissions: Permissions, view: ServicesView, ids: readonly string[]): string | undefined {
+  if (permissions.caller.runAs === undefined || ids.length === 0) return undefined;
+  const copies = view.allReservations().filter((one) => ids.includes(one.appId) && !needsUnreserve(one));
+  return firstDenialOf(copies.map((one) => permissions.whyNotUseData(one)));
+}
+
+/** Returns the app ids of the volumes that the change would mount, fill, enlarge or delete. `ids` are those that it names. */
+function volumeIdsInChange(change: DefinitionChange, ids: readonly string[]): readonly string[] {
+  if (change.type === 'apps')
+    return change.apps.flatMap(({ id, spec }) =>
+      spec === null ? [] : [...sharedVolumeIdsOf(spec), ...(hasPersistentVolumes(spec) ? [id] : [])],
+    );
+  const affectsOnlyTasks =
+    change.type === 'kill' ? !change.wipe : ['cancel', 'reset-delay', 'rollout'].includes(change.type);
+  return affectsOnlyTasks ? [] : ids;
+}
+
+function sharedVolumeIdsOf(workload: Workload): readonly string[] {
+  return sharedVolumesOf(workload).map((volume) => `/${volume}`);
 }
 
 /** Returns the ids of the apps that the change names. */
@@ -121,6 +146,7 @@ class AppChecks {
     for (const id of ids) yield this.#stop(id, ifHidden);
     if (change.type !== 'cancel' && 'force' in change && change.force) yield* this.#cancelLocks(new Set(ids));
     yield* this.#effectsOf(change, ids);
+    yield whyNotUseData(this.permissions, this.view, volumeIdsInChange(change, ids));
   }
 
   *ofProject(jobs: JobsView, change: ProjectChange): Checks {
@@ -143,7 +169,13 @@ class AppChecks {
     // Authorize cancelling conflicting deployments, which a release does even without `force`.
     yield* this.#cancelLocks(ids);
     if (change.action === 'delete') {
-      yield change.deletesVolumes ? project && permissions.whyNotDestroyVolumes(project[0].plan.spec.role) : undefined;
+      if (!change.deletesVolumes) return;
+      yield project && permissions.whyNotDestroyVolumes(project[0].plan.spec.role);
+      const owned = view
+        .allReservations()
+        .map(({ appId }) => appId)
+        .filter((id) => id.startsWith(`/${name}/`) || id.startsWith(`/${name}:`));
+      yield whyNotUseData(permissions, view, owned);
       return;
     }
     // The caller must be allowed to run everything that a rollback could restore: the current services and, if the

@@ -16,9 +16,10 @@ import { type ContainerNeed, findRoleViolation } from '../../security/rules/team
 import { NO_TEAMS, soleTeamName, type Teams, teamOf } from '../../security/rules/teams.js';
 import { workloadOf } from '../core/read/project-definitions.js';
 import type { Release } from '../records/projects.js';
+import type { Reservation } from '../records/reservations.js';
 import type { CallerDefaults, TeamDefaults } from '../spec/account-defaults.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { hasDockerSemantics, isResidentApp } from '../spec/app-traits.js';
+import { hasDockerSemantics, hostUsersOf, isResidentApp } from '../spec/app-traits.js';
 import type { SharedVolumeMount } from '../spec/common-spec.js';
 import { dockerEngineOnlyFields, mayUseDockerEngine } from '../spec/images/docker-requirements.js';
 import { gainsCapabilities, type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
@@ -39,9 +40,7 @@ export interface WorkloadOwner {
 }
 
 export function ownerOf(workload: Workload): WorkloadOwner {
-  const { hostUser, pod, role, user } = workload;
-  const common = hasDockerSemantics(workload) ? hostUser : user;
-  return { role, users: pod?.containers.map((container) => container.user || common) ?? [common] };
+  return { role: workload.role, users: hostUsersOf(workload) };
 }
 
 /**
@@ -253,6 +252,20 @@ export class Permissions {
     return (
       this.#whyNot(['teardown_frameworks'], inRole(role, SERVICES_PRINCIPAL), `stop tasks in role ${role}`) ??
       (this.caller.runAs === undefined ? undefined : this.#whyNotAsUsers(workload))
+    );
+  }
+
+  /**
+   * Authorizes mounting, replacing or deleting data that can outlive its workloads. A team's data belongs to all its
+   * members, even after its host user has changed.
+   */
+  whyNotUseData({ appId, hostUsers = [], role }: Reservation): string | undefined {
+    const { runAs } = this.caller;
+    if (runAs === undefined || !this.mayUseRole(role) || teamOf(this.teams, role) !== undefined) return undefined;
+    const user = hostUsers.map((one) => one || this.#defaultUser).find((one) => !runAs.includes(one));
+    return (
+      user &&
+      `${this.#name} may not use or delete the data of ${appId.slice(1)}: it belongs to the user ${user}. Choose another name, or ask that user or an administrator`
     );
   }
 

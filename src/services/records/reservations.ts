@@ -40,6 +40,8 @@ export interface Reservation {
   readonly wantedSize?: number | undefined;
   /** True if only the data is retained, because the app was deleted or has no volumes of its own. */
   readonly isKept?: true | undefined;
+  /** For data that outlives its app: the host users of the workloads that last mounted it (`hostUsersOf`). */
+  readonly hostUsers?: readonly string[] | undefined;
   /**
    * Pods only: total reserved CPUs, used to check whether an offer holds the whole reservation. An offer may hold only
    * a part, because the tasks and the executor exit separately.

@@ -152,6 +152,12 @@ export function hasDockerSemantics({ imageSemantics }: ImageSettings): boolean {
   return imageSemantics === 'docker';
 }
 
+/** Returns the host users of a workload's containers. An empty name is the default user. */
+export function hostUsersOf(workload: ImageSettings & Pick<AppSpec, 'pod' | 'user'>): readonly string[] {
+  const common = (hasDockerSemantics(workload) ? workload.hostUser : workload.user) ?? '';
+  return workload.pod?.containers.map(({ user }) => user || common) ?? [common];
+}
+
 /** Sockets, devices and the time zone, which files often mount without `:ro`. */
 const SYSTEM_PATH = /^\/(dev|proc|sys|run|var\/run|lib\/modules|etc\/localtime|etc\/timezone)(\/|$)|\.sock$/;
 

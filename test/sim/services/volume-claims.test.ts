@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { measureOffers } from '../../../src/services/placement/capacity.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/matching/match-offers.js';
+import type { ProjectSpec } from '../../../src/services/spec/project-spec.js';
 import type { FakeAgent } from '../../unit/master/support/fake-agent.js';
 import { cpusMem, Harness, resource } from '../../unit/master/support/harness.js';
 import { realAllocator } from '../../unit/master/support/real-allocator.js';
@@ -71,8 +72,8 @@ class FullCluster {
     expect(this.batchTasks).toBe(8);
   }
 
-  deployStoppedProject(): void {
-    const spec = project([sharing('db', ['data'], { cpus: 3 })], { data: 100 });
+  deployStoppedProject(more: Partial<ProjectSpec> = {}): void {
+    const spec = { ...project([sharing('db', ['data'], { cpus: 3 })], { data: 100 }), ...more };
     const request = { action: 'deploy', spec, prune: [], isStopped: true } as const;
     this.world.ask({ type: 'project', name: 'shop', basedOn: null, force: false, ...request });
     this.advance(3);
@@ -136,6 +137,19 @@ it('creates the volumes of a first release, although an array refills each CPU t
   cluster.advance(130);
   expect(cluster.world.core.view.sharedVolumeOf('shop:data').current).toMatchObject({ state: 'created' });
   expect([cluster.victims, cluster.batchTasks]).toEqual([[], 8]);
+});
+
+it('holds back no batch work for a first release that has failed', () => {
+  const cluster = new FullCluster();
+  cluster.fill({});
+  cluster.deployStoppedProject({ release: { deadlineSeconds: 20, onFailure: 'rollback' } });
+  cluster.advance(12);
+  expect(cluster.claims.at(-1)).toBe('claim');
+  cluster.advance(30);
+  expect([cluster.world.core.view.projects.get('shop')?.[0].state, cluster.claims.at(-1)]).toEqual([
+    'failed',
+    'release',
+  ]);
 });
 
 describe.each([

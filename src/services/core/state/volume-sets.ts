@@ -3,7 +3,7 @@
  * Pure.
  */
 
-import { isReleaseActive, type Project, type ReleasePlan } from '../../records/projects.js';
+import { isReleaseActive, type Project, type Release, type ReleasePlan } from '../../records/projects.js';
 import { sharedVolumeIn } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
@@ -30,7 +30,11 @@ export function declaredSpecOf(project: Project): ProjectSpec {
 }
 
 export function declaringPlanOf(project: Project): ReleasePlan {
-  return (project.find((one) => isReleaseActive(one) || one.state === 'succeeded') ?? project[0]).plan;
+  return (findDeclaringRelease(project) ?? project[0]).plan;
+}
+
+export function findDeclaringRelease(project: Project): Release | undefined {
+  return project.find((one) => isReleaseActive(one) || one.state === 'succeeded');
 }
 
 /**

@@ -13,6 +13,7 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { formatInstanceId } from '../../records/instance-id.js';
 import type { Instance, InstancePlacement } from '../../records/instances.js';
 import { dataVersionOf, outlivesApp, type Reservation, sharedVolumeIn } from '../../records/reservations.js';
+import { hostUsersOf } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { stopInstance } from '../instances/instances.js';
 import { hasCurrentData, holdsData, needsUnreserve } from '../state/reservation-index.js';
@@ -175,8 +176,11 @@ export function keepReservation(context: ServicesContext, reservation: Reservati
   const usedUntil = reservation.isSpare === true ? reservation.usedUntil : context.now.unixMs;
   context.volumes.resizer.forget(context, reservation.instanceId);
   if (!holdsData(reservation)) releaseReservation(context, reservation);
-  else if (!needsUnreserve(reservation))
-    putReservation(context, { ...reservation, isKept: true, isSpare: true, usedUntil, releasedVolumes: undefined });
+  else if (!needsUnreserve(reservation)) {
+    const spec = context.state.apps.get(reservation.appId)?.spec;
+    const kept = { isKept: true, isSpare: true, hostUsers: spec && hostUsersOf(spec), usedUntil } as const;
+    putReservation(context, { ...reservation, ...kept, releasedVolumes: undefined });
+  }
 }
 
 /**

@@ -6,11 +6,21 @@
 
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { buildReserveOperations, reservedResourcesByInstance } from '../../placement/reserved-resources.js';
-import { sharedVolumeIn } from '../../records/reservations.js';
+import { type Reservation, sharedVolumeIn } from '../../records/reservations.js';
+import { hostUsersOf } from '../../spec/app-traits.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
-import { declaredSpecOf, declaringPlanOf, type VolumeSet, volumeSetsOf, wantedSetsOf } from '../state/volume-sets.js';
+import {
+  declaredSpecOf,
+  declaringPlanOf,
+  findDeclaringRelease,
+  findVolumeSet,
+  type VolumeSet,
+  volumeSetsOf,
+  wantedSetsOf,
+} from '../state/volume-sets.js';
 import type { ServicesContext, VolumeRoom, VolumeSearch } from '../step/context.js';
 import { anchorsOf } from '../validation/shared-volume-changes.js';
 import { findHomeOf } from './host-paths.js';
@@ -29,7 +39,7 @@ type Operations = readonly mesos.Offer_Operation[];
 
 export class SharedVolumeReconciler {
   /** The sets with a volume that is to be created or enlarged. */
-  #pending: readonly { readonly role: string; readonly set: VolumeSet }[] = [];
+  #pending: readonly { readonly isWanted: boolean; readonly role: string; readonly set: VolumeSet }[] = [];
   /** A fingerprint of each volume's state at the last review, to notify its apps and runs of changes. */
   #seen = new Map<string, string>();
   readonly #attempts = new OperationAttempts();
@@ -39,6 +49,7 @@ export class SharedVolumeReconciler {
     const { state } = context;
     const seen = new Map<string, string>();
     const mountable = new Map<string, string>();
+    for (const reservation of [...state.reservations.all()]) recordHostUsers(context, reservation);
     for (const reservation of [...state.reservations.all()]) {
       const volume = sharedVolumeIn(reservation);
       if (volume === undefined || state.reservations.currentCopyOf(volume) !== reservation) continue;
@@ -60,17 +71,21 @@ export class SharedVolumeReconciler {
     this.#notify(context, seen);
     const before = this.#pending;
     this.#pending = [...state.projects.values()]
-      .map(declaringPlanOf)
-      .flatMap((plan) => wantedSetsOf(plan).map((set) => ({ role: plan.spec.role, set })))
+      .flatMap((project) => {
+        const plan = declaringPlanOf(project);
+        const isWanted = findDeclaringRelease(project) !== undefined;
+        return wantedSetsOf(plan).map((set) => ({ isWanted, role: plan.spec.role, set }));
+      })
       .filter(({ set }) => missingVolumesOf(context, set).length > 0 || smallVolumesOf(context, set).length > 0);
     // Subscribe to the roles of pending volumes to get offers for them. In a first release, no app uses the role yet.
     for (const { role } of this.#pending) state.countRole(role, 1);
     for (const { role } of before) state.countRole(role, -1);
     for (const volume of state.volumeShortages.keys())
       if (!this.#pending.some(({ set }) => set.volumes.has(volume))) state.volumeShortages.delete(volume);
-    return this.#pending.map(({ role, set }) => ({
+    return this.#pending.map(({ isWanted, role, set }) => ({
       role,
-      room: roomForNewSet(context, set),
+      // After a release has failed, its volumes are still created if they fit, but no work is held back for them.
+      room: isWanted ? roomForNewSet(context, set) : undefined,
       listAgentIds: () => {
         const requiredId = findRequiredAgent(context, set);
         if (requiredId !== undefined) return [requiredId];
@@ -104,6 +119,17 @@ export class SharedVolumeReconciler {
     }
     return [];
   }
+}
+
+/** Stores whose data a copy of a shared volume holds, because the definitions that say so can be deleted before it. */
+function recordHostUsers(context: ServicesContext, copy: Reservation): void {
+  const volume = sharedVolumeIn(copy);
+  if (volume === undefined) return;
+  const set = findVolumeSet(context.state.projects.get(splitSharedVolume(volume).project), volume);
+  // All workloads of a set have the same host user.
+  const workload = set?.apps[0] ?? set?.jobs[0];
+  const hostUsers = workload?.role === copy.role ? hostUsersOf(workload) : copy.hostUsers;
+  if (!isDeepEqual(hostUsers, copy.hostUsers)) putReservation(context, { ...copy, hostUsers });
 }
 
 /**

@@ -46,7 +46,8 @@ function alignReservations(context: ServicesContext, appEntry: AppEntry): void {
   const { spec } = appEntry.app;
   const kind = volumeKindOf(spec);
   for (const kept of kind === 'own' ? reservations.keptFor(spec.id) : [])
-    if (kept.role === spec.role && !needsUnreserve(kept)) putReservation(context, { ...kept, isKept: undefined });
+    if (kept.role === spec.role && !needsUnreserve(kept))
+      putReservation(context, { ...kept, isKept: undefined, hostUsers: undefined });
   for (const reservation of reservations.of(spec.id).filter((one) => !needsUnreserve(one))) {
     if (holdsData(reservation)) {
       if (kind !== 'own') keepReservation(context, reservation);

@@ -459,6 +459,62 @@ describe('authorization', () => {
     });
   });
 
+  describe.each([false, true])("of a colleague's volume (per instance: %s)", (per_instance) => {
+    const volumes = { data: { size: '64M', per_instance } };
+    const mounting = (user: string) => shop({ db: { ...WEB, user, volumes: { data: 'data' } } }, { volumes });
+    const DENIED = failure(403, 'it belongs to the user rita');
+    async function startWithDeletedProject() {
+      const fixture = await startWith([mounting('rita')]);
+      for (const user of ['carl', 'rita'])
+        fixture.accounts.set(user, { level: 'operate', roles: [ROLE], runAs: [user] });
+      const [carl, rita] = [fixture.as('carl'), fixture.as('rita')];
+      await rita.ask('DELETE', 'projects/shop');
+      fixture.converge();
+      const listStates = () => fixture.machine.view.allReservations().map(({ state }) => state);
+      const path = `volumes/${encodeURIComponent(fixture.machine.view.allReservations()[0]?.place.volumes?.[0]?.id ?? '')}`;
+      return { ...fixture, carl, listStates, path, rita };
+    }
+
+    it('refuses to delete it, but lets its user do so', async () => {
+      const { carl, listStates, path, rita } = await startWithDeletedProject();
+      expect(await carl.ask('DELETE', path)).toMatchObject(DENIED);
+      expect(listStates()).toEqual(['created']);
+      expect((await rita.ask('DELETE', path)).status).toBe(200);
+      expect(listStates()).not.toContain('created');
+    });
+
+    it('refuses to mount it, but lets its user do so', async () => {
+      const { carl, rita } = await startWithDeletedProject();
+      expect(await carl.apply([mounting('carl')])).toMatchObject(DENIED);
+      expect((await rita.apply([mounting('rita')])).status).toBe(200);
+    });
+
+    it('refuses to delete it with a new project of the same name', async () => {
+      const { carl, converge, listStates } = await startWithDeletedProject();
+      expect((await carl.apply([shop({ web: { ...WEB, user: 'carl' } })])).status).toBe(200);
+      converge();
+      expect(await carl.ask('DELETE', 'projects/shop?volumes=true')).toMatchObject(DENIED);
+      expect(listStates()).toEqual(['created']);
+    });
+
+    it('passes to the user as whom an administrator deploys it', async () => {
+      const { apply, carl, converge } = await startWithDeletedProject();
+      await apply([mounting('carl')]);
+      converge();
+      expect((await carl.ask('DELETE', 'projects/shop?volumes=true')).status).toBe(200);
+    });
+  });
+
+  it("refuses a job that would mount a colleague's shared volume", async () => {
+    const mounting = (user: string) =>
+      shop({ copy: { kind: 'job', cmd: './copy', user, volumes: { data: 'data' } } }, { volumes: { data: '64M' } });
+    const { accounts, as, ask, converge } = await startWith([mounting('rita')]);
+    await ask('DELETE', 'projects/shop');
+    converge();
+    accounts.set('carl', { level: 'operate', roles: [ROLE], runAs: ['carl'] });
+    expect(await as('carl').apply([mounting('carl')])).toMatchObject(failure(403, 'it belongs to the user rita'));
+  });
+
   it("refuses to cancel a deployment that also changes another role's app", async () => {
     const { apply, as } = await startWith([shop()]);
     await apply([
