@@ -33,10 +33,10 @@ export interface Workload extends ImageWorkload {
   readonly sharedVolumes?: readonly SharedVolumeMount[] | undefined;
 }
 
-/** The role and users that determine who may see a workload. An undefined or empty user is the default user. */
+/** The role and users that determine who may see a workload. An empty user is the default user. */
 export interface WorkloadOwner {
   readonly role: string;
-  readonly users: readonly (string | undefined)[];
+  readonly users: readonly string[];
 }
 
 export function ownerOf(workload: Workload): WorkloadOwner {

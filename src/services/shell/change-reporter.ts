@@ -37,7 +37,7 @@ export class ChangeReporter {
       title: `${subject.kind} ${subject.id}: ${text}`,
       author,
       roles: [role],
-      users: [...new Set(users.map((user) => user ?? ''))],
+      users: [...new Set(users)],
     });
     if (!this.#isSending) void this.#sendAll();
   }
