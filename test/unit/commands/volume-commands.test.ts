@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { AgentVolumes } from '../../../src/cli/workloads/volume/agent-volumes.js';
-import { withImportTarget } from '../../../src/cli/workloads/volume/import-target.js';
+import { withImportTarget, withNewReservation } from '../../../src/cli/workloads/volume/import-target.js';
 import type { VolumeCatalog } from '../../../src/cli/workloads/volume/volume-catalog.js';
 import { chooseVolume, matchVolumes } from '../../../src/cli/workloads/volume/volume-reference.js';
 import { adviseToStop } from '../../../src/services/api/messages/reservation-messages.js';
@@ -196,4 +196,18 @@ test.each([
   ['db/aaaa', { state: 'importing', insteadOf: 'app.instance-cccc' }, 'new volumes'],
 ] as const)('a move of %s next to %o leaves other instances alone', async (reference, other, expected) => {
   expect(await planImport(reference, other)).toContain(expected);
+});
+
+test('an import for which the agent has no room says how to make some', async () => {
+  const services = { createReservation: async () => 'new', wipe: async () => undefined };
+  const catalog = {
+    ofApp: async () => [{ instanceId: 'new', state: 'failed', reason: 'the agent lacks 1 cpus' }],
+    callServices: (call: (client: object) => unknown) => call(services),
+  } as unknown as VolumeCatalog;
+  const agent = { agentId: 'S2', host: 'n2', list: async () => [] } as unknown as AgentVolumes;
+  const request = { appId: '/shop:data', agent, signal: new AbortController().signal };
+  await expect(withNewReservation(request, catalog, async () => undefined)).rejects.toMatchObject({
+    message: 'cannot create the volumes of shop:data on n2: the agent lacks 1 cpus',
+    suggestions: ['mesoctl agent show n2', expect.stringContaining('job stop JOB --requeue')],
+  });
 });

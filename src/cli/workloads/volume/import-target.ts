@@ -200,7 +200,13 @@ async function untilCreated(
       : (await catalog.callServices((services, timeout) => services.app(appId, timeout)))?.reservations;
     const { reason, state = 'deleted' } = all?.find((one) => one.instanceId === instanceId) ?? {};
     if (state === 'created' || state === 'importing') return;
-    if (state !== 'creating') throw new MesoError('REFUSED', `${failure}: ${reason ?? `the reservation is ${state}`}`);
+    if (state !== 'creating')
+      throw new MesoError('REFUSED', `${failure}: ${reason ?? `the reservation is ${state}`}`, {
+        suggestions: [
+          sh`mesoctl agent show ${host}`,
+          'make room there, for example with "mesoctl job stop JOB --requeue", or choose another --agent',
+        ],
+      });
   }
   throw new MesoError('TIMEOUT', `${failure}: the agent has not confirmed them`, {
     suggestions: [sh`mesoctl agent show ${host}`],
