@@ -106,6 +106,22 @@ function whyNotUseData(permissions: Permissions, view: ServicesView, ids: readon
   return firstDenialOf(copies.map((one) => permissions.whyNotUseData(one)));
 }
 
+function whyNotUseProjectData(permissions: Permissions, view: ServicesView, name: string): string | undefined {
+  if (permissions.caller.runAs === undefined) return undefined;
+  const ids = view.allReservations().map(({ appId }) => appId);
+  return whyNotUseData(
+    permissions,
+    view,
+    ids.filter((id) => projectNameOf(id) === name || id.startsWith(`/${name}:`)),
+  );
+}
+
+/** Authorizes a new app or job id, or that of a new project's service. A deleted project's name stays with its data. */
+function whyNotReuseName(permissions: Permissions, view: ServicesView, id: string): string | undefined {
+  const name = projectNameOf(id);
+  return name === undefined || view.projects.has(name) ? undefined : whyNotUseProjectData(permissions, view, name);
+}
+
 /** Returns the app ids of the volumes that the change would mount, fill, enlarge or delete. `ids` are those that it names. */
 function volumeIdsInChange(change: DefinitionChange, ids: readonly string[]): readonly string[] {
   if (change.type === 'apps')
@@ -171,11 +187,7 @@ class AppChecks {
     if (change.action === 'delete') {
       if (!change.deletesVolumes) return;
       yield project && permissions.whyNotDestroyVolumes(project[0].plan.spec.role);
-      const owned = view
-        .allReservations()
-        .map(({ appId }) => appId)
-        .filter((id) => id.startsWith(`/${name}/`) || id.startsWith(`/${name}:`));
-      yield whyNotUseData(permissions, view, owned);
+      yield whyNotUseProjectData(permissions, view, name);
       return;
     }
     // The caller must be allowed to run everything that a rollback could restore: the current services and, if the
@@ -203,7 +215,7 @@ class AppChecks {
     const name = id.replaceAll('.', '/');
     // The core refuses a job in a project of another role, and clients rely on its status 409.
     if (this.view.projects.has(projectNameOf(id) ?? '')) return this.permissions.whyNotUseName(name, role, id);
-    return this.ofNewName(`/${name}`, id);
+    return whyNotReuseName(this.permissions, this.view, id) ?? this.ofNewName(`/${name}`, id);
   }
 
   #effectsOf(change: DefinitionChange, ids: readonly string[]): Checks {
@@ -323,7 +335,8 @@ class AppChecks {
    * caller may use.
    */
   #addToGroup(id: string, subject = id, name = id): string | undefined {
-    if (this.permissions.mayUseAllRoles) return undefined;
+    const kept = whyNotReuseName(this.permissions, this.view, id);
+    if (kept !== undefined || this.permissions.mayUseAllRoles) return kept;
     const reserved = this.ofNewName(name, subject);
     if (reserved !== undefined) return reserved;
     for (let group = parentGroupId(id); group !== '/'; group = parentGroupId(group)) {

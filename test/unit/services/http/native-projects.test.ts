@@ -489,10 +489,21 @@ describe('authorization', () => {
       expect((await rita.apply([mounting('rita')])).status).toBe(200);
     });
 
-    it('refuses to delete it with a new project of the same name', async () => {
-      const { carl, converge, listStates } = await startWithDeletedProject();
-      expect((await carl.apply([shop({ web: { ...WEB, user: 'carl' } })])).status).toBe(200);
+    it.each([
+      ['project', (user: string) => shop({ web: { ...WEB, user } })],
+      ['app', (user: string) => ({ kind: 'app', name: 'shop/other', role: ROLE, ...WEB, user })],
+      ['job', (user: string) => ({ kind: 'job', name: 'shop/other', role: ROLE, ...WEB, user })],
+    ])("refuses a new %s with its project's name, except from its user", async (_, define) => {
+      const { carl, rita } = await startWithDeletedProject();
+      expect(await carl.apply([define('carl')])).toMatchObject(DENIED);
+      expect((await rita.apply([define('rita')])).status).toBe(200);
+    });
+
+    it('refuses to mount or delete it in a project that an administrator has handed over', async () => {
+      const { apply, carl, converge, listStates } = await startWithDeletedProject();
+      expect((await apply([shop({ web: { ...WEB, user: 'carl' } })])).status).toBe(200);
       converge();
+      expect(await carl.apply([mounting('carl')])).toMatchObject(DENIED);
       expect(await carl.ask('DELETE', 'projects/shop?volumes=true')).toMatchObject(DENIED);
       expect(listStates()).toEqual(['created']);
     });
@@ -508,8 +519,10 @@ describe('authorization', () => {
   it("refuses a job that would mount a colleague's shared volume", async () => {
     const mounting = (user: string) =>
       shop({ copy: { kind: 'job', cmd: './copy', user, volumes: { data: 'data' } } }, { volumes: { data: '64M' } });
-    const { accounts, as, ask, converge } = await startWith([mounting('rita')]);
+    const { accounts, apply, as, ask, converge } = await startWith([mounting('rita')]);
     await ask('DELETE', 'projects/shop');
+    converge();
+    await apply([shop({ web: { ...WEB, user: 'carl' } })]);
     converge();
     accounts.set('carl', { level: 'operate', roles: [ROLE], runAs: ['carl'] });
     expect(await as('carl').apply([mounting('carl')])).toMatchObject(failure(403, 'it belongs to the user rita'));
