@@ -10,6 +10,7 @@ import { ServicesClient } from '../../../src/services/api/services-client.js';
 import { JobScheduler } from '../../../src/services/jobs/job-scheduler.js';
 import { RequestDispatcher } from '../../../src/services/shell/request-dispatcher.js';
 import { nextDue } from '../../../src/services/spec/schedule/next-due.js';
+import type { ExplainClient } from '../../../src/views/explain/explanation.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ROLE } from '../../sim/services/reserving-cluster.js';
 import { ResidentSimulation } from '../../sim/services/resident-simulation.js';
@@ -19,6 +20,15 @@ import { startPort } from '../services/http/fixture.js';
 /** The --timeout of the waits. It expires only when a test calls `expire`. */
 const TIMEOUT_MS = 600_000;
 export const QUOTA_MESSAGE = 'the limit is 1 cpu';
+
+const rejectCall = () => Promise.reject(new MesoError('NO_LEADER', 'the fixture has no master'));
+/** A wait asks the master in the background why an app is not placed, and continues without an answer. */
+const ABSENT_MASTER: ExplainClient = {
+  accessToAgent: rejectCall,
+  callExtension: rejectCall,
+  find: rejectCall,
+  why: rejectCall,
+};
 
 export type VerdictFixture = Awaited<ReturnType<typeof startVerdictFixture>>;
 
@@ -137,7 +147,7 @@ export async function startVerdictFixture() {
         },
       };
       const session = {
-        cluster: {},
+        cluster: { client: ABSENT_MASTER },
         services: counting,
         console: { printMessage: (line: string) => lines.push(line) },
       };
