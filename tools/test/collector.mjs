@@ -95,10 +95,12 @@ export class Collector {
 
   #describe(error) {
     if (typeof error !== 'object' || error === null) return String(error);
-    const frames = (error.stacks ?? [])
-      .slice(0, MAX_STACK_FRAMES)
-      .map(({ file, line }) => `at ${this.#pathOf(file)}:${line}`);
-    const parts = [error.message, error.diff ?? [], ...frames];
+    // Vitest parses the stack of a test's error, but not that of an unhandled one.
+    const frames =
+      error.stacks?.map(({ file, line }) => `at ${this.#pathOf(file)}:${line}`) ??
+      error.stack?.match(/(?<=^ +)at .*/gm) ??
+      [];
+    const parts = [error.message, error.diff ?? [], ...frames.slice(0, MAX_STACK_FRAMES)];
     if (error.cause !== undefined) parts.push(`caused by: ${this.#describe(error.cause)}`);
     return stripVTControlCharacters(parts.flat().join('\n'));
   }
