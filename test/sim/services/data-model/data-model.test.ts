@@ -66,6 +66,13 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     'gone',
     deploy({ volume: 'other' }),
   ],
+  'leads on if a repeated restore finds one of its volumes in use': [
+    deploy({ hasWal: true }),
+    deploy({ hasWiki: true }),
+    'volume backup shop',
+    'project stop shop',
+    { do: 'volume restore shop --replace', interruptAfter: 4 },
+  ],
   'warns of writes that a restored snapshot has forgotten': [
     deploy(),
     'snapshot',

@@ -12,7 +12,7 @@ const MAX_ROUNDS = 16;
 /** How many refusals in a row may each lead to another command. */
 const MAX_DEPTH = 3;
 const COMMAND = /mesoctl (\w+ \w+(?: (?:--[\w-]+|\/?shop[\w/:-]*|[A-Z]{2,}|[\dT:.-]+Z|[\da-f]{8}|m?\d+)(?!\w))*)/g;
-const READS = /^(why \w+|\w+ (list|show|logs|history|backups))\b/;
+const READS = /^(why \w+|\w+ (list|show|logs|history|backups|queue))\b/;
 const RETRY_FLAG = /--(replace|force|prune|finish)\b/g;
 
 export async function followAdvice(operator: Operator): Promise<void> {
