@@ -4,6 +4,7 @@
  */
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/random.js';
+import { KEEP_MS } from '../../../../src/offers/sharing/types.js';
 import type { Constraint } from '../../../../src/services/spec/common-spec.js';
 import { testSeed } from '../../../harness/seed.js';
 import { LargeCluster, type Machine } from './large-cluster.js';
@@ -11,6 +12,15 @@ import { LargeCluster, type Machine } from './large-cluster.js';
 interface Rule {
   readonly constraints: Constraint[];
   allows(machine: Machine, siblings: readonly Machine[]): boolean;
+}
+
+interface Work {
+  readonly name: string;
+  readonly role: string;
+  readonly rule: Rule;
+  /** The machines on which instances of the app have exited. */
+  readonly left: Machine[];
+  wanted: number;
 }
 
 const inRack = (siblings: readonly Machine[], { rack }: Machine) => siblings.filter((one) => one.rack === rack).length;
@@ -25,14 +35,16 @@ const RULES: readonly Rule[] = [
   { constraints: [['hostname', 'LIKE', 'n.*7']], allows: ({ host }) => host.endsWith('7') },
 ];
 const SEEDS = Array.from({ length: Number(process.env.MESOCTL_SEEDS ?? 20) }, (_, i) => testSeed() + i);
+/** In this seed, an app waits for a place that is kept for another role. */
+const KEPT_PLACE_SEED = 211_657_698;
 
-it.each(SEEDS)('leaves no work waiting that has a place, with seed %i', (seed) => {
+it.each([...SEEDS, KEPT_PLACE_SEED])('leaves no work waiting that has a place, with seed %i', (seed) => {
   const random = seededRandom(seed);
   const pick = <Item>(items: readonly Item[]) => items[Math.floor(random.next() * items.length)] as Item;
   const newSize = () => ({ cpus: pick([1, 2, 4]), rack: pick(['r0', 'r1', 'r2']) });
   const cluster = new LargeCluster(Array.from({ length: 60 }, newSize));
   // All tasks have one CPU. With several sizes, a claim could rightly keep small tasks off a free agent.
-  const works: { readonly name: string; readonly rule: Rule; readonly left: Machine[]; wanted: number }[] = [];
+  const works: Work[] = [];
   cluster.loses = ({ kind }) => kind === 'request-offers' && random.next() < 0.01;
   for (let step = 0; step < 40; step++) {
     const action = pick([
@@ -51,7 +63,7 @@ it.each(SEEDS)('leaves no work waiting that has a place, with seed %i', (seed) =
     const spec = { constraints: work.rule.constraints, mem: pick([32, 64]), role: pick(['a', 'a', 'b']) };
     if (action === 'app') cluster.deploy(work.name, { ...spec, instances: work.wanted });
     if (action === 'run') cluster.submit(work.name, { ...spec, array: `1-${work.wanted}` });
-    if (action === 'app' || action === 'run') works.push(work);
+    if (action === 'app' || action === 'run') works.push({ ...work, role: spec.role });
     if (action === 'join') cluster.addMachine(newSize());
     if (action === 'takeover') cluster.takeOver();
     const ending = action === 'exit' ? pick(works) : undefined;
@@ -65,12 +77,22 @@ it.each(SEEDS)('leaves no work waiting that has a place, with seed %i', (seed) =
   cluster.loses = () => false;
   // This is shorter than a decline filter, whose expiry would hide a missed event.
   cluster.advance(45_000);
+  const unused = listUnusedPlaces(cluster, works);
+  expect(unused.filter(({ isKeptForOtherRole }) => !isKeptForOtherRole)).toEqual([]);
+  if (unused.length === 0) return;
+  cluster.advance(KEEP_MS.failed);
+  expect(listUnusedPlaces(cluster, works)).toEqual([]);
+});
+
+/** Checks the placed tasks, and returns the machines with room that waiting work could use. */
+function listUnusedPlaces(cluster: LargeCluster, works: readonly Work[]) {
   const hasRoom = (one: Machine) =>
     [...cluster.tasks.values()].filter(({ machine }) => machine === one).length < one.cpus;
-  // The place that an instance has left is kept from runs while its app waits.
-  const kept = works.flatMap(({ left, name, wanted }) => (cluster.tasksOf(name).length < wanted ? left : []));
-  for (const { name, rule, wanted } of works) {
-    const open = cluster.machines.filter((one) => name.startsWith('app') || !kept.includes(one));
+  // While an app waits, the scheduler keeps the places that it has left from runs, and the master from other roles.
+  const waiting = works.filter(({ name, wanted }) => cluster.tasksOf(name).length < wanted);
+  const keepersOf = (machine: Machine) => waiting.filter(({ left }) => left.includes(machine));
+  return works.flatMap(({ name, role, rule, wanted }) => {
+    const open = cluster.machines.filter((one) => name.startsWith('app') || keepersOf(one).length === 0);
     const used = cluster.tasksOf(name).map(({ machine }) => machine);
     const label = `${name} has ${used.length} of ${wanted} tasks with ${JSON.stringify(rule.constraints)}`;
     expect(used.length, label).toBeLessThanOrEqual(wanted);
@@ -79,12 +101,13 @@ it.each(SEEDS)('leaves no work waiting that has a place, with seed %i', (seed) =
       label,
     ).toBe(true);
     const places = used.length === wanted ? [] : open.filter((one) => hasRoom(one) && rule.allows(one, used));
-    expect(
-      places.map(({ host }) => host),
+    return places.map((one) => ({
       label,
-    ).toEqual([]);
-  }
-});
+      host: one.host,
+      isKeptForOtherRole: keepersOf(one).some((keeper) => keeper.role !== role),
+    }));
+  });
+}
 
 it('rotates requests when more work is parked than a framework may have requests', () => {
   const cluster = new LargeCluster([{ cpus: 4 }]);
