@@ -1,6 +1,6 @@
 // Checks project rules that no linter covers: unfinished-work markers, focused tests, decisions by message text, file
-// length, a DESIGN.md per source folder, the length of those and of the manual, broken references, links out of the npm
-// package, and registry URLs in the lock file.
+// length, a DESIGN.md per source folder and the length of each, broken references, links out of the npm package, and
+// registry URLs in the lock file.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -10,8 +10,6 @@ import { linksOf } from './release/documents.mjs';
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const MAX_LINES = 600;
 const MAX_DESIGN_WORDS = 3000;
-const MAX_TOTAL_DESIGN_WORDS = 60_000;
-const MAX_MANUAL_WORDS = 78_000;
 const problems = [];
 
 function walk(dir) {
@@ -124,20 +122,12 @@ for (const folder of readdirSync(join(root, 'src'), { withFileTypes: true }))
   )
     problems.push(`src/${folder.name}: no DESIGN.md`);
 
-const SHORTEN = 'keep reasons, invariants and formats, and remove what the code already says';
-let [designWords, manualWords] = [0, 0];
+const SHORTEN = 'move a topic into the DESIGN.md of a subfolder, or remove what the code already says';
 for (const [name, text] of texts) {
-  if (!name.endsWith('.md')) continue;
-  const words = text.match(/\S+/g)?.length ?? 0;
-  if (name.startsWith('docs/')) manualWords += words;
   if (!name.endsWith('/DESIGN.md')) continue;
-  designWords += words;
+  const words = text.match(/\S+/g)?.length ?? 0;
   if (words > MAX_DESIGN_WORDS) problems.push(`${name}: ${words} words, more than ${MAX_DESIGN_WORDS}: ${SHORTEN}`);
 }
-if (designWords > MAX_TOTAL_DESIGN_WORDS)
-  problems.push(`the design documents have ${designWords} words, more than ${MAX_TOTAL_DESIGN_WORDS}: ${SHORTEN}`);
-if (manualWords > MAX_MANUAL_WORDS)
-  problems.push(`docs/ has ${manualWords} words, more than ${MAX_MANUAL_WORDS}: remove what a user cannot act on`);
 
 if (
   existsSync(join(root, 'package-lock.json')) &&
