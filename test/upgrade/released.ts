@@ -20,6 +20,8 @@ export interface Release {
   readonly hasSecrets?: boolean;
   /** Whether it has teams, single sign-on, project releases, pushed images, backups, usage, history and the native API. */
   readonly hasTeams?: boolean;
+  /** Whether it has leases, suspended runs, the definition keys of level 7, request counts and renewable tokens. */
+  readonly hasLeases?: boolean;
 }
 
 export const RELEASE_0_1: Release = { commit: '650408f', version: '0.1.0', hasServices: false };
@@ -36,6 +38,14 @@ export const RELEASE_0_3: Release = {
   hasServices: true,
   hasSecrets: true,
   hasTeams: true,
+};
+export const RELEASE_0_4: Release = {
+  commit: '4290e64ec',
+  version: '0.4.0+4290e64',
+  hasServices: true,
+  hasSecrets: true,
+  hasTeams: true,
+  hasLeases: true,
 };
 export const RELEASES: readonly Release[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_2_SECRETS, RELEASE_0_3];
 
