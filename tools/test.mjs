@@ -9,6 +9,7 @@ import { DEFAULT_TIERS, foldersOf, SYSTEM_TIERS, TIERS } from '../test/tiers.mjs
 import { findRemedies } from './test/prerequisites.mjs';
 import { countResults } from './test/results.mjs';
 import { runTiers } from './test/run-tiers.mjs';
+import { isShippedRuntime, rerunOnShippedRuntime, restoreInstalledSqlite } from './test/shipped-runtime.mjs';
 import { formatSummary } from './test/summary.mjs';
 import { testFilesOf } from './test/tier-files.mjs';
 
@@ -17,6 +18,8 @@ const root = join(import.meta.dirname, '..');
 const USAGE = `usage: npm test            [-- TIER|PATH... OPTIONS]   quick tests that need only the README's prerequisites
        npm run test:system [-- TIER|PATH... OPTIONS]   tests that need root, other programs or much time
        npm run test:long   [-- TIER|PATH... OPTIONS]   long forms of the tiers; hours in total
+
+npm test runs on your Node. The other two commands run on the Node and the SQLite that the packages carry.
 
   PATH               runs the files whose path contains this text
   -t PATTERN         runs the tests whose name matches this regular expression
@@ -116,6 +119,14 @@ if (values.list) {
 if (values.duration !== undefined && !values.long) exitWithUsage('--duration applies only to npm run test:long.');
 const { tiers, filters } = selectTiers(available, positionals);
 
+if (!isShippedRuntime()) {
+  if (available !== DEFAULT_TIERS) process.exit(await rerunOnShippedRuntime());
+  if (!restoreInstalledSqlite()) {
+    console.error('Cannot run npm test while system tests use this checkout with another Node. Wait for them to end.');
+    process.exit(2);
+  }
+}
+
 const startedMs = performance.now();
 // Node would parse these certificates at each of some thousand process starts, which takes longer than most commands.
 delete process.env.NODE_EXTRA_CA_CERTS;
@@ -146,7 +157,7 @@ const options = {
 let interruption;
 // Long forms load the machine and report figures, so they run one tier at a time.
 for (const batch of values.long ? runnable.map((tier) => [tier]) : [runnable].filter(({ length }) => length > 0)) {
-  console.log(`Running ${batch.map(({ name }) => name).join(', ')}.`);
+  console.log(`Running ${batch.map(({ name }) => name).join(', ')} on Node ${process.versions.node}.`);
   const run = await runTiers(root, batch, options);
   files.push(...run.files);
   interruption = run.interruption;

@@ -8,6 +8,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { isShippedRuntime } from '../../tools/test/shipped-runtime.mjs';
 import { projectRoot } from '../harness/process.mjs';
 
 export interface Release {
@@ -134,6 +135,8 @@ function areDependenciesInstalled(dir: string): boolean {
   const tools = Object.entries(devDependencies ?? {}).filter(([name]) => BUILD_TOOLS.test(name));
   return [...Object.entries(dependencies ?? {}), ...tools].every(([name, range]) => {
     const installed = join(projectRoot, 'node_modules', name);
+    // The packages of the releases carry a newer SQLite than their package.json names, as those of this checkout do.
+    if (name === 'better-sqlite3' && isShippedRuntime()) return true;
     return existsSync(installed) && isWithin(readPackage(installed).version ?? '', range);
   });
 }
