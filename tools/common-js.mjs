@@ -14,17 +14,48 @@ const OCLIF_IMPORT = /^const (\w+_\d) = (require\("[^."][^"]*"\)|__importDefault
 /** Declares variable $1 as a proxy that replaces itself with the module $2 when a property is first read. */
 const LAZY_DECLARATION = 'var $1 = new Proxy({}, { get: (_, key) => ($1 = $2)[key] });';
 
+const OCLIF_FOLDER = /^.*@oclif[\\/]core[\\/]lib[\\/]/;
+/** Pairs of original and replacement text, by file in oclif's lib folder. */
+const OCLIF_PATCHES = {
+  // The version check loads semver, and then gives up because the bundle lacks oclif's package.json.
+  'index.js': [['\ncheckNodeVersion();\n', '\n']],
+  // Detecting WSL loads child_process and reads /proc, only to name the platform in --version.
+  'util/os.js': [[`(await import('wsl-utils')).isWsl`, 'process.env.WSL_DISTRO_NAME']],
+};
+
+/** Returns the patched text of a file in oclif's lib folder. Throws if a patch does not match. */
+function patchOclifFile(name, text) {
+  let patched = text;
+  for (const [original, replacement] of OCLIF_PATCHES[name] ?? []) {
+    if (!patched.includes(original)) throw oclifPatchError(`${name} does not contain "${original.trim()}"`);
+    patched = patched.replace(original, () => replacement);
+  }
+  return patched.replaceAll(OCLIF_IMPORT, LAZY_DECLARATION);
+}
+
+function oclifPatchError(cause) {
+  return new Error(`cannot patch oclif: ${cause}. Update tools/common-js.mjs`);
+}
+
+/** If an upgrade of oclif changes or moves what is patched, the build fails. */
 export const lazyOclifImports = {
   name: 'lazy imports of oclif',
   setup(builder) {
-    builder.onLoad({ filter: /@oclif[\\/]core[\\/]lib[\\/].*\.js$/ }, ({ path }) => ({
-      // The version check loads semver, and then gives up because the bundle lacks oclif's package.json.
-      contents: readFileSync(path, 'utf8')
-        .replace(/^checkNodeVersion\(\);$/m, '')
-        // Detecting WSL loads child_process and reads /proc, only to name the platform in --version.
-        .replace(`(await import('wsl-utils')).isWsl`, 'process.env.WSL_DISTRO_NAME')
-        .replaceAll(OCLIF_IMPORT, LAZY_DECLARATION),
-    }));
+    const loaded = new Set();
+    let hasLazyImport = false;
+    builder.onLoad({ filter: new RegExp(`${OCLIF_FOLDER.source}.*\\.js$`) }, ({ path }) => {
+      const name = path.replace(OCLIF_FOLDER, '').replaceAll('\\', '/');
+      const text = readFileSync(path, 'utf8');
+      loaded.add(name);
+      hasLazyImport ||= text.search(OCLIF_IMPORT) >= 0;
+      return { contents: patchOclifFile(name, text) };
+    });
+    builder.onEnd(({ errors }) => {
+      if (errors.length > 0) return;
+      const missing = Object.keys(OCLIF_PATCHES).find((name) => !loaded.has(name));
+      if (missing !== undefined) throw oclifPatchError(`${missing} is not in the bundle`);
+      if (!hasLazyImport) throw oclifPatchError('no import has the expected form');
+    });
   },
 };
 
