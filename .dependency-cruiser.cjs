@@ -1,3 +1,5 @@
+const { PURE_FILES } = require('./tools/pure-files.cjs');
+
 // Import direction (see src/DESIGN.md). Each top-level module of src may import only the modules listed for it.
 const layers = {
   base: [],
@@ -122,17 +124,13 @@ module.exports = {
     {
       name: 'core-is-pure',
       severity: 'error',
-      from: {
-        path: '^src/(offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|diagnosis|plan|jobs|spec|formats|records|api/messages))/',
-      },
+      from: { path: PURE_FILES },
       to: { dependencyTypes: ['core'] },
     },
     {
       name: 'core-knows-no-system',
       severity: 'error',
-      from: {
-        path: '^src/(wire|offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|diagnosis|plan|jobs|spec|formats|records|api/messages))/',
-      },
+      from: { path: PURE_FILES },
       to: { path: '^src/(base/system|net/(?!address))' },
     },
     {

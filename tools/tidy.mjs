@@ -4,6 +4,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { PURE_FILES } from './pure-files.cjs';
 import { findBrokenReferences } from './references.mjs';
 import { linksOf } from './release/documents.mjs';
 
@@ -19,14 +20,6 @@ function walk(dir) {
     if (entry.isDirectory()) return entry.name === 'node_modules' || entry.name === 'gen' ? [] : walk(path);
     return [path];
   });
-}
-
-/** The linter's list of pure files (no I/O, no clock). The linter enforces the other purity rules. */
-const { overrides } = JSON.parse(readFileSync(join(root, '.oxlintrc.json'), 'utf8'));
-const PURE = new RegExp(`^(${overrides[0].files.map(patternOf).join('|')})$`);
-
-function patternOf(glob) {
-  return glob.replaceAll('.', '\\.').replaceAll('**/', '(.+/)?').replaceAll('*', '[^/]*');
 }
 
 /** The files that may classify a message, because its source gives nothing but text. Each names that source. */
@@ -85,7 +78,11 @@ const RULES = [
     pattern: /\.\.\/runtime\/(fetcher|provision\/registry)\//,
     say: 'the master must not import the fetcher or the registry client: use src/net/outbound.ts',
   },
-  { in: PURE, pattern: /\bnew Date\(\)/, say: 'a pure core must not read the clock: inject an Instant' },
+  {
+    in: new RegExp(PURE_FILES.join('|')),
+    pattern: /\bnew Date\(\)/,
+    say: 'a pure core must not read the clock: inject an Instant',
+  },
 ];
 
 const files = ['src', 'test', 'docs', 'tools', 'bin', 'examples', 'man', 'packaging'].flatMap((dir) =>
@@ -136,6 +133,10 @@ if (
   problems.push(
     'package-lock.json holds download addresses: keep omit-lockfile-registry-resolved=true in .npmrc and install again',
   );
+
+function patternOf(glob) {
+  return glob.replaceAll('.', '\\.').replaceAll('**/', '(.+/)?').replaceAll('*', '[^/]*');
+}
 
 // `npm pack --dry-run` would take many seconds, so this applies the patterns of "files". npm adds the first three itself.
 const { files: listed } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));

@@ -39,13 +39,20 @@ const FORBIDDEN: readonly (readonly [rule: string, ...Import])[] = [
   ['layer-services/spec', 'services/spec/app', 'type', 'services/formats/native/schema'],
   ['direction-sdk', 'sdk/client', 'value', 'cli/oclif'],
   ['only-ingress-knows-services', 'daemon/master/apps', 'value', 'services/api/reports'],
+  ['core-knows-no-system', 'services/core/clock', 'value', 'base/system/clock'],
   ['compose-does-no-io', 'compose/project', 'value', 'base/system/read-text'],
 ];
 
 function checkImports(imports: readonly Import[]) {
   const root = mkdtempSync(join(tmpdir(), 'mesoctl-import-rules-'));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  for (const name of ['.dependency-cruiser.cjs', 'tsconfig.json', 'tools/check.mjs'])
+  for (const name of [
+    '.dependency-cruiser.cjs',
+    '.oxlintrc.json',
+    'tsconfig.json',
+    'tools/check.mjs',
+    'tools/pure-files.cjs',
+  ])
     cpSync(join(projectRoot, name), join(root, name));
   symlinkSync(join(projectRoot, 'node_modules'), join(root, 'node_modules'));
   const write = (name: string, text: string) => {
