@@ -75,9 +75,6 @@ const CAPABILITIES = ['PARTITION_AWARE', 'MULTI_ROLE', 'GPU_RESOURCES'] as const
 const LAUNCH_FAILED = { reason: 'REASON_CONTAINER_LAUNCH_FAILED' } as const;
 const MAX_STEPS_PER_SECOND = 300;
 
-/** With MESOCTL_TEST_REQUESTS=1, the scheduler requests its offers as it does in a large cluster. */
-const minAgentsForRequests = process.env.MESOCTL_TEST_REQUESTS === '1' ? 1 : undefined;
-
 export class Lab {
   readonly machines: readonly Machine[];
   readonly tasks = new Map<string, Task>();
@@ -118,6 +115,7 @@ export class Lab {
     ];
     this.#operate({ type: 'UPDATE_QUOTA', update_quota: { force: true, quota_configs } });
     if (policy.isRolePreemptible) harness.send({ kind: 'preemptible-roles', roles: new Set(['a']) });
+    const minAgentsForRequests = policy.requestsOffers ? 1 : undefined;
     this.world = new ServicesSimulation({
       cluster: new UnusedCluster(),
       hasDigests: true,

@@ -60,6 +60,8 @@ export interface Policy {
   readonly isRolePreemptible?: boolean;
   /** The GPUs that are guaranteed to role `b`. */
   readonly guarantee?: number | undefined;
+  /** True if the scheduler requests its offers, as it does in a large cluster. */
+  readonly requestsOffers?: boolean | undefined;
 }
 
 export interface Scenario {
@@ -69,6 +71,7 @@ export interface Scenario {
 
 export const GRACE_SECONDS = 10;
 export const MAINTENANCE_NOTICE_SECONDS = 1_200;
+const FORTNIGHT_EVERY = 500;
 const AGENTS = [
   { cpus: 8, gpus: 0 },
   { cpus: 16, gpus: 0 },
@@ -85,7 +88,12 @@ export function submit(at: number, { seconds = 20, ...job }: Partial<Job>): Job 
 
 /** Whether the seed has two weeks of jobs that take hours. The others have a burst of jobs that take minutes. */
 export function isFortnight(seed: number): boolean {
-  return seed % 500 === 0;
+  return seed % FORTNIGHT_EVERY === 0;
+}
+
+/** Whether the seed's scheduler requests its offers. Consecutive seeds alternate, and so do the fortnights. */
+export function requestsOffers(seed: number): boolean {
+  return (seed + Math.floor(seed / FORTNIGHT_EVERY)) % 2 === 1;
 }
 
 export function scenarioOf(seed: number): Scenario {
@@ -107,6 +115,7 @@ export function scenarioOf(seed: number): Scenario {
     maxLimit: maybe(0.1, 300 * scale),
     maxPriority: maybe(0.1, 60),
     guarantee: lab.roles.length > 1 && agents.some(({ gpus }) => gpus > 0) ? maybe(0.4, 2, 4) : undefined,
+    requestsOffers: requestsOffers(seed),
   };
   const trouble = maybe(0.5, 0.1, 0.25) ?? 0;
   const steps: Step[] = [];

@@ -35,9 +35,9 @@ export class SharedLab extends Lab {
   readonly history: string[] = [];
 
   constructor(private readonly scenario: Scenario) {
-    const { agentCpus, agents, isMarked, owner, role, seed } = scenario;
+    const { agentCpus, agents, isMarked, owner, requestsOffers, role, seed } = scenario;
     super(
-      { agents: Array(agents).fill({ cpus: agentCpus, gpus: 0 }) },
+      { agents: Array(agents).fill({ cpus: agentCpus, gpus: 0 }), requestsOffers },
       { launched: ignore, preempted: ignore, ended: ignore, machineChanged: ignore },
       PRODUCT,
       {

@@ -1,6 +1,7 @@
 /** Generates a cluster whose services share it with batch work, and what happens to them. Times are seconds. */
 import { type Random, seededRandom } from '../../../../src/base/random.js';
 import { pick } from '../operator/scenario.js';
+import { requestsOffers } from '../queue-model/scenario.js';
 
 export type OwnerKind = 'marathon' | 'aurora' | 'singularity' | 'apps';
 
@@ -46,6 +47,8 @@ export interface Scenario {
   /** A gang on all agents, which waits for the services, or for a run that outlasts the scenario. */
   readonly blockedGang?: { readonly role: string; readonly by: 'services' | 'run' } | undefined;
   readonly toil?: Stream | undefined;
+  /** True if the built-in scheduler requests its offers, as it does in a large cluster. */
+  readonly requestsOffers?: boolean | undefined;
   readonly steps: readonly Step[];
 }
 
@@ -98,6 +101,7 @@ export function scenarioOf(seed: number): Scenario {
   return {
     ...{ seed, agents, agentCpus, owner, role, services, blockedGang, toil, steps },
     isMarked: maybe(0.2, true),
+    requestsOffers: requestsOffers(seed),
     array: batch === 'array' || batch === 'both' ? array : undefined,
   };
 }
