@@ -13,6 +13,7 @@ import { startDocker } from '../contract/docker/engines.js';
 
 const OPTIONS = { runtimeDir: '/run/agent', enableCfs: true, pidsLimit: 100 };
 const SIZE = { requests: { cpus: 0.5, memMb: 64, diskMb: 0 }, limits: {} };
+const MIB = 1024 * 1024;
 const never = new AbortController().signal;
 
 describe('the container configuration on Docker Engine', () => {
@@ -138,11 +139,13 @@ describe('the container configuration on Docker Engine', () => {
     expect(published).toBe('hello\n');
   });
 
-  test('accepts a resource update for a running container', async () => {
+  test('accepts a resource update for a running container, and reports the new limits', async () => {
     const name = await start(specOf('sleep 1000', {}));
     const larger = { requests: { cpus: 1, memMb: 256, diskMb: 0 }, limits: {} };
-    const { Memory } = (await engine.client.findContainer(name))?.HostConfig ?? { Memory: 0 };
-    await engine.client.update(name, buildResourceUpdate(larger, false, Memory));
+    const readLimits = async () => (await engine.client.findContainer(name))?.HostConfig;
+    expect(await readLimits()).toMatchObject({ Memory: 64 * MIB, CpuShares: 512, CpuQuota: 50_000 });
+    await engine.client.update(name, buildResourceUpdate(larger, true, 64 * MIB));
+    expect(await readLimits()).toMatchObject({ Memory: 256 * MIB, CpuShares: 1024, CpuQuota: 100_000 });
     await engine.client.remove(name);
   });
 

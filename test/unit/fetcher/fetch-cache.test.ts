@@ -1,5 +1,5 @@
 /** Failure handling of the fetch cache. Normal operation is tested in test/containers/fetcher.test.ts. */
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -37,6 +37,32 @@ test('evicts an entry even if its file cannot be removed', async () => {
   mkdirSync(join(lease.path, 'in the way'), { recursive: true });
   expect((await take('b')).reserve(600)).toBe(true);
   expect(cache.sizes.usedBytes).toBe(600);
+});
+
+test.each([
+  [
+    'to make space for another',
+    async () => {
+      const other = await take('b');
+      other.reserve(600);
+      other.release();
+    },
+  ],
+  ['to free the disk', async () => cache.freeDiskSpace()],
+])('evicts an entry %s only after its last user has released it', async (_reason, evict) => {
+  const first = await take('a');
+  expect(first.reserve(600)).toBe(true);
+  writeFileSync(first.path, '');
+  first.fill();
+  const second = await take('a');
+  first.release();
+  const tryToEvict = async () => {
+    await evict();
+    return !existsSync(first.path);
+  };
+  expect(await tryToEvict()).toBe(false);
+  second.release();
+  expect(await tryToEvict()).toBe(true);
 });
 
 test('passes the mode of a cached file to the next task', async () => {

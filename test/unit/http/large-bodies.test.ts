@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { CallDecoder } from '../../../src/http/large/call-decoder.js';
+import { LargeBodyDecoder } from '../../../src/http/large/large-bodies.js';
 import { splitTree, TreeAssembler } from '../../../src/http/large/tree-chunks.js';
 import * as executor from '../../../src/wire/gen/executor.js';
 import * as master from '../../../src/wire/gen/master.js';
@@ -38,6 +39,16 @@ describe('splitTree and TreeAssembler', () => {
     expect(pieces).toBeGreaterThan(15);
     expect(pieces).toBeLessThan(40);
   });
+});
+
+it('LargeBodyDecoder rejects a body while its queue is full, and accepts it once the queue has drained', async () => {
+  const decoder = new LargeBodyDecoder(createLogger({ name: 'test', level: 'silent' }));
+  onTestFinished(() => decoder.close());
+  // Two of these exceed the queue's 128 MiB. The worker rejects the first byte, so decoding costs nothing.
+  const body = Buffer.alloc(65 * 1024 * 1024);
+  const decode = () => decoder.decode('protobuf', master.Call, body);
+  expect(await Promise.all([decode(), decode()])).toMatchObject([{ code: 'malformed' }, { code: 'unavailable' }]);
+  expect(await decode()).toMatchObject({ code: 'malformed' });
 });
 
 describe('CallDecoder', () => {

@@ -59,6 +59,26 @@ test('a ticket authenticates its bearer as the caller it was issued for', async 
   expect(await read(ticket)).toEqual({ ...ann, proof: 'ticket', expiresAtMs });
 });
 
+test('a ticket keeps the identity and every restriction of a complete caller', async () => {
+  const caller: Required<Caller> = {
+    proof: 'token',
+    principal: 'ann',
+    level: 'operate',
+    roles: ['web'],
+    runAs: ['www'],
+    viewRoles: ['audit'],
+    credential: 'a1b2c3d4e5',
+    isRoot: true,
+    isIngress: true,
+    claims: { frameworkId: 'f', executorId: 'e', containerId: 'c' },
+    expiresAtMs: NOW + 86_400_000,
+  };
+  // Ingresses report with their own token, and executors get no tickets.
+  const { claims: _claims, isIngress: _isIngress, ...kept } = caller;
+  const { ticket, expiresAtMs } = await issued(master, caller);
+  expect(await read(ticket)).toEqual({ ...kept, proof: 'ticket', expiresAtMs });
+});
+
 test('a ticket adds no level or restrictions for a caller without an account', async () => {
   const caller = { proof: 'credentials', principal: 'old' } as const;
   expect(await read((await issued(master, caller)).ticket)).toEqual({
