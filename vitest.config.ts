@@ -6,7 +6,6 @@ import { patternsOf, TIERS } from './test/tiers.mjs';
 import { bundledTop } from './tools/test/bundled-top.mjs';
 import { compiledSources } from './tools/test/compiled-sources.mjs';
 import { privateNetworkPool } from './tools/test/private-network-pool.mjs';
-import { NO_RERUN_TAG } from './tools/test/results.mjs';
 import { TierSequencer } from './tools/test/sequencer.mjs';
 
 /** Tests run much cold code and allocate heavily. These flags save about a fifth of their CPU time. */
@@ -49,7 +48,6 @@ export default defineConfig({
     sequence: { sequencer: TierSequencer },
     env: { MESOCTL_SEED: String(testSeed()) },
     setupFiles: ['test/harness/setup.ts'],
-    tags: [{ name: NO_RERUN_TAG, description: 'A failure is final, even in a tier whose failed tests are rerun.' }],
     projects: TIERS.map(projectOf),
   },
 });

@@ -8,6 +8,7 @@ import { COSTS } from '../tools/test/costs.mjs';
  * @property {string} summary
  * @property {string[]} [folders] Folders below test/ that hold the tier's files. Default: the folder of its name.
  * @property {string} [kind] The tier takes only the files named *.KIND.test.ts.
+ * @property {string[]} [excludedKinds] The tier leaves out the files of these kinds, which its job runs in another tier.
  * @property {string[]} [files] The tier takes only these files, and takes them away from the tier of their folder.
  * @property {Record<string, string>} [env] Environment variables of the tier's workers.
  * @property {string[]} [needs] Keys of PREREQUISITES in tools/test/prerequisites.mjs.
@@ -16,11 +17,13 @@ import { COSTS } from '../tools/test/costs.mjs';
  * @property {string[]} [longNeeds] Additional prerequisites of the long form.
  * @property {boolean} [hasLongForm] `npm run test:long` runs the tier, with `isLong` (test/harness/long.ts) set.
  * @property {boolean} [isSelectedByPath] `npm test -- PATH` runs the tier's matching files together with its own.
- * @property {boolean} [isNeverRerun] A failure is final: the tier is deterministic, or a rerun could hide a real fault.
  * @property {boolean} [hasPrivateNetwork] Each test file runs in a new network namespace.
  */
 
 const UNIT_FOLDERS = ['unit', 'golden', 'sim'];
+
+/** The folders of test/unit whose code depends on the version of Node. */
+const IO_FOLDERS = 'base client fetcher http libprocess link net raft registry runtime security'.split(' ');
 
 /** Files of these kinds belong only to the tier of that kind. A *.prop.test.ts file is in the tier of its folder as well. */
 const EXCLUSIVE_KINDS = ['mocked', 'slow'];
@@ -30,20 +33,18 @@ const MAX_UNIT_CPU_SECONDS = 0.8;
 
 /** The tiers of `npm test`. They need only what the README lists. @type {Tier[]} */
 export const DEFAULT_TIERS = [
-  { name: 'smoke', summary: 'a task, a framework, an app, `top` and a failover on real daemons', isNeverRerun: true },
+  { name: 'smoke', summary: 'a task, a framework, an app, `top` and a failover on real daemons' },
   {
     name: 'unit',
     summary: 'unit, property and golden tests',
     folders: UNIT_FOLDERS,
     hasLongForm: true,
-    isNeverRerun: true,
   },
   {
     name: 'mocked',
     summary: 'unit tests that replace a module with vi.mock',
     folders: ['unit'],
     kind: 'mocked',
-    isNeverRerun: true,
   },
 ];
 
@@ -63,7 +64,6 @@ export const SYSTEM_TIERS = [
     ],
     conda: { traefik: 3, 'minio-server': 2025 },
     hasLongForm: true,
-    isNeverRerun: true,
     hasPrivateNetwork: true,
   },
   {
@@ -230,7 +230,6 @@ export const SYSTEM_TIERS = [
     summary: 'Compose files are read as docker-compose reads them',
     needs: ['micromamba'],
     conda: { 'docker-compose': 5 },
-    isNeverRerun: true,
   },
   {
     name: 'services',
@@ -313,11 +312,15 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'node',
-    summary: 'unit tests on the Node and the SQLite that releases carry',
+    summary: 'a secured cluster runs an app on the oldest supported Node',
     folders: ['other-node'],
-    needs: ['micromamba'],
-    hasLongForm: true,
-    isNeverRerun: true,
+    needs: ['root', 'micromamba'],
+  },
+  {
+    name: 'io',
+    summary: 'the unit tests of sockets, TLS, processes and SQLite, which `npm test` does not run on the shipped Node',
+    folders: IO_FOLDERS.map((folder) => `unit/${folder}`),
+    excludedKinds: ['prop'],
   },
   {
     name: 'e2e',
@@ -332,7 +335,6 @@ export const SYSTEM_TIERS = [
     folders: UNIT_FOLDERS,
     kind: 'slow',
     hasLongForm: true,
-    isNeverRerun: true,
   },
   {
     name: 'integration',
@@ -341,7 +343,6 @@ export const SYSTEM_TIERS = [
     files: Object.keys(COSTS).filter((path) => isUnitFile(path) && COSTS[path][1] > MAX_UNIT_CPU_SECONDS),
     isSelectedByPath: true,
     hasLongForm: true,
-    isNeverRerun: true,
   },
   {
     name: 'properties',
@@ -349,7 +350,6 @@ export const SYSTEM_TIERS = [
     folders: UNIT_FOLDERS,
     kind: 'prop',
     env: { MESOCTL_RANDOM_BUDGET_MS: '200' },
-    isNeverRerun: true,
   },
 ];
 
@@ -362,7 +362,19 @@ export const JOBS = {
     ...['secured', 'compose', 'services', 'terminal', 'web', 'last-release'],
   ],
   compatibility: [
-    ...['guest', 'upgrade', 'scripts', 'frameworks', 'clients', 'release', 'node', 'interop', 'drivers', 'languages'],
+    ...[
+      'guest',
+      'upgrade',
+      'scripts',
+      'frameworks',
+      'clients',
+      'release',
+      'node',
+      'io',
+      'interop',
+      'drivers',
+      'languages',
+    ],
     ...['engines', 'tutorial', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
   ],
 };
@@ -388,6 +400,6 @@ export function patternsOf(tier) {
   const taken = TIERS.flatMap(({ files = [] }) => files).filter((path) => folders.some((one) => path.startsWith(one)));
   return {
     include: folders.map((folder) => `${folder}**/*.test.{ts,tsx}`),
-    exclude: [...EXCLUSIVE_KINDS.map((kind) => `**/*.${kind}.test.ts`), ...taken],
+    exclude: [...[...EXCLUSIVE_KINDS, ...(tier.excludedKinds ?? [])].map((kind) => `**/*.${kind}.test.ts`), ...taken],
   };
 }

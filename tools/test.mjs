@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { availableParallelism, constants } from 'node:os';
 import { isAbsolute, join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
+import { FLAKY_TESTS } from '../test/flaky-tests.mjs';
 import { DEFAULT_TIERS, foldersOf, SYSTEM_TIERS, TIERS } from '../test/tiers.mjs';
 import { findRemedies } from './test/prerequisites.mjs';
 import { countResults } from './test/results.mjs';
@@ -97,7 +98,7 @@ function remediesFor({ needs = [], longNeeds = [] }) {
 /** A tier that cannot run is one skipped test. In CI it is a failed one, because CI must not pass by omission. */
 function unavailableResult(tier) {
   const state = process.env.CI === 'true' ? 'failed' : 'skipped';
-  const test = { name: `the ${tier.name} tier cannot run`, state, detail: remediesFor(tier).join('; '), isFinal: true };
+  const test = { name: `the ${tier.name} tier cannot run`, state, detail: remediesFor(tier).join('; ') };
   return { tier: tier.name, path: foldersOf(tier)[0], seconds: 0, cpuSeconds: 0, tests: [test] };
 }
 
@@ -153,6 +154,7 @@ const options = {
   isVerbose: values.verbose,
   showsNotes: available !== DEFAULT_TIERS,
   limitsLoad: available === SYSTEM_TIERS,
+  flakyTests: FLAKY_TESTS,
 };
 let interruption;
 // Long forms load the machine and report figures, so they run one tier at a time.

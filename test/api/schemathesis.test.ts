@@ -33,7 +33,6 @@ const DOCUMENTS = [
 
 test('Schemathesis finds no server error and no response outside the description', {
   timeout: BUDGET_MS + 300_000,
-  tags: ['no-rerun'],
 }, async () => {
   const programs = await installFromPypi('schemathesis', VERSION);
   const cluster = await startServicesCluster({ agents: 0 });

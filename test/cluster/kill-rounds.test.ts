@@ -75,7 +75,7 @@ afterAll(async () => {
   if (scratch !== undefined) await sweep(scratch);
 });
 
-it(`${ROUNDS} rounds of kill -9 lose no task and invent none`, { tags: ['no-rerun'], timeout: 400_000 }, async () => {
+it(`${ROUNDS} rounds of kill -9 lose no task and invent none`, { timeout: 400_000 }, async () => {
   scratch = mkdtempSync(join(tmpdir(), 'mesoctl-kill-'));
   const logPath = join(scratch, 'scheduler.jsonl');
   const tasksPath = join(scratch, 'tasks.json');

@@ -32,9 +32,7 @@ class Writer {
   }
 }
 
-test('no acknowledged write is lost when the leader is killed, and it returns as a follower', {
-  tags: ['no-rerun'],
-}, async () => {
+test('no acknowledged write is lost when the leader is killed, and it returns as a follower', async () => {
   const group = await startGroup(3);
   const writer = new Writer(group);
   for (let round = 0; round < 3; round++) {

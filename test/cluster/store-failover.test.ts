@@ -29,9 +29,7 @@ async function leader(): Promise<Daemon> {
   return found;
 }
 
-test("a store watch resumes after the leader is killed, and delivers each key's final value in revision order", {
-  tags: ['no-rerun'],
-}, async () => {
+test("a store watch resumes after the leader is killed, and delivers each key's final value in revision order", async () => {
   const stop = new AbortController();
   const seen = new Map<string, { readonly revision: number; readonly value: string | undefined }>();
   const olds: string[] = [];

@@ -312,7 +312,7 @@ rollout: {on_failure: rollback, min_healthy: 0, drain: 0}
     expect((await must(`app deploy ${file}`)).stderr).toBe('team/a: no changes.\n');
   });
 
-  it('leaks a value to no file, log, API response or view', { tags: ['no-rerun'] }, async () => {
+  it('leaks a value to no file, log, API response or view', async () => {
     // The control is the name of the secret, the app and the job. Finding it proves that a source was really searched.
     const [marker, control] = [randomBytes(15).toString('hex'), `c${randomBytes(6).toString('hex')}`];
     const events = [new CliRun(['events'], admin.env), new CliRun(['events', '--json'], admin.env)];

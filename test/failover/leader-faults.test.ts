@@ -13,7 +13,6 @@ const COUNTS = isLong ? { kills: 30, stops: 10, partitions: 10 } : { kills: 2, s
 const PARTITIONS: readonly Fault[] = ['cut both', 'cut in', 'cut out'];
 const TIMEOUT_MS = (isLong ? 60 : 10) * 60_000;
 const OPTIONS = { timeout: TIMEOUT_MS };
-const AUDIT = { ...OPTIONS, tags: ['no-rerun'] };
 
 let suite: Suite;
 
@@ -63,13 +62,13 @@ step(
 step('finishes each task exactly once after the faults', () => suite.finishWorkload(), OPTIONS);
 
 // The audits are not steps: they also check what happened before a step failed.
-test('loses no acknowledged write', AUDIT, async ({ annotate }) => {
+test('loses no acknowledged write', OPTIONS, async ({ annotate }) => {
   const { acknowledged, lost } = await suite.auditWrites();
   expect(lost).toEqual([]);
   await annotate(`${acknowledged} writes`);
 });
 
-test('serves a linearizable history of reads and writes during the faults', AUDIT, async ({ annotate }) => {
+test('serves a linearizable history of reads and writes during the faults', OPTIONS, async ({ annotate }) => {
   const history = await suite.endHistory();
   const violation = findViolation(history);
   if (violation !== undefined)

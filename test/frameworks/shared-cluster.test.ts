@@ -126,7 +126,6 @@ test('counts a framework as starved only below its fair share, with waiting work
 if (isLong)
   test('three frameworks finish all work and get their fair share while masters and agents restart', {
     timeout: DURATION_MS + 1_800_000,
-    tags: ['no-rerun'],
   }, async () => {
     const cluster = await FrameworkCluster.start({ agents: AGENTS, agentArgs: await toilAgentArgs() });
     onTestFinished(() => cluster.stop());

@@ -30,7 +30,7 @@ export function testUpgrade(release: Release): void {
   const released = buildBeforeAll(release);
   const runReleased = (...args: string[]) => client.run(released().binPath, args);
   const declare = createSteps();
-  const step: Step = (title, body) => declare(title, body, { ...STEP_OPTIONS, tags: ['no-rerun'] });
+  const step: Step = (title, body) => declare(title, body, STEP_OPTIONS);
   let before: Awaited<ReturnType<typeof readWorkload>>;
 
   beforeAll(async () => {

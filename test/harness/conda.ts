@@ -12,11 +12,11 @@ rm -rf "$1"
 micromamba create --yes --quiet --prefix "$1" --override-channels --channel conda-forge "$2"
 touch "$1/.installed"`;
 
-/** Installs a major version of a package unless it is cached, and resolves with the directory of its programs. */
-export async function installFromConda(name: string, major: number): Promise<string> {
-  const prefix = join(TEST_CACHE, `${name}-${major}`);
+/** Installs a version, such as 3 or '20.19', of a package unless it is cached, and resolves with the directory of its programs. */
+export async function installFromConda(name: string, version: number | string): Promise<string> {
+  const prefix = join(TEST_CACHE, `${name}-${version}`);
   mkdirSync(TEST_CACHE, { recursive: true });
   // One lock covers all packages, because they share micromamba's package cache. The kernel releases it after a crash.
-  await execa('flock', [join(TEST_CACHE, 'conda.lock'), 'sh', '-ec', INSTALL, 'sh', prefix, `${name}=${major}`]);
+  await execa('flock', [join(TEST_CACHE, 'conda.lock'), 'sh', '-ec', INSTALL, 'sh', prefix, `${name}=${version}`]);
   return join(prefix, 'bin');
 }

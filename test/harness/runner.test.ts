@@ -14,13 +14,13 @@ appendFileSync(import.meta.filename + '.runs', 'x');
 const isFirstRun = readFileSync(import.meta.filename + '.runs').length === 1;
 `;
 const CONFIG = `export default { test: {
-  tags: [{ name: 'no-rerun' }],
-  projects: ['system', 'unit'].map((name) => ({ extends: true, test: { name, include: [name + '/*.test.mjs'] } })),
+  projects: [{ test: { name: 'system', include: ['system/*.test.mjs'] } }],
 } };`;
 const PROGRAM = `
 import { runTiers } from ${JSON.stringify(join(projectRoot, 'tools/test/run-tiers.mjs'))};
 import { formatSummary } from ${JSON.stringify(join(projectRoot, 'tools/test/summary.mjs'))};
-const { files, interruption } = await runTiers(process.cwd(), [{ name: 'system' }, { name: 'unit', isNeverRerun: true }], {});
+const flakyTests = ['race', 'broken', 'mixed', 'other'].map((file) => ({ path: 'system/' + file + '.test.mjs', name: 'races' }));
+const { files, interruption } = await runTiers(process.cwd(), [{ name: 'system' }], { flakyTests });
 process.stdout.write(interruption ?? formatSummary(files).join('\\n'), () => process.exit(0));
 `;
 
@@ -44,35 +44,40 @@ describe('a failed test', () => {
   const runsOf = (name: string) => readFileSync(join(root, `${name}.test.mjs.runs`)).length;
 
   beforeAll(async () => {
+    const failsOnce = (name: string) => `test('${name}', () => expect(isFirstRun).toBe(false));`;
     root = createProject({
-      'system/race': `test('races', () => expect(isFirstRun).toBe(false)); test('holds', () => {});`,
-      'system/broken': `test('breaks', () => expect(1).toBe(2));`,
-      'system/history': `test('is linearizable', { tags: ['no-rerun'] }, () => expect(isFirstRun).toBe(false));`,
-      'unit/race': `test('races', () => expect(isFirstRun).toBe(false));`,
-      'unit/crash': `test('crashes', () => process.kill(process.pid, 'SIGKILL'));`,
+      'system/race': `${failsOnce('races')} test('holds', () => {});`,
+      'system/broken': `test('races', () => expect(1).toBe(2));`,
+      'system/unlisted': failsOnce('races'),
+      'system/other': failsOnce('is linearizable'),
+      'system/mixed': `${failsOnce('races')} ${failsOnce('is linearizable')}`,
+      'system/crash': `test('crashes', () => process.kill(process.pid, 'SIGKILL'));`,
     });
     lines = (await runProject(root)).stdout.split('\n');
     return () => rmSync(root, { recursive: true });
   });
 
-  it('of a system tier is reported as flaky by name if it passes the rerun', () => {
+  it('that the list names is reported as flaky if it passes the rerun', () => {
     expect(lines.filter((line) => line.startsWith('flaky:'))).toEqual(['flaky: system/race.test.mjs > races']);
     expect(lines.at(-1)).toMatch(/^2 passed, /);
   });
 
-  it('of a system tier is rerun only once', () => {
+  it('that the list names is rerun only once', () => {
     expect(runsOf('system/broken')).toBe(2);
-    expect(lines).toContain('failed: system/broken.test.mjs > breaks');
+    expect(lines).toContain('failed: system/broken.test.mjs > races');
   });
 
-  it('is never rerun in the unit tier, or when it is tagged no-rerun', () => {
-    expect([runsOf('unit/race'), runsOf('system/history')]).toEqual([1, 1]);
-    expect(lines).toContain('failed: unit/race.test.mjs > races');
-    expect(lines).toContain('failed: system/history.test.mjs > is linearizable');
+  it.each([
+    ['the list names it in another file', 'system/unlisted', 'races'],
+    ['the list names another test of its file', 'system/other', 'is linearizable'],
+    ['a test that the list does not name has failed too', 'system/mixed', 'races'],
+  ])('is not rerun if %s', (_condition, file, name) => {
+    expect(runsOf(file)).toBe(1);
+    expect(lines).toContain(`failed: ${file}.test.mjs > ${name}`);
   });
 
   it('is reported when it kills its worker', () => {
-    expect(lines).toContain('failed: unit/crash.test.mjs > (worker)');
+    expect(lines).toContain('failed: system/crash.test.mjs > (worker)');
   });
 });
 

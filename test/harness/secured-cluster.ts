@@ -14,7 +14,7 @@ import type { NodeRole } from '../../src/security/identity.js';
 import { issueTicket, MASTERS_AUDIENCE } from '../../src/security/tickets/tickets.js';
 import type * as api from '../../src/wire/gen/mesoctl-api.js';
 import type { SetUser } from '../../src/wire/gen/mesoctl-security.js';
-import { type Cluster, type Daemon, startCluster } from './cluster.mjs';
+import { type Cluster, type Daemon, type DaemonOptions, startCluster } from './cluster.mjs';
 import { newAuthority } from './identities.js';
 import { until } from './process.mjs';
 
@@ -30,6 +30,8 @@ export interface SecuredClusterOptions {
   readonly agents?: number;
   readonly agentArgs?: readonly string[];
   readonly resources?: string;
+  /** Which build all daemons run, and how they are started. */
+  readonly daemon?: Pick<DaemonOptions, 'binPath' | 'launcher'>;
 }
 
 export class SecuredCluster {
@@ -41,11 +43,12 @@ export class SecuredCluster {
     readonly tokenFile: string,
   ) {}
 
-  static async start({ agentArgs = [], agents = 1, masterArgs = [], masters, resources }: SecuredClusterOptions = {}) {
+  static async start(options: SecuredClusterOptions = {}) {
+    const { agentArgs = [], agents = 1, daemon, masterArgs = [], masters, resources } = options;
     const args = ['--security', 'required', '--filter-gpu-resources=false', ...masterArgs];
     const daemons = await (masters === undefined
-      ? startCluster({ agents: 0, master: { args } })
-      : bootstrapMasters(masters, args));
+      ? startCluster({ agents: 0, master: { ...daemon, args }, agent: daemon })
+      : bootstrapMasters(masters, args, daemon));
     const cluster = new SecuredCluster(daemons, join(daemons.scratchDir, 'join-token'));
     try {
       // On a busy machine an election can take longer than the client's timeout.
@@ -144,12 +147,17 @@ export class SecuredCluster {
  * Bootstraps several masters with a shared CA. The CA file can then be deleted, because masters read it only at their
  * first start.
  */
-async function bootstrapMasters(masters: number, args: readonly string[]): Promise<Cluster> {
+async function bootstrapMasters(masters: number, args: readonly string[], daemon?: DaemonOptions): Promise<Cluster> {
   const folder = mkdtempSync(join(tmpdir(), 'mesoctl-authority-'));
   const [file, authority] = [join(folder, 'cluster.pem'), newAuthority()];
   try {
     writeSecurityFile(file, { authority, authorities: [authority.certificate] });
-    return await startCluster({ agents: 0, masters, master: { args: [...args, '--security-file', file] } });
+    return await startCluster({
+      agents: 0,
+      masters,
+      master: { ...daemon, args: [...args, '--security-file', file] },
+      agent: daemon,
+    });
   } finally {
     rmSync(folder, { recursive: true });
   }

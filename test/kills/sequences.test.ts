@@ -13,7 +13,7 @@ import { expectFaultDetected, expectLeaksDetected, FAULTS, FaultyCopy } from './
 import { LONG_SEQUENCES, nameOfRound, ROUND, Suite } from './suite.js';
 
 const SEQUENCES = isLong ? LONG_SEQUENCES : 10;
-const OPTIONS = { timeout: 15 * 60_000, tags: ['no-rerun'] };
+const OPTIONS = { timeout: 15 * 60_000 };
 
 describe('random kills', () => {
   const suite = new Suite(testSeed());

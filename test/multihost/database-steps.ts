@@ -13,7 +13,7 @@ const APP = '/orders';
 const PASSWORD = 'correct horse battery';
 const WRITE_PAUSE_MS = 50;
 const RETRY_PAUSE_MS = 1_000;
-const NO_RERUN = { tags: ['no-rerun'], timeout: 300_000 };
+const STEP_OPTIONS = { timeout: 300_000 };
 
 const definition = (mem: number, size: string) => ({
   ...{ id: APP, role: 'a', image: 'postgres', hostUser: 'nobody', cpus: 0.5, mem },
@@ -101,7 +101,7 @@ export function declareDatabaseSteps(getCluster: () => MultihostCluster): void {
       writer = writeRows();
       await expectAllRows();
     },
-    NO_RERUN,
+    STEP_OPTIONS,
   );
 
   step(
@@ -114,7 +114,7 @@ export function declareDatabaseSteps(getCluster: () => MultihostCluster): void {
       expect(await showVolume()).toMatchObject({ directory, size_mb: 200, state: 'in-use' });
       expect(Number(await ann('app', 'exec', APP, '--', 'sh', '-c', 'echo $MARATHON_APP_RESOURCE_MEM'))).toBe(320);
     },
-    NO_RERUN,
+    STEP_OPTIONS,
   );
 
   step('hides its volume from the other team', async () => {
@@ -163,6 +163,6 @@ export function declareDatabaseSteps(getCluster: () => MultihostCluster): void {
       await ann('app', 'scale', APP, '0');
       return `${acknowledged.length} acknowledged rows`;
     },
-    NO_RERUN,
+    STEP_OPTIONS,
   );
 }

@@ -95,7 +95,6 @@ async function addReceiver(cluster: MultihostCluster): Promise<MockReceiver> {
 
 test('releases, renames, drains, mistyped commands and 1% of errors send nothing, but a lost agent does', {
   timeout: DURATION_MS + 1_200_000,
-  tags: ['no-rerun'],
 }, async ({ skip }) => {
   skip(!isLong, 'only in the long form, because it takes over half an hour');
   const cluster = new MultihostCluster({ masters: 3 });

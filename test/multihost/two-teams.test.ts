@@ -338,7 +338,5 @@ describe('failures of masters', () => {
     expect(await shopTasks(survivor)).toEqual(tasksBefore);
   });
 
-  step('has run each job exactly once', () => expect(payments.toSorted()).toEqual(['/cli', '/http']), {
-    tags: ['no-rerun'],
-  });
+  step('has run each job exactly once', () => expect(payments.toSorted()).toEqual(['/cli', '/http']), {});
 });

@@ -77,7 +77,7 @@ step('disconnects an agent whose certificate is revoked', () => suite.revoke(), 
 step('captures the traffic of all steps without dropping a packet', () => suite.endCapture(), OPTIONS);
 
 // This is not a step: it also checks the traffic from before a step failed.
-test('sends no task name, password or token in plaintext', { tags: ['no-rerun'] }, () => {
+test('sends no task name, password or token in plaintext', () => {
   expect(suite.findSecretsInCapture()).toEqual([]);
 });
 

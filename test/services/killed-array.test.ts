@@ -40,7 +40,7 @@ function findSchedulerHost({ logs, master, masters }: Cluster): Promise<Daemon> 
   return until('a services process schedules', find, { ...WAITING, explain: logs });
 }
 
-test('runs every index once and at most 50 at a time', { tags: ['no-rerun'], timeout: 10 * 60_000 }, async () => {
+test('runs every index once and at most 50 at a time', { timeout: 10 * 60_000 }, async () => {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-array-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const trace = join(directory, 'trace');

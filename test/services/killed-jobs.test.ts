@@ -9,7 +9,6 @@ import { createSteps } from '../harness/steps.js';
 import { KilledJobs } from './killed-jobs.js';
 
 const KILLS = isLong ? 300 : 10;
-const AUDIT = { tags: ['no-rerun'] };
 
 let jobs: KilledJobs;
 
@@ -28,17 +27,13 @@ step(
   { timeout: (isLong ? 120 : 10) * 60_000 },
 );
 
-step(
-  'records a run with the correct result for every due time',
-  () => {
-    const { errors, summary } = jobs.auditHistory();
-    expect(errors, jobs.schedulerLog()).toEqual([]);
-    return summary;
-  },
-  AUDIT,
-);
+step('records a run with the correct result for every due time', () => {
+  const { errors, summary } = jobs.auditHistory();
+  expect(errors, jobs.schedulerLog()).toEqual([]);
+  return summary;
+});
 
 // This is not a step: it also checks what ran before a step failed.
-test('never starts a run of a job without retries twice', AUDIT, () => {
+test('never starts a run of a job without retries twice', () => {
   expect(jobs.findRepeatedRuns(), jobs.schedulerLog()).toEqual([]);
 });

@@ -214,26 +214,22 @@ step('gives a single task only the volume that it names, and names that task whi
   writeFileSync(join(first.directory, 'seen'), '');
 });
 
-step(
-  'keeps the data after an oversized import, a disconnect and an agent crash',
-  async () => {
-    const agent = agentOf(first);
-    const huge = { type: '0', path: 'value', linkPath: '', size: 1e14, mode: 0, uid: 0, gid: 0, mtimeNs: 0n };
-    writeFileSync(path('big.tar'), Buffer.concat([encodeTarHeader(huge), Buffer.alloc(11 << 20)]));
-    expect(await run('import', 'db', path('big.tar'), '--replace')).toMatchObject(refusal(6, 'enlarge the volume'));
-    const isIdle = async () =>
-      stagedOn(agent).length === 0 && !(await (await fetch(`${agent.url}/volumes`)).text()).includes('used_by');
-    (await startImport(first, 'disconnected')).destroy();
-    await until('the import is discarded', isIdle, API_POLL);
-    await startImport(first, 'crashed');
-    await agent.kill();
-    expect(stagedOn(agent)).toHaveLength(1);
-    await agent.restart();
-    await until('the import is discarded', isIdle, API_POLL);
-    expect(read(first, 'value')).toBe('backup');
-  },
-  { tags: ['no-rerun'] },
-);
+step('keeps the data after an oversized import, a disconnect and an agent crash', async () => {
+  const agent = agentOf(first);
+  const huge = { type: '0', path: 'value', linkPath: '', size: 1e14, mode: 0, uid: 0, gid: 0, mtimeNs: 0n };
+  writeFileSync(path('big.tar'), Buffer.concat([encodeTarHeader(huge), Buffer.alloc(11 << 20)]));
+  expect(await run('import', 'db', path('big.tar'), '--replace')).toMatchObject(refusal(6, 'enlarge the volume'));
+  const isIdle = async () =>
+    stagedOn(agent).length === 0 && !(await (await fetch(`${agent.url}/volumes`)).text()).includes('used_by');
+  (await startImport(first, 'disconnected')).destroy();
+  await until('the import is discarded', isIdle, API_POLL);
+  await startImport(first, 'crashed');
+  await agent.kill();
+  expect(stagedOn(agent)).toHaveLength(1);
+  await agent.restart();
+  await until('the import is discarded', isIdle, API_POLL);
+  expect(read(first, 'value')).toBe('backup');
+});
 
 step('holds a task back until an import has finished', async () => {
   const upload = await startImport(first, 'restored');

@@ -45,7 +45,7 @@ export function declareMixedReleaseTests(release: Release): void {
       });
       return body(context);
     };
-    addStep(title, run, { timeout: halfMs + TIMEOUT_MS, tags: ['no-rerun'] });
+    addStep(title, run, { timeout: halfMs + TIMEOUT_MS });
   };
 
   /** Spreads the steps over the half that begins at `fromMs`. A late step waits only for the step before it. */

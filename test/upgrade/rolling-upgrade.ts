@@ -49,7 +49,7 @@ export function describeSingleMasterUpgrade(released: () => ReleasedCheckout): v
 function startScenario(released: () => ReleasedCheckout, masters: number | undefined): Omit<Scenario, 'shutdown'> {
   let rolling: RollingCluster | undefined;
   const addStep = createSteps();
-  const step = (title: string, body: StepBody) => addStep(title, body, { ...STEP_OPTIONS, tags: ['no-rerun'] });
+  const step = (title: string, body: StepBody) => addStep(title, body, STEP_OPTIONS);
   const cluster = () => {
     if (rolling === undefined) throw new Error('The cluster has not started');
     return rolling;

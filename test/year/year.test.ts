@@ -94,7 +94,6 @@ async function operate(scene: Scene, lab: Lab, advice: Advice, actions: readonly
 
 test(`two teams work for ${DAYS} days, and their operator only follows the advice`, {
   timeout: 3_600_000 + (isLong ? 4 * DURATION_MS : 0),
-  tags: ['no-rerun'],
 }, async () => {
   const commit = process.env.MESOCTL_TEST_RELEASE;
   const site = new Site(isLong ? 3 : 1, commit === undefined ? undefined : await checkOutRelease(releaseOf(commit)));

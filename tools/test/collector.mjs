@@ -1,7 +1,7 @@
 // A vitest reporter that turns what vitest reports into the plain results of results.mjs. It prints nothing.
 import { relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { NO_RERUN_TAG, NO_TIER } from './results.mjs';
+import { NO_TIER } from './results.mjs';
 
 const MAX_STACK_FRAMES = 3;
 const MAX_OUTPUT_CHARS = 4000;
@@ -78,7 +78,7 @@ export class Collector {
 
   #resultOf(test) {
     const { state, errors = [], note = '' } = test.result();
-    const base = { name: test.fullName, isFinal: test.tags.includes(NO_RERUN_TAG) };
+    const base = { name: test.fullName };
     if (state === 'passed')
       return {
         ...base,
@@ -115,5 +115,5 @@ function isFilteredOut(test) {
 }
 
 function failure(name, detail) {
-  return { name, state: 'failed', detail, isFinal: false };
+  return { name, state: 'failed', detail };
 }

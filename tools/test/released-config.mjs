@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { privateNetworkPool } from './private-network-pool.mjs';
 
-export const RELEASED_TIER = { name: 'released', isNeverRerun: true };
+export const RELEASED_TIER = { name: 'released' };
 
 /** A test in test/e2e is a command test if it starts the command line in one of these ways. */
 const STARTS_COMMANDS = /cli-process\.js|\bmesoctl\(|\bmesoctlPath\b/;

@@ -1,8 +1,5 @@
 // The results of a test run as plain data, and the rules for rerunning failed tests.
 
-/** The vitest tag of a test whose failure is final in any tier, such as a linearizability check or a property. */
-export const NO_RERUN_TAG = 'no-rerun';
-
 /** The tier of an unhandled error that cannot be traced to a test file. */
 export const NO_TIER = '(none)';
 
@@ -11,7 +8,6 @@ export const NO_TIER = '(none)';
  * @property {string} name
  * @property {'passed' | 'failed' | 'skipped' | 'flaky'} state
  * @property {string} detail The error of a failed or flaky test, the reason for a skip, or the notes of a passed test.
- * @property {boolean} isFinal The test has the tag NO_RERUN_TAG.
  *
  * @typedef {object} FileResult
  * @property {string} tier
@@ -22,25 +18,24 @@ export const NO_TIER = '(none)';
  */
 
 /**
- * The whole file is rerun, in a new worker, because the tests of a file share clusters. A file with a final failure is
- * not rerun, since the run fails in any case.
+ * A file is rerun only if `flakyTests` (test/flaky-tests.mjs) names each of its failed tests. The whole file is rerun, in a
+ * new worker, because the tests of a file share clusters.
  */
-export function shouldRerun(file, tier) {
-  const failures = file.tests.filter(({ state }) => state === 'failed');
-  return tier.isNeverRerun !== true && failures.length > 0 && !failures.some(({ isFinal }) => isFinal);
+export function shouldRerun({ path, tests }, flakyTests) {
+  const failures = tests.filter(({ state }) => state === 'failed');
+  const isListed = ({ name }) => flakyTests.some((flaky) => flaky.path === path && flaky.name === name);
+  return failures.length > 0 && failures.every(isListed);
 }
 
 /** Returns the result of a file that ran twice. The second run decides, and tests that failed only in the first are flaky. */
 export function mergeRerun(first, second) {
   const tests = [...second.tests];
-  const hasPassed = tests.every(({ state }) => state !== 'failed');
   for (const failure of first.tests.filter(({ state }) => state === 'failed')) {
     const at = tests.findIndex(({ name, state }) => name === failure.name && state !== 'flaky');
     if (tests[at]?.state === 'passed') tests[at] = { ...failure, state: 'flaky' };
-    // A test that was skipped in the second run has never passed.
+    // A test that was skipped in the second run, or did not run at all, has never passed.
     else if (tests[at]?.state === 'skipped') tests[at] = failure;
-    // An error in a hook has no counterpart in the second run.
-    else if (at < 0 && hasPassed) tests.push({ ...failure, state: 'flaky' });
+    else if (at < 0) tests.push(failure);
   }
   return {
     ...second,

@@ -1,4 +1,4 @@
-// Runs tiers in one vitest instance, prints progress, and reruns failed files where the rules of results.mjs allow it.
+// Runs tiers in one vitest instance, prints progress, and reruns the files of known flaky tests.
 import { join } from 'node:path';
 import { createVitest } from 'vitest/node';
 import { startAdmissionServer } from './admission.mjs';
@@ -29,12 +29,13 @@ function cancelOnSignal(vitest, onSignal) {
 
 /**
  * `filters`: parts of file paths; empty selects all files. `pattern`: selects tests by name. `onFile`: receives each finished file's results.
- * `limitsLoad`: delays files while the machine is saturated. Resolves with the results of all files, and with the signal that interrupted the run, if any.
+ * `limitsLoad`: delays files while the machine is saturated. `flakyTests`: the tests that may pass in a rerun.
+ * Resolves with the results of all files, and with the signal that interrupted the run, if any.
  */
 export async function runTiers(
   root,
   tiers,
-  { filters = [], pattern, isVerbose = false, showsNotes = false, limitsLoad = false, onFile },
+  { filters = [], pattern, isVerbose = false, showsNotes = false, limitsLoad = false, flakyTests = [], onFile },
 ) {
   const startedMs = performance.now();
   const collector = new Collector(root, {
@@ -81,8 +82,7 @@ export async function runTiers(
     const results = specifications.length === 0 ? new Map() : await run(specifications);
     for (const [path, first] of results) {
       const specification = specifications.find(({ moduleId }) => moduleId === join(root, path));
-      const tier = tiers.find(({ name }) => name === first.tier);
-      if (interruption !== undefined || specification === undefined || !shouldRerun(first, tier)) continue;
+      if (interruption !== undefined || specification === undefined || !shouldRerun(first, flakyTests)) continue;
       console.log(`Rerunning ${path} once.`);
       const rerun = await run([specification]);
       for (const second of rerun.values())

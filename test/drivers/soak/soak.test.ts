@@ -54,7 +54,7 @@ test('five frameworks share by weight and lose no task while masters, agents and
 });
 
 // This test also checks what ran before the soak failed.
-test('no task of the soak runs twice or is reported with the wrong result', { tags: ['no-rerun'] }, () => {
+test('no task of the soak runs twice or is reported with the wrong result', () => {
   const reportedResults = site.reportedResults();
   expect(findSafetyViolations(site.executions(), reportedResults)).toEqual([]);
 });

@@ -127,7 +127,7 @@ describe('tar archives of other writers', () => {
   });
 });
 
-// These tests are for the decompressor of Node 22 and later, on which the `node` tier runs this file. Node 20 uses the program.
+// These tests are for the decompressor of Node 22 and later, on which the `io` tier runs this file. Node 20 uses the program.
 const hasZstd = 'createZstdDecompress' in zlib || spawnSync('zstd', ['--version']).status === 0;
 
 describe.runIf(hasZstd)('zstd (needs Node 22.15 or the zstd program)', () => {

@@ -1,10 +1,11 @@
 /** The table of tiers, the CI jobs, and the table of costs. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { mergeCosts } from '../../../tools/test/costs.mjs';
 import { findMissingPackages } from '../../../tools/test/prerequisites.mjs';
 import { testFilesOf } from '../../../tools/test/tier-files.mjs';
+import { FLAKY_TESTS } from '../../flaky-tests.mjs';
 import { projectRoot } from '../../harness/process.mjs';
 import { DEFAULT_TIERS, JOBS, SYSTEM_TIERS, TIERS } from '../../tiers.mjs';
 import { RELEASES } from '../../upgrade/released.js';
@@ -41,6 +42,21 @@ describe('the table of tiers', () => {
       findMissingPackages(TIERS.flatMap(({ needs = [], longNeeds = [] }) => [...needs, ...longNeeds])),
     ).not.toThrow();
     expect(() => findMissingPackages(['dockre'])).toThrow('Unknown prerequisite "dockre"');
+  });
+});
+
+describe('the list of flaky tests', () => {
+  it('has at most ten entries', () => {
+    expect(FLAKY_TESTS.length).toBeLessThanOrEqual(10);
+  });
+
+  it('names only existing tests of system tiers, each with a reason', () => {
+    const files = SYSTEM_TIERS.flatMap(testFilesOf);
+    const isValid = ({ name, path, reason }: (typeof FLAKY_TESTS)[number]) =>
+      files.includes(path) &&
+      readFileSync(join(projectRoot, path), 'utf8').includes(name.split(' > ').at(-1) ?? name) &&
+      reason.length > 0;
+    expect(FLAKY_TESTS.filter((entry) => !isValid(entry))).toEqual([]);
   });
 });
 
