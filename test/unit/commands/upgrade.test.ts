@@ -16,13 +16,14 @@ import { schemaErrors } from '../../harness/schemas.js';
 import { memberOf } from './support/fake-masters.js';
 
 const OLD = '0.1.0';
-const PREVIEW = '0.4.0-dev.20261226084300+abc1234';
-const NEW = '0.4.0+abc1234';
-const LATER = '0.5.0+def5678';
+const PREVIEW = '0.5.0-dev.20261226084300+abc1234';
+const NEW = '0.5.0+abc1234';
+const LATER = '0.6.0+def5678';
 const RAISED = { format: 4, contents: ['ACCOUNTS', 'STORE'] } as const;
 const BEFORE_SECRETS = '0.2.0+3091195';
 const BEFORE_TEAMS = '0.2.0+142d5a1';
-const PREVIOUS = '0.3.0+84104da';
+const BEFORE_LEASES = '0.3.0+84104da';
+const PREVIOUS = '0.4.0+4290e64';
 const using = (feature: string) => ({ features: [feature], examples: ['train'] });
 const WITH_TEAMS = { format: 6, contents: ['STORE', 'TEAMS'] } as const;
 const WITH_SECRETS = { format: 5, contents: ['SECRETS'] } as const;
@@ -85,15 +86,15 @@ describe('the next upgrade step', () => {
     ['nothing that can be reached', cluster([NEW], [], { unreachable: 1 }), 'DONE AGENTS_UNREACHABLE', {}],
     ['agents that are ahead', cluster([NEW, NEW, OLD], [group(NEW, 2)]), 'GO AGENTS_NEWER', { masters: ['m3'] }],
     ['a cluster newer than the command', cluster([NEW, LATER, NEW]), 'GO', { masters: ['m3'] }],
-    ['another build', cluster(['0.4.0+fffffff']), 'GO ORDER_UNKNOWN', { masters: ['m1'] }],
-    ['any build', cluster(['0.4.0+fffffff']), 'DONE', {}, { to: '0.4.0' }],
+    ['another build', cluster(['0.5.0+fffffff']), 'GO ORDER_UNKNOWN', { masters: ['m1'] }],
+    ['any build', cluster(['0.5.0+fffffff']), 'DONE', {}, { to: '0.5.0' }],
     ...[BEFORE_SECRETS, BEFORE_TEAMS].map(
       (version): [string, ClusterReleases, string, object, Partial<UpgradeQuery>] => [
         `a cluster of ${version}`,
         cluster([version]),
         'GO',
         { masters: ['m1'] },
-        { to: '0.4.0' },
+        { to: '0.5.0' },
       ],
     ),
     ['a version number of two releases', cluster([BEFORE_SECRETS]), 'DONE ORDER_UNKNOWN', {}, { to: '0.2.0' }],
@@ -166,28 +167,28 @@ describe('the downgrade check', () => {
     ['masters', cluster([NEW], [], { registry: WITH_SECRETS }), BEFORE_SECRETS, false, false],
     [
       'masters',
-      cluster([PREVIOUS, NEW], [], { registry: WITH_TEAMS, definitions: 'unknown' }),
-      PREVIOUS,
+      cluster([BEFORE_LEASES, NEW], [], { registry: WITH_TEAMS, definitions: 'unknown' }),
+      BEFORE_LEASES,
       undefined,
       false,
     ],
     [
       'masters',
-      cluster([PREVIOUS, NEW], [], { registry: WITH_TEAMS, definitions: using('routes') }),
-      PREVIOUS,
+      cluster([BEFORE_LEASES, NEW], [], { registry: WITH_TEAMS, definitions: using('routes') }),
+      BEFORE_LEASES,
       true,
       false,
     ],
     [
       'masters',
-      cluster([PREVIOUS, NEW], [], { registry: WITH_TEAMS, definitions: using('requeue') }),
-      PREVIOUS,
+      cluster([BEFORE_LEASES, NEW], [], { registry: WITH_TEAMS, definitions: using('requeue') }),
+      BEFORE_LEASES,
       false,
       false,
     ],
     ['masters', cluster([PREVIEW, NEW, NEW], [], { registry: RAISED }), PREVIEW, true, true],
     ['masters', cluster([NEW, LATER, NEW], [], { registry: RAISED }), NEW, true, false],
-    ['masters', cluster([LATER, '0.6.0', LATER]), LATER, undefined, false],
+    ['masters', cluster([LATER, '0.7.0', LATER]), LATER, undefined, false],
     ['agents', cluster([NEW], [group(OLD, 2)]), OLD, true, false],
     ['agents', cluster([NEW], [group(OLD, 2), group(NEW, 0, 1)]), OLD, false, false],
     ['agents', cluster([OLD], [group(undefined, 2)]), OLD, undefined, false],
@@ -202,33 +203,48 @@ describe('the downgrade check', () => {
 
   const rollbackLines = (seen: ClusterReleases) => check(seen).text.split('ROLLBACK')[1]?.trim().split(/\n +/);
 
-  it.each([BEFORE_SECRETS, BEFORE_TEAMS, PREVIOUS])('names %s while only the agents still run it', (version) => {
-    expect(
-      rollbackLines(cluster([NEW], [group(version, 1)], { registry: RAISED }))?.map((line) => line.split(':')[0]),
-    ).toEqual([`masters to ${version}`, `agents to ${version}`]);
-  });
+  it.each([BEFORE_SECRETS, BEFORE_TEAMS, BEFORE_LEASES, PREVIOUS])(
+    'names %s while only the agents still run it',
+    (version) => {
+      expect(
+        rollbackLines(cluster([NEW], [group(version, 1)], { registry: RAISED }))?.map((line) => line.split(':')[0]),
+      ).toEqual([`masters to ${version}`, `agents to ${version}`]);
+    },
+  );
 
   it('names every earlier release once the upgrade is complete', () => {
     const definitions = { features: ['routes'], examples: ['/web'] };
     expect(rollbackLines(cluster([NEW], [group(NEW, 1)], { registry: RAISED, definitions }))).toEqual([
-      `masters to ${PREVIOUS}: yes, until the registry contains a new key or a changed run`,
+      `masters to ${PREVIOUS}: yes, the storage format is unchanged`,
+      `masters to ${BEFORE_LEASES}: yes, until the registry contains a new key or a changed run`,
       `masters to ${BEFORE_TEAMS}: yes, until the registry contains teams, single sign-on, pushed images, a Compose file, a project or a new key`,
       `masters to ${BEFORE_SECRETS}: no, stored versions of apps or jobs (/web) use routes, which ${BEFORE_SECRETS} does not support`,
-      `agents to ${PREVIOUS} or ${BEFORE_TEAMS} or ${BEFORE_SECRETS}: yes, the storage format is unchanged`,
+      `agents to ${PREVIOUS} or ${BEFORE_LEASES} or ${BEFORE_TEAMS} or ${BEFORE_SECRETS}: yes, the storage format is unchanged`,
       expect.stringMatching(/^agents to 0.1.0: no, /),
     ]);
   });
 
+  it.each(['0.4.0', PREVIOUS])('allows %s the features of level 7, which 0.3.0 lacks at the same format', (to) => {
+    const seen = cluster([NEW], [], { registry: WITH_TEAMS, definitions: using('requeue') });
+    expect(check(seen, { to })).toMatchObject({ words: 'GO', record: { back: { masters: { to, possible: true } } } });
+    expect(check(seen, { to: '0.3.0' }).words).toBe('REFUSED NO_WAY_BACK');
+  });
+
+  it('needs no scheduler to allow a release that has every feature', () => {
+    const seen = cluster([PREVIOUS, NEW], [], { registry: WITH_TEAMS, definitions: 'unknown' });
+    expect(check(seen).record).toMatchObject({ back: { masters: { to: PREVIOUS, possible: true, lasting: true } } });
+  });
+
   it('refuses a downgrade while the store has a journal', () => {
     const definitions = { features: [], examples: [], hasJournal: true } as const;
-    expect(rollbackLines(cluster([NEW], [], { registry: RAISED, definitions }))[1]).toContain(
+    expect(rollbackLines(cluster([NEW], [], { registry: RAISED, definitions }))[2]).toContain(
       `masters to ${BEFORE_TEAMS}: no, ${BEFORE_TEAMS} cannot read the journal`,
     );
   });
 
   it('refuses a downgrade to an earlier release only for the features that it lacks', () => {
     const definitions = { features: ['routes', 'shared volumes'], examples: ['/web'] };
-    expect(rollbackLines(cluster([NEW], [], { registry: RAISED, definitions }))[1]).toBe(
+    expect(rollbackLines(cluster([NEW], [], { registry: RAISED, definitions }))[2]).toBe(
       `masters to ${BEFORE_TEAMS}: no, stored versions of apps or jobs use shared volumes, which ${BEFORE_TEAMS} does not support`,
     );
   });
@@ -241,14 +257,14 @@ describe('the report', () => {
       registry: RAISED,
     });
     expect(check(seen).text.split('\n')).toEqual([
-      'MASTERS  0.4.0+abc1234  m1 (leader), m2, m3',
-      'AGENTS   0.4.0+abc1234  12,000',
+      'MASTERS  0.5.0+abc1234  m1 (leader), m2, m3',
+      'AGENTS   0.5.0+abc1234  12,000',
       '         0.1.0          37,997, 7 disconnected',
       '         unreachable    3',
-      'TARGET   0.4.0+abc1234',
+      'TARGET   0.5.0+abc1234',
       'WARNING  unreachable and not checked: 3 agents',
       'NEXT     37,997 agents: a, b, c, ...',
-      "         list them: mesoctl agent list --filter '!version==0.4.0+abc1234'",
+      "         list them: mesoctl agent list --filter '!version==0.5.0+abc1234'",
       'ROLLBACK masters to 0.1.0: no, the registry has format 4 (accounts, the store), 0.1.0 reads up to 3',
       '         agents to 0.1.0: no, 0.1.0 cannot read the checkpoint of 12,000 agents; a downgrade needs a drained agent, exported volumes and a new work directory',
       '',

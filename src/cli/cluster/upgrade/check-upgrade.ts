@@ -51,7 +51,7 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
       };
       const first = await evaluate();
       // `evaluate` reads the masters' state again, because it may have changed while a slow scheduler was responding.
-      return dependsOnDefinitions(first, own) ? evaluate(await fetchUsedFeatures(session, signal)) : first;
+      return dependsOnDefinitions(first) ? evaluate(await fetchUsedFeatures(session, signal)) : first;
     };
     const report = await (flags.wait
       ? waitUntilUnblocked(check, session)
@@ -66,13 +66,11 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
 }
 
 /** Returns whether the features of apps and jobs could rule out a downgrade that the registry format allows. */
-function dependsOnDefinitions({ cluster, evaluation }: UpgradeReport, own: string): boolean {
-  const newest = Math.max(...masterVersions(cluster).map((version) => featureLevelOfVersion(version, own)));
+function dependsOnDefinitions({ cluster, evaluation }: UpgradeReport): boolean {
+  const newest = Math.max(...masterVersions(cluster).map(featureLevelOfVersion));
   return (
     cluster.registry?.contents.includes('STORE') === true &&
-    evaluation.rollback.masters.some(
-      ({ isPossible, to }) => isPossible === true && featureLevelOfVersion(to, own) < newest,
-    )
+    evaluation.rollback.masters.some(({ isPossible, to }) => isPossible === true && featureLevelOfVersion(to) < newest)
   );
 }
 

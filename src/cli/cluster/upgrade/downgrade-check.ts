@@ -52,9 +52,9 @@ const CONTENT_LABELS: Readonly<Record<api.Response_Releases_Content, string>> = 
   SECRETS: 'secrets',
   TEAMS: 'teams',
 };
-/** The data that a release cannot read, by its newest registry format. */
+/** The data that a release cannot read, by its feature level. */
 const UNREADABLE_CONTENTS: Readonly<Partial<Record<number, string>>> = {
-  3: 'accounts, apps, drivers, secrets or a store',
+  2: 'accounts, apps, drivers, secrets or a store',
   4: 'secrets, or apps or jobs with new keys such as files',
   5: 'teams, single sign-on, pushed images, a Compose file, a project or a new key',
   6: 'a new key or a changed run',
@@ -103,16 +103,16 @@ function checkMasterDowngrade(
     const reason = `the registry has format ${registry.format}${contents && ` (${contents})`}, ${to} reads up to ${reads}`;
     return { to, isPossible: false, isPermanent: false, reason };
   }
-  const level = featureLevelOfVersion(to, own);
+  const level = featureLevelOfVersion(to);
   const definitions = Number.isFinite(level) ? cluster.definitions : undefined;
   if (definitions === 'unknown' && registry?.contents.includes('STORE') === true)
     return unknown(to, 'no services scheduler reports which features the apps and jobs use');
   const reasons = typeof definitions === 'object' ? [...describeUnsupportedUses(definitions, to, level)] : [];
   if (reasons.length > 0) return { to, isPossible: false, isPermanent: false, reason: reasons.join('; ') };
   const writes = storageFormatsForVersion(target, own)?.registry;
-  if (writes !== undefined && featureLevelOfVersion(target, own) <= level)
+  if (writes !== undefined && writes <= reads && featureLevelOfVersion(target) <= level)
     return { to, isPossible: true, isPermanent: true, reason: SAME_FORMAT };
-  const what = (writes === undefined ? undefined : UNREADABLE_CONTENTS[reads]) ?? 'data in a newer format';
+  const what = (writes === undefined ? undefined : UNREADABLE_CONTENTS[level]) ?? 'data in a newer format';
   return { to, isPossible: true, isPermanent: false, reason: `until the registry contains ${what}` };
 }
 

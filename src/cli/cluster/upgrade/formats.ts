@@ -1,7 +1,9 @@
 /**
- * The newest work directory formats that each release can open. A test compares the current values with the daemons'.
+ * The newest work directory formats that each release can open, and its feature level. A test compares the current
+ * formats with the daemons'.
  */
 import { compareVersions, FIRST_RELEASE, isBuildOf } from '../../../base/release.js';
+import { featureLevelOf, supportedDefinitionFeatures } from '../../../services/spec/rules/definition-features.js';
 
 export interface StorageFormatVersions {
   /** Format of the master's registry. It is raised by the first write that the previous format cannot store. */
@@ -13,14 +15,15 @@ export interface StorageFormatVersions {
 export const CURRENT_STORAGE_FORMATS: StorageFormatVersions = { registry: 6, checkpoint: 3 };
 
 /** The last release without secrets. The next one has the same version number, so only the commit tells them apart. */
-const BEFORE_SECRETS = { release: '0.2.0+3091195', commit: '3091195', registry: 4, checkpoint: 3 } as const;
+const BEFORE_SECRETS = { release: '0.2.0+3091195', commit: '3091195', registry: 4, checkpoint: 3, level: 4 } as const;
 
-/** Every earlier release, oldest first. */
+/** Every earlier release, oldest first. `level` is the feature level that its masters report. */
 const EARLIER = [
-  { release: FIRST_RELEASE, commit: '650408f', registry: 3, checkpoint: 2 },
+  { release: FIRST_RELEASE, commit: '650408f', registry: 3, checkpoint: 2, level: 2 },
   BEFORE_SECRETS,
-  { release: '0.2.0+142d5a1', commit: '142d5a1', registry: 5, checkpoint: 3 },
-  { release: '0.3.0+84104da', commit: '84104da', registry: 6, checkpoint: 3 },
+  { release: '0.2.0+142d5a1', commit: '142d5a1', registry: 5, checkpoint: 3, level: 5 },
+  { release: '0.3.0+84104da', commit: '84104da', registry: 6, checkpoint: 3, level: 6 },
+  { release: '0.4.0+4290e64', commit: '4290e64', registry: 6, checkpoint: 3, level: 7 },
 ] as const;
 
 /** The versions of the earlier releases, newest first. */
@@ -34,21 +37,20 @@ export function isDowngrade(version: string, target: string): boolean {
 
 /** Returns the formats of `version`, or undefined if it is newer than `own` and therefore unknown. */
 export function storageFormatsForVersion(version: string, own: string): StorageFormatVersions | undefined {
-  // A version without a commit names its last release. Builds of other commits were made after the release.
-  const earlier =
-    compareVersions(version, FIRST_RELEASE) < 0
-      ? EARLIER[0]
-      : EARLIER.findLast((one) => isBuildOf(one.release, version) || hasCommit(version, one));
-  return earlier ?? (compareVersions(numbersOf(version), numbersOf(own)) <= 0 ? CURRENT_STORAGE_FORMATS : undefined);
+  const isKnown = compareVersions(numbersOf(version), numbersOf(own)) <= 0;
+  return findEarlierRelease(version) ?? (isKnown ? CURRENT_STORAGE_FORMATS : undefined);
 }
 
-/**
- * Returns the feature level of a master version, which equals the registry format number of an earlier release. It is
- * infinity for a release that has every feature of this one.
- */
-export function featureLevelOfVersion(version: string, own: string): number {
-  const formats = storageFormatsForVersion(version, own) ?? CURRENT_STORAGE_FORMATS;
-  return formats === CURRENT_STORAGE_FORMATS ? Number.POSITIVE_INFINITY : formats.registry;
+/** Returns the feature level of a master version, or infinity if it supports every feature that a definition can use. */
+export function featureLevelOfVersion(version: string): number {
+  const level = findEarlierRelease(version)?.level ?? Number.POSITIVE_INFINITY;
+  return level < featureLevelOf(supportedDefinitionFeatures()) ? level : Number.POSITIVE_INFINITY;
+}
+
+/** A version without a commit names its last release. Builds of other commits were made after the release. */
+function findEarlierRelease(version: string): (typeof EARLIER)[number] | undefined {
+  if (compareVersions(version, FIRST_RELEASE) < 0) return EARLIER[0];
+  return EARLIER.findLast((one) => isBuildOf(one.release, version) || hasCommit(version, one));
 }
 
 function hasCommit(version: string, { commit }: { readonly commit: string }): boolean {
