@@ -4,7 +4,7 @@
 
   <groupId>mesoctl</groupId>
   <artifactId>mesoctl-client</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0</version>
   <description>A client of mesoctl's API for apps and jobs, with scheduler and executor drivers.</description>
   <licenses>
     <license>

@@ -4,7 +4,7 @@
 
   <groupId>mesoctl</groupId>
   <artifactId>mesoctl-spark</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0</version>
   <description>A cluster manager that runs the executors of Spark 4 on mesoctl.</description>
   <licenses>
     <license>

@@ -3,5 +3,5 @@
 
 namespace mesoctl {
 /// The release of this library.
-inline constexpr auto kVersion = "0.4.0";
+inline constexpr auto kVersion = "0.5.0";
 }  // namespace mesoctl
