@@ -140,7 +140,7 @@ test('a new app is validated, planned as by app deploy, and never replaces an ex
   );
   expect(messages.join()).not.toContain('text of a local file');
   await review('kind: app\nname: a\nbuild: .', /Line 3 ?: build: only the command line builds images/);
-  await review(template.replaceAll('# ', ''), /Line 13 ?: env.DB_PASSWORD: no secret db-password/);
+  await review(template.replaceAll('# ', ''), /Line 14 ?: env.DB_PASSWORD: no secret db-password/);
   await review(`${template}---\n${SHOP}`, 'takes one definition');
   await review('id: shop/web\ncmd: x', 'app shop/web already exists');
   await review(template, (await cluster.deploy(template, '--dry-run')).trim());

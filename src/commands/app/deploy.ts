@@ -8,7 +8,7 @@ import { composeFlags } from '../../cli/workloads/project/compose-flags.js';
 export default class AppDeploy extends BaseCommand {
   static override summary = 'Create or update apps from files, and wait until they are ready.';
   static override description = [
-    'A YAML or JSON file holds documents of "kind" app, pod or job, such as {kind: app, name: web, image: nginx}.',
+    'A YAML or JSON file holds documents of "kind" app, pod or job, such as {kind: app, name: web, image: nginx, ports: {http: 80}, health: {http: /}}.',
     'Files of Marathon, Metronome and Chronos work too. All documents are accepted, or none. Prints what changes and',
     'restarts. If "instances" is omitted, an app keeps its current count. Ctrl-C only stops waiting.',
     '--dry-run also prints a diff of the configuration files, and with --json, the "change" of each app and job.',

@@ -14,11 +14,12 @@ export default class AppRun extends BaseCommand {
     "spaces is run by sh. Otherwise, with --image, the arguments replace the image's CMD, as in docker run.",
   ].join('\n');
   static override examples = [
-    "mesoctl app run hello --port http -- 'python3 -m http.server $PORT'",
+    "mesoctl app run hello --port http --health-http / -- 'python3 -m http.server $PORT'",
     "mesoctl app run web --port http --health-http /health -n 3 -- '/opt/serve --port $PORT_HTTP'",
-    'mesoctl app run shop --port http --route https://shop.example.com -- /opt/serve',
-    'mesoctl app run cache --image redis:7 --publish 6379 --mem 1G',
-    'mesoctl app run db --image postgres:16 --secret POSTGRES_PASSWORD=db -v pgdata:/var/lib/postgresql/data',
+    'mesoctl app run shop --port http --health-http / --route https://shop.example.com -- /opt/serve',
+    'mesoctl app run cache --image redis:7 --publish 6379 --health-tcp 6379 --mem 1G',
+    'mesoctl app run worker --min-healthy 10s -- /opt/worker',
+    'mesoctl app run db --image postgres:16 --secret POSTGRES_PASSWORD=db --health-cmd pg_isready -v pgdata:/var/lib/postgresql/data',
   ];
   static override usage = 'NAME [flags] -- COMMAND [ARG...]';
   static override helpExtras = {
@@ -47,8 +48,17 @@ export default class AppRun extends BaseCommand {
     const input = await loadTaskInputFromFlags(flags, after ?? []);
     const { runApp } = await import('../../cli/workloads/app/run-app.js');
     const instances = flags.instances === undefined ? undefined : parseInstanceCount('--instances', flags.instances);
-    const { alias, port: ports, priority, role, route, scope, 'volume-size': volumeSize } = flags;
-    const app = { ...input, alias, instances, ports, priority, role, route, scope, volumeSize };
+    const {
+      alias,
+      'min-healthy': minHealthy,
+      port: ports,
+      priority,
+      role,
+      route,
+      scope,
+      'volume-size': volumeSize,
+    } = flags;
+    const app = { ...input, alias, instances, minHealthy, ports, priority, role, route, scope, volumeSize };
     process.exitCode = await runApp(args.name, app, flags);
   }
 }

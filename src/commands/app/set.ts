@@ -3,7 +3,7 @@ import { Flags } from '../../cli/oclif.js';
 import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
 import { membershipFlags } from '../../cli/shared/args/client-flags.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
-import { networkFlags, priorityFlag } from '../../cli/workloads/app/app-flags.js';
+import { minHealthyFlag, networkFlags, priorityFlag } from '../../cli/workloads/app/app-flags.js';
 import { imageFlags, imageInputFromFlags, taskFlags } from '../../cli/workloads/launch/request/task-flags.js';
 import { taskSecretFlags } from '../../cli/workloads/secret/secret-flags.js';
 
@@ -43,6 +43,7 @@ export default class AppSet extends BaseCommand {
     }),
     ...imageFlags,
     grace: taskFlags.grace,
+    'min-healthy': minHealthyFlag,
     volume: Flags.string({
       ...settings,
       char: 'v',
@@ -67,6 +68,7 @@ export default class AppSet extends BaseCommand {
     const { args, flags } = await this.parse(AppSet, [...before]);
     const { setApp } = await import('../../cli/workloads/app/set-app.js');
     const input = { ...flags, ...imageInputFromFlags(flags), volumes: flags.volume, words: after ?? [] };
-    process.exitCode = await setApp(args.app, { ...input, volumeSize: flags['volume-size'] }, flags);
+    const { 'min-healthy': minHealthy, 'volume-size': volumeSize } = flags;
+    process.exitCode = await setApp(args.app, { ...input, minHealthy, volumeSize }, flags);
   }
 }

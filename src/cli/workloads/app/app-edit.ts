@@ -10,6 +10,7 @@ import { loadSecretInput, type TaskSecretFlags } from '../secret/secret-input.js
 import {
   applyContainerFlags,
   type ContainerInput,
+  parseDurationFlag,
   parsePlainFlags,
   type Setting,
   withSettings,
@@ -22,6 +23,7 @@ export interface AppEditInput extends Omit<ContainerInput, 'secrets'>, TaskSecre
   readonly env?: readonly string[] | undefined;
   /** Label changes: NAME=VALUE sets a label, and NAME- removes it. */
   readonly label?: readonly string[] | undefined;
+  readonly minHealthy?: string | undefined;
 }
 
 /**
@@ -37,7 +39,8 @@ export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv) {
   const secrets = loadSecretInput(input, { canRemove: true });
   for (const text of route ?? []) parseRouteFlag(text.replace(/-$/, ''));
   const keys = [...Object.keys(parsePlainFlags(input)), ...definedImageOptionKeys(parseImageOptions(input, true))];
-  const given = [alias, image, imageSemantics, route, scope, secrets, volumes, volumeSize];
+  const minHealthy = parseDurationFlag('--min-healthy', input.minHealthy);
+  const given = [alias, image, imageSemantics, minHealthy, route, scope, secrets, volumes, volumeSize];
   const changes = [...keys, ...env, ...labels, ...words, ...given].filter((one) => one !== undefined);
   if (changes.length === 0)
     throw new MesoError('BAD_INPUT', 'nothing to set: specify a change, such as --mem 512 or --env MODE=fast', {
@@ -54,6 +57,7 @@ export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv) {
     const app = structuredClone(before);
     applyContainerFlags(app, { ...input, secrets, canRemove: true }, env);
     if (labels.length > 0) app.labels = withSettings(app.labels, labels);
+    if (minHealthy !== undefined) app.rollout = { ...app.rollout, min_healthy: minHealthy };
     if (hasPersistentVolumes(app) && !hasPersistentVolumes(before)) resetStatelessSettings(app);
     return app;
   };

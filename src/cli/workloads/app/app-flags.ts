@@ -38,6 +38,11 @@ export const priorityFlag = Flags.integer({
   max: MAX_PRIORITY,
 });
 
+export const minHealthyFlag = Flags.string({
+  summary: 'how long a new instance must stay up and healthy before it is ready: 10s',
+  helpValue: 'DURATION',
+});
+
 export const appFlags = {
   ...shared,
   ...userFlag,
@@ -71,6 +76,7 @@ export const appFlags = {
     summary: 'TCP health check on this port name or number',
     helpValue: 'PORT',
   }),
+  'min-healthy': minHealthyFlag,
   volume: Flags.string({
     char: 'v',
     summary: 'named persistent volume or host path to mount: pgdata:/var/lib/postgresql, /srv/www:/www:ro',

@@ -13,6 +13,7 @@ export interface AppDefinitionInput extends ContainerInput, TaskRequestInput {
   /** Ports as NAME or NAME:NUMBER. */
   readonly ports?: readonly string[] | undefined;
   readonly instances?: InstanceCount | undefined;
+  readonly minHealthy?: string | undefined;
 }
 
 const PORT = /^([a-z0-9](?:[a-z0-9-]*[a-z0-9])?)(?::(\d{1,5}))?$/;
@@ -49,6 +50,8 @@ export function buildAppDocument(name: string, input: AppDefinitionInput, env: N
       health,
       ports.map(({ name }) => name),
     );
+  const minHealthy = parseDurationFlag('--min-healthy', input.minHealthy);
+  if (minHealthy !== undefined) app.rollout = { min_healthy: minHealthy };
   applyTaskFlags(app, input, request);
   return app;
 }

@@ -18,7 +18,10 @@ export function listApps(flags: ServicesListFlags): Promise<void> {
       },
       nameOf: ({ report }) => workloadName(report.id),
       recordOf: ({ report }) => appToJson(report),
-      empty: { text: 'No apps yet.', hint: "Try: mesoctl app run hello --port http -- 'python3 -m http.server $PORT'" },
+      empty: {
+        text: 'No apps yet.',
+        hint: "Try: mesoctl app run hello --port http --health-http / -- 'python3 -m http.server $PORT'",
+      },
       explain: 'mesoctl why app',
     },
     flags,

@@ -30,7 +30,7 @@ const COLUMNS: readonly Column<RouteRow>[] = [
 ];
 
 export function listRoutes(flags: ServicesListFlags): Promise<void> {
-  const hint = 'An app gets one with: mesoctl app run NAME --port http --route https://HOST -- COMMAND';
+  const hint = 'An app gets one with: mesoctl app run NAME --port http --health-http / --route https://HOST -- COMMAND';
   const print = createListPrinter(
     {
       columns: COLUMNS,

@@ -5,7 +5,8 @@ import type { AppRow, JobRow } from './service-rows.js';
 
 export const NO_SERVICES_MESSAGE = 'No services scheduler is running. Start the masters with --services:';
 export const START_SERVICES_COMMAND = 'mesoctl master start --services';
-export const EXAMPLE_APP_COMMAND = "mesoctl app run hello --port http -- 'python3 -m http.server $PORT'";
+export const EXAMPLE_APP_COMMAND =
+  "mesoctl app run hello --port http --health-http / -- 'python3 -m http.server $PORT'";
 export const EXAMPLE_JOB_COMMAND = 'mesoctl job run once -- echo done';
 
 interface AppCounts {

@@ -23,10 +23,11 @@ import './editor/editor.css';
 const TEMPLATES: Readonly<Record<DefinitionKind, string>> = {
   app: `kind: app
 name: hello
-cmd: while true; do date; sleep 10; done
+cmd: while true; do date | tee alive; sleep 10; done
 instances: 1
 cpus: 0.1
 mem: 64M
+health: { cmd: test -s alive }
 
 # image: alpine
 # ports: { http: 0 }

@@ -42,7 +42,7 @@ export default function Routes() {
       payload={payload}
       columns={COLUMNS.concat(trafficColumns(payload?.rows))}
       placeholder="Filter by URL, app or ingress"
-      example="mesoctl app run NAME --port http --route https://HOST -- COMMAND"
+      example="mesoctl app run NAME --port http --health-http / --route https://HOST -- COMMAND"
     />
   );
 }
