@@ -38,7 +38,9 @@ test.concurrent('app set applies to the next instance, and app history shows the
   expect(started.status, started.stderr).toBe(0);
   expect(await app('set', 'web', '--mem', '64', '--dry-run')).toMatchObject({
     status: 0,
-    stderr: 'shop/web: mem 32 -> 64. Restarts 1 instance, new ones first.\n',
+    stderr: expect.stringMatching(
+      /^shop\/web: mem 32 -> 64\. Restarts 1 instance, new ones first\.\nshop\/web: warning: .* neither a health check nor .*\n$/,
+    ),
   });
   expect(await app('set', 'web', '--mem', '32')).toMatchObject({ status: 0, stderr: 'shop/web: no changes.\n' });
   const set = await app('set', 'web', '-e', 'MODE=fast', '-e', 'OLD-', '-m', 'größer,\n100% 速い', '--json');

@@ -36,7 +36,8 @@ afterAll(() => cluster?.stop());
 test.concurrent('a worker that exits after five seconds fails its deployment, also when that is repeated', async ({
   expect,
 }) => {
-  const worker = { id: 'worker', upgradeStrategy: { minimumHealthCapacity: 0, maximumOverCapacity: 0 } };
+  const rollout = { on_failure: 'none', min_healthy: 0, drain: 0 };
+  const worker = { id: 'worker', rollout, upgradeStrategy: { minimumHealthCapacity: 0, maximumOverCapacity: 0 } };
   expect((await deploy('worker', [{ ...worker, cmd: 'sleep 1000' }])).status).toBe(0);
   for (const start of ['worker: ', 'worker: no changes.']) {
     const { status, stderr } = await deploy('worker', [{ ...worker, cmd: 'echo no queue; sleep 5; exit 1' }]);
@@ -53,6 +54,46 @@ test.concurrent('a worker that exits after five seconds fails its deployment, al
   expect((await mesoctl('app', 'rollback', 'worker')).status).toBe(0);
   expect((await read('v1/apps/worker')).spec.cmd).toBe('sleep 1000');
   expect((await read(`v2/apps/worker?version=${version}`)).verdict.code).toBe('crash-loop');
+}, 180_000);
+
+test.concurrent('an update that crashes is rolled back, also when it is repeated or detached', async ({ expect }) => {
+  const broken = 'echo bad build; sleep 2; exit 1';
+  const small = ['--cpus', '0.01', '--mem', '32'];
+  expect((await mesoctl('app', 'run', 'site', '-n', '3', ...small, '--', 'sleep 1000')).status).toBe(0);
+  const { status, stderr } = await mesoctl('app', 'set', 'site', '--', broken);
+  expect(stderr).toContain('site: warning: this update has neither a health check nor');
+  expect(stderr).toMatch(/was rolled back: .*crash loop.* The previous version runs again\.[\s\S]*\n {2}bad build\n/);
+  expect(status).toBe(1);
+  const restored = { ready: 3, state: 'running', spec: { cmd: 'sleep 1000' }, problem: { code: 'rolled-back' } };
+  expect(await read('v1/apps/site')).toMatchObject(restored);
+  expect((await mesoctl('why', 'app', 'site')).stdout).toMatch(/rolled\s+back[\s\S]*bad build/);
+  await expect
+    .poll(async () => (await mesoctl('problem', 'list', '--json')).stdout, { timeout: 90_000, interval: 1_000 })
+    .toMatch(/site was rolled back/);
+
+  expect((await deploy('site', [{ id: 'site', cmd: broken }], '--detach')).status).toBe(0);
+  await expect.poll(() => read('v1/apps/site'), { timeout: 90_000, interval: 500 }).toMatchObject(restored);
+  expect(await mesoctl('app', 'rollback', 'site')).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining('already rolled back'),
+  });
+  expect((await mesoctl('app', 'history', 'site')).stdout.match(/back from .*crash loop/g)).toHaveLength(2);
+  expect((await mesoctl('app', 'set', 'site', '--min-healthy', '3s')).status).toBe(0);
+  expect((await read('v1/apps/site')).spec.rollout.minHealthySeconds).toBe(3);
+}, 240_000);
+
+test.concurrent('an update of a pod that crashes is rolled back', async ({ expect }) => {
+  const deployPod = (cmd: string) => {
+    const path = join(cluster.scratchDir, 'pair.json');
+    const containers = { main: { cmd, cpus: 0.01, mem: '32M' }, side: { cmd: 'sleep 1000', cpus: 0.01, mem: '32M' } };
+    writeFileSync(path, JSON.stringify({ kind: 'pod', name: 'pair', containers }));
+    return mesoctl('app', 'deploy', path);
+  };
+  expect((await deployPod('sleep 1000')).status).toBe(0);
+  expect(await deployPod('exit 1')).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('The previous version runs again.'),
+  });
 }, 180_000);
 
 test.concurrent('a deployment fails when one of two apps exits, although the other never becomes ready', async () => {

@@ -86,6 +86,7 @@ describe('basic app commands', () => {
       status: 0,
       stderr: [
         'hello: mem 256 -> 512. Restarts 3 instances, new ones first.',
+        'hello: warning: this update has neither a health check nor "rollout.min_healthy", so even a broken instance counts as ready as soon as it starts. Add one of them',
         'hello: done, 3 of 3 ready (TIME). Roll back: mesoctl app rollback hello\n',
       ].join('\n'),
       stdout: '',

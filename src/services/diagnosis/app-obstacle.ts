@@ -53,6 +53,8 @@ export interface AppFacts
   readonly isUnproven: boolean;
   /** Set while the unproven configuration fails more requests than its predecessor. */
   readonly requestFailure?: { readonly reason: string; readonly taskId: string | undefined } | undefined;
+  /** Why the version is not rolled back although it is in a crash loop, as a clause. */
+  readonly rollbackBlocker?: string | undefined;
   /** True if the app has no earlier version. */
   readonly isFirstVersion: boolean;
   readonly isHeldByRestore?: boolean | undefined;

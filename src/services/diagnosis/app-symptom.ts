@@ -59,8 +59,10 @@ export function toAppSymptom(app: AppAssessment, problem: ServiceProblem, origin
  */
 function isExpected(app: AppAssessment, problem: ServiceProblem): boolean {
   const { instances, lastFailure, now, obstacle, rollout, spec, streak, verdict } = app;
-  if (problem.code === 'rolled-back')
-    return rollout?.failure?.code === 'cancelled' || effectiveRolloutPolicy(spec).onFailure !== 'rollback';
+  if (problem.code === 'rolled-back') {
+    const { code, isDefaultRollback = false } = rollout?.failure ?? {};
+    return code === 'cancelled' || !(isDefaultRollback || effectiveRolloutPolicy(spec).onFailure === 'rollback');
+  }
   // The lost ingress has its own problem.
   if (problem.code === 'stalled' && app.awaitedIngress !== undefined) return true;
   if (streak || verdict.state === 'failed') return false;

@@ -4,13 +4,13 @@ import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { simplifyFailureMessage } from '../api/messages/plain-cause.js';
 import type { AppReport } from '../api/reports.js';
-import { type ChangeFailure, isRolloutActive, type Rollout, type TaskFailureCode } from '../records/apps.js';
+import { type ChangeFailure, isRolloutActive, type Rollout } from '../records/apps.js';
 import { type FailureStreak, isCompleted, type TaskFailure, taskIdOf } from '../records/instances.js';
 import { type Advice, STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../records/verdict.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 import { adviseOnFailure, GENERAL_ADVICE, lacksClusterImage } from './app-advice.js';
 import type { AppFacts, Obstacle } from './app-obstacle.js';
-import { LOOP_FAILURES } from './failure-streak.js';
+import { describeLoop, LOOP_FAILURES } from './failure-streak.js';
 
 export interface ExaminedApp extends AppFacts {
   readonly now: number;
@@ -34,13 +34,7 @@ interface Finding {
 }
 
 const WHY = 'why app';
-
-const LOOP_TEXTS: Readonly<Record<Exclude<TaskFailureCode, 'run-failed'>, (count: number) => string>> = {
-  'image-unavailable': (count) => `failed to start ${count} times`,
-  'launch-failed': (count) => `failed to start ${count} times`,
-  'crash-loop': (count) => `is in a crash loop: its task exited ${count} times`,
-  unhealthy: (count) => `does not become ready: ${count} tasks in a row were killed`,
-};
+const RESTORED = 'The previous version runs again.';
 
 export function judgeApp(app: ExaminedApp): Verdict {
   const finding = app.isDeleting
@@ -69,7 +63,9 @@ export function judgeChange({ rollout, verdict, versions }: ChangeFacts, version
       const rollback = at === 1 && rollout?.state !== 'returned' ? rollout : undefined;
       if (failure.isRolledBack && rollback?.state === 'returning' && verdict.state === 'pending') return verdict;
       const outcome = rollback === undefined ? ' and was rolled back' : ', and its rollback has not succeeded';
-      return toVerdict(name, describeFailure(failure, failure.isRolledBack ? outcome : '', ['app show']));
+      const finding = describeFailure(failure, failure.isRolledBack ? outcome : '', ['app show']);
+      const isRestored = failure.isRolledBack && at === 1 && rollback === undefined && verdict.state === 'ok';
+      return toVerdict(name, isRestored ? { ...finding, text: `${finding.text} ${RESTORED}` } : finding);
     }
     if (versions[at - 1]?.isContinuation !== true) break;
     if (at === 1) return verdict;
@@ -172,7 +168,8 @@ function judgeLoop(app: ExaminedApp): Finding | undefined {
   // instead.
   if (rollout?.state === 'rolling' && isUpdate(rollout) && effectiveRolloutPolicy(spec).onFailure !== 'none')
     return undefined;
-  const text = ` ${LOOP_TEXTS[code](count)}${because(message)} The scheduler will keep restarting the app.`;
+  const kept = app.rollbackBlocker === undefined ? '' : ` It is not rolled back, because ${app.rollbackBlocker}.`;
+  const text = ` ${describeLoop(code, count)}${because(message)} The scheduler will keep restarting the app.${kept}`;
   return { code, text, task: taskId, commands: remediesOf(app), advice: adviseOnFailure(app) };
 }
 

@@ -61,6 +61,18 @@ export function preemptionDelayMs({ count }: Pick<FailureStreak, 'count'> = { co
   return count < 2 ? 0 : backoffMs(PREEMPTION_DELAY_MS.first, PREEMPTION_DELAY_MS.max, count - 2);
 }
 
+const LOOP_TEXTS: Readonly<Record<Exclude<TaskFailureCode, 'run-failed'>, (count: number) => string>> = {
+  'image-unavailable': (count) => `failed to start ${count} times`,
+  'launch-failed': (count) => `failed to start ${count} times`,
+  'crash-loop': (count) => `is in a crash loop: its task exited ${count} times`,
+  unhealthy: (count) => `does not become ready: ${count} tasks in a row were killed`,
+};
+
+/** Describes a loop as the predicate of a sentence about an app or a version. */
+export function describeLoop(code: keyof typeof LOOP_TEXTS, count: number): string {
+  return LOOP_TEXTS[code](count);
+}
+
 export function isInCrashLoop(instance: InstanceWithStreak, now: number): boolean {
   return (currentStreakOf(instance, now)?.count ?? 0) >= LOOP_FAILURES;
 }

@@ -2,7 +2,9 @@
  * Serializes a complete definition in the older format (without `kind`). The result is valid both as a definition file
  * and as a request body for the Marathon or `/mesoctl/v1` routes. Pure.
  */
-import type { AppSpec } from '../spec/app-spec.js';
+import { withoutUndefined } from '../../base/json-object.js';
+import type { AppSpec, RolloutSpec } from '../spec/app-spec.js';
+import { writtenOnFailureOf } from '../spec/app-traits.js';
 import { APP_FIELDS, explicitExtensions, RUN_FIELDS } from '../spec/fields.js';
 import { imageOptionsOfParameters } from '../spec/images/image-options.js';
 import type { ImageWorkload } from '../spec/images/image-semantics.js';
@@ -24,8 +26,13 @@ export function toAppRequest(spec: AppSpec, before?: AppSpec): Record<string, un
     ...buildInstanceCountRequest(instanceCountOf(spec), before ?? spec),
     ...(spec.autoscale && { autoscale: spec.autoscale }),
     ...extensions,
+    ...(spec.rollout && { rollout: toRolloutRequest(spec.rollout) }),
     ...(spec.backup && { backup: spec.backup }),
   };
+}
+
+function toRolloutRequest(rollout: RolloutSpec): object {
+  return withoutUndefined({ ...rollout, keepsFailedVersion: undefined, onFailure: writtenOnFailureOf(rollout) });
 }
 
 export function toJobRequest(spec: JobSpec): Record<string, unknown> {

@@ -21,9 +21,27 @@ const MAX_DIFF_EDITS = 2_000;
  */
 export function describeObject(planned: PlannedObject): Omit<ApplyResponse['changes'][number], 'version'> {
   const { change, kind, restarts, spec, summary } = planned;
-  const warnings = [...planned.warnings, ...warnOfMountChanges(planned), ...warnOfBackupCommands(planned)];
+  const warnings = [
+    ...planned.warnings,
+    ...warnOfMountChanges(planned),
+    ...warnOfBackupCommands(planned),
+    ...warnOfUncheckedUpdate(planned),
+  ];
   const keys = change === 'none' ? [] : changedKeysOf(planned);
   return { kind, name: nameOf(spec.id), change, keys, restarts, summary, warnings };
+}
+
+/** Warns of an update whose new instances count as ready as soon as they start. Any `rollout` has a `min_healthy`. */
+function warnOfUncheckedUpdate(planned: PlannedObject): readonly string[] {
+  if (planned.kind !== 'app' || planned.change !== 'restart' || !planned.restarts) return [];
+  const { before, spec } = planned;
+  const isChecked = spec.healthChecks.length + spec.readinessChecks.length > 0 || before?.hasImageCheck === true;
+  // An instance that may finish is not expected to stay up.
+  const isExempt = spec.instances === 0 || spec.restart === 'never' || spec.allAgents === true;
+  if (isChecked || isExempt || spec.rollout !== undefined) return [];
+  return [
+    'this update has neither a health check nor "rollout.min_healthy", so even a broken instance counts as ready as soon as it starts. Add one of them',
+  ];
 }
 
 /** Returns the object's entry in the `plan` response. */

@@ -1,4 +1,5 @@
 /** Plans the change of one app or pod, given the app as it is now. Pure. */
+import { isJsonObject } from '../../base/json-object.js';
 import { BACKUP_REMOVAL_WARNING, canUpdateWithoutRestart, describeChange } from '../api/messages/describe-change.js';
 import { fileEncodingWarnings } from '../api/messages/describe-files.js';
 import type { AppReport } from '../api/reports.js';
@@ -52,7 +53,7 @@ function changeOf(before: AppReport | undefined, after: AppSpec): PlannedApp['ch
 
 function readOlderFormat(written: Json, options: Omit<ReadAppOptions, 'isPartial'>) {
   const { existing } = options;
-  const read = (json: Json) => readAppOrPod(json, { ...options, isPartial: false });
+  const read = (json: Json) => withWrittenOnFailure(readAppOrPod(json, { ...options, isPartial: false }), json);
   if (existing === undefined) return read(written);
   // The API would keep the extensions that the document omits, but a document is the whole definition. Only the scaling
   // stays, unless the document has `instances`.
@@ -67,6 +68,13 @@ function readOlderFormat(written: Json, options: Omit<ReadAppOptions, 'isPartial
   const staysUnlabelled =
     unlabelled !== undefined && !isSpecErrors(unlabelled) && canUpdateWithoutRestart(existing, unlabelled);
   return staysUnlabelled ? unlabelled : read(whole);
+}
+
+/** Records that a document says `onFailure: none`, which Marathon's schema cannot tell from its default. */
+function withWrittenOnFailure(spec: AppSpec | SpecErrors, { rollout }: Json): AppSpec | SpecErrors {
+  if (isSpecErrors(spec) || spec.rollout?.onFailure !== 'none' || !isJsonObject(rollout) || !rollout.onFailure)
+    return spec;
+  return { ...spec, rollout: { ...spec.rollout, keepsFailedVersion: true } };
 }
 
 /** Keeps the current instance count if the document omits it, because it is often set manually or by an autoscaler. */

@@ -8,8 +8,12 @@ import type { ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { Definition } from './read-documents.js';
 
-/** An app's report, with its tasks' hosts and the image's VOLUME paths at which they have no volume. */
-type CurrentApp = AppReport & { readonly hosts?: readonly string[]; readonly unbackedVolumes?: readonly string[] };
+/** An app's report, with its tasks' hosts, the image's VOLUME paths at which they have no volume, and whether their image has a HEALTHCHECK. */
+type CurrentApp = AppReport & {
+  readonly hosts?: readonly string[];
+  readonly unbackedVolumes?: readonly string[];
+  readonly hasImageCheck?: boolean;
+};
 
 /** What the caller may see of the cluster. */
 export interface PlanState {

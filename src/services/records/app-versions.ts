@@ -34,8 +34,12 @@ export function findLastHealthyVersion(versions: readonly App[]): App | undefine
  * Returns the newest healthy version that differs from the current one in more than its scaling and backup settings. If
  * there is none and the app has zero instances, returns the newest differing version, because a version without
  * instances cannot become healthy.
+ *
+ * Directly after a default rollback it returns the current version. A script that answers a failed deployment with a
+ * rollback would otherwise go back one version too far.
  */
 export function previousReleaseOf([current, ...older]: readonly App[]): App | undefined {
+  if (older[0]?.failure?.isDefaultRollback === true) return current;
   const releaseOf = (app: App | undefined) => [
     { ...app?.spec, instances: 0, allAgents: undefined, autoscale: undefined, backup: undefined },
     app?.imageDigests,

@@ -30,6 +30,11 @@ export interface App {
    * stored.
    */
   readonly isUnproven?: boolean | undefined;
+  /**
+   * True if the configuration is rolled back when it enters a crash loop before it was ever stable, and the definition
+   * has no `on_failure`. Unset if Marathon's API, a project's release or a mesoctl release before 0.5.0 deployed it.
+   */
+  readonly rollsBackOnCrashLoop?: true | undefined;
   /** Why this version's deployment did not succeed. Set only after a newer version has replaced it. */
   readonly failure?: ChangeFailure | undefined;
   /** Author and reason of the change, shown in the app's history. */
@@ -148,6 +153,8 @@ export interface ChangeFailure {
   readonly taskId?: string | undefined;
   readonly message?: string | undefined;
   readonly isRolledBack?: true | undefined;
+  /** True if neither an operator nor `on_failure` asked for the rollback (`App.rollsBackOnCrashLoop`). */
+  readonly isDefaultRollback?: true | undefined;
 }
 
 /** Where a project's service has written to host paths. */

@@ -242,6 +242,11 @@ export interface RolloutSpec {
   /** The rollout fails if no new instance becomes ready for this long. Undefined sets no explicit deadline. */
   readonly deadlineSeconds?: number | undefined;
   readonly onFailure: 'none' | 'pause' | 'rollback';
+  /**
+   * True if the document says `on_failure: none`, which also turns off the default rollback after a crash loop.
+   * `onFailure` cannot tell, because `none` is also stored for an omitted key.
+   */
+  readonly keepsFailedVersion?: true | undefined;
   /** Delay between withdrawing an instance from the API, events and DNS, and sending it SIGTERM. */
   readonly drainSeconds: number;
   /** `none` keeps the instances running when a secret changes. Undefined means that they are replaced. */

@@ -139,6 +139,14 @@ export function effectiveRolloutPolicy({
   return { minHealthySeconds: healthChecks.length > 0 ? 0 : UNCHECKED_SECONDS, onFailure: 'rollback' };
 }
 
+/** Returns `on_failure` as a document states it, or undefined if the document omits it. */
+export function writtenOnFailureOf({
+  keepsFailedVersion,
+  onFailure,
+}: RolloutSpec): RolloutSpec['onFailure'] | undefined {
+  return onFailure === 'none' && keepsFailedVersion !== true ? undefined : onFailure;
+}
+
 /** An `instances: all` app always waits for an unreachable instance, because no other agent can replace it. */
 export function effectiveUnreachableStrategy(spec: AppSpec): AppSpec['unreachableStrategy'] {
   return spec.allAgents === true ? 'disabled' : spec.unreachableStrategy;

@@ -35,7 +35,8 @@ it('reports the target of each version, and why the old one stays', () => {
     for (const id of [...world.cluster.tasks.keys()].slice(-started)) world.cluster.update(id, 'TASK_RUNNING');
     world.advance(10);
   };
-  const targets = () => reportTargets(world.core.view, assertPresent(world.core.view.apps.get('/w'), 'the app'));
+  const targets = () =>
+    reportTargets(world.core.view, assertPresent(world.core.view.apps.get('/w'), 'the app'), world.unixMs);
   deploy('1', 4);
   deploy('2', 3);
   const current = { number: 2, target: 4, ready: 3, reason: 'current' };

@@ -171,7 +171,8 @@ class ChangeWait extends VerdictWait {
     await printBridgeWarning(report.verdict.subject.name, [report], this.change);
     const last = verdict ?? report.verdict;
     const isUnplaced = report.wait?.delayLeftMs === 0 && report.ready === 0 && last.code !== 'secret-unavailable';
-    const code = this.judge(name, verdict, { isUnplaced });
+    const hasFailed = last.code === 'rolling-back' && report.rollout?.failure?.isDefaultRollback === true;
+    const code = this.judge(name, verdict, { hasFailed, isUnplaced });
     if (code !== undefined) throw await toVerdictError(code, last, report, this.change);
     const isPaused = verdict?.state === 'paused';
     if (isPaused)

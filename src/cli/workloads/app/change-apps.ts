@@ -107,7 +107,11 @@ export function rollBackApp(
       .catch((error) => {
         throw withConflictAdvice(error, 'locked', suggestions);
       });
-    console.printMessage(`${shown}: rolling back to ${target}.`);
+    console.printMessage(
+      version === undefined && target === report.version
+        ? `${shown}: the failed update was already rolled back. To go further back, name a version: ${sh`mesoctl app history ${shown}`}`
+        : `${shown}: rolling back to ${target}.`,
+    );
     return { sent };
   });
 }

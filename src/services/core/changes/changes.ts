@@ -70,13 +70,18 @@ export function changeApps(
 /** Restarts an unlocked app in a new deployment. Nothing needs validation, because its definition stays the same. */
 export function beginRestartDeployment(
   context: ServicesContext,
-  { imageDigests, spec, version }: App,
+  { imageDigests, rollsBackOnCrashLoop, spec, version }: App,
   by: ChangeAuthorAndMessage,
 ): void {
   const { id } = spec;
   applyPlan(
     context,
-    { type: 'apps', apps: [{ id, spec, basedOn: version, restarts: true, imageDigests }], force: false },
+    {
+      type: 'apps',
+      apps: [{ id, spec, basedOn: version, restarts: true, imageDigests }],
+      force: false,
+      rollsBackOnCrashLoop,
+    },
     by,
     {
       specs: new Map([[id, spec]]),
@@ -248,6 +253,7 @@ function applyPlan(
       keepsVolumes,
       restarts,
       restores,
+      rollsBackOnCrashLoop: change.rollsBackOnCrashLoop,
       version,
       by,
       deploymentId: id,

@@ -197,6 +197,9 @@ function controlRollout(context: ServicesContext, change: RolloutChange, by: Cha
   const state = rollout?.state;
   const refusal = { type: 'refused', status: 409, message: `${appId} has no rollout to ${action}` } as const;
   if (rollout === undefined) return refusal;
+  // A script may answer a failed deployment with an abort, which the scheduler has then anticipated.
+  if (action === 'abort' && rollout.failure?.isDefaultRollback === true && !isRolloutHalted(rollout))
+    return { type: 'done' };
   if (isRolloutHalted(rollout) && (action === 'resume' || action === 'abort'))
     return redeploy(context, appEntry, change, by);
   const progressAt = context.now.unixMs;

@@ -124,6 +124,7 @@ export function addDueSecretUpdate(context: ServicesContext, appEntry: AppEntry,
     restarts: true,
     restores: undefined,
     imageDigests: app.imageDigests,
+    rollsBackOnCrashLoop: app.rollsBackOnCrashLoop,
   };
   changeApp(context, { ...restart, version: context.newVersion(), by, deploymentId, previous });
   if (appEntry.rollout !== undefined) beginRollout(context, appEntry, appEntry.rollout);

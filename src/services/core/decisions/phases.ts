@@ -21,6 +21,8 @@ export type Phase = {
   readonly maxRestored: number;
   /** True if the current configuration cannot launch, because a secret is unavailable. */
   readonly lacksSecret: boolean;
+  /** True if an instance of the current configuration is in a crash loop. */
+  readonly isInCrashLoop: boolean;
 } & (
   | { readonly name: 'moving' | 'ended' }
   /** Keeps up to `canaries` instances of the new configuration, and launches missing ones only if `startsCanaries`. */
@@ -35,7 +37,11 @@ export interface PhaseInput {
   appOf(configId: string): App | undefined;
 }
 
-export function phaseOf(input: PhaseInput, secrets: Pick<SecretCatalogView, 'findUnavailable'>): Phase {
+export function phaseOf(
+  input: PhaseInput,
+  secrets: Pick<SecretCatalogView, 'findUnavailable'>,
+  isInCrashLoop = false,
+): Phase {
   const { app, rollout } = input;
   const { lastConfigChangeAt: current, spec } = app;
   const { from, instancesBefore = 0, isPromoted, pausedFrom, state } = rollout ?? {};
@@ -51,6 +57,7 @@ export function phaseOf(input: PhaseInput, secrets: Pick<SecretCatalogView, 'fin
     maxRunning: maxRunningInstances(spec),
     maxRestored: previous === undefined ? 0 : instancesBefore,
     lacksSecret: missing !== undefined,
+    isInCrashLoop,
   } as const;
   const hasEnded = state === 'failed' || state === 'cancelled';
   if (isPromoted === false && previous !== undefined) {

@@ -24,7 +24,7 @@ export interface SlotPlan {
   readonly target: string;
   /** The previous configuration, as long as vacant agents get it instead of `target`. */
   readonly fallback: string | undefined;
-  /** True if the rollout is blocked, paused, failed or cancelled, or `target` lacks a secret. No running task is replaced then. */
+  /** True if the rollout is blocked, paused, failed or cancelled, or `target` lacks a secret or is in a crash loop. No running task is replaced then. */
   readonly isHeld: boolean;
 }
 

@@ -10,14 +10,15 @@ import { targetsOf } from './reconcile-app.js';
  * Returns the target of each configuration, the current one first. Omits old ones that neither have nor need a ready
  * instance. Undefined for an `instances: all` app and during deletion.
  */
-export function reportTargets(view: ServicesView, app: App): readonly VersionTarget[] | undefined {
+export function reportTargets(view: ServicesView, app: App, now: number): readonly VersionTarget[] | undefined {
   const { allAgents, id } = app.spec;
   if (allAgents === true || app.isDeleting) return undefined;
   const history = withVersionNumbers(view.versionsOf(id));
   const appOf = (configId: string) => history.find(({ lastConfigChangeAt }) => lastConfigChangeAt === configId);
-  const phase = phaseOf({ app, appOf, rollout: view.rolloutOf(id) }, view.secrets);
   const index = new InstanceIndex();
   for (const instance of view.instancesOf(id).values()) index.replace(undefined, instance);
+  const isInCrashLoop = index.findCrashLoop(app.lastConfigChangeAt, now) !== undefined;
+  const phase = phaseOf({ app, appOf, rollout: view.rolloutOf(id) }, view.secrets, isInCrashLoop);
   const ofCurrent = phase.name === 'canary' ? 'canary' : 'current';
   const ofOld = phase.name === 'moving' ? 'minimum' : 'held';
   return [...targetsOf(phase, index)].toReversed().flatMap(([configId, { launchUpTo: target }]) => {

@@ -38,13 +38,16 @@ function oldShareOf(phase: Phase, current: InstanceCounts, old: ByConfiguration<
   const { maxRestored, minReady, previous, wanted } = phase;
   switch (phase.name) {
     case 'moving':
-      return minReady - current.ready;
+      // A task in a crash loop is briefly ready after each start, which must not stop an old instance. One place stays
+      // free for it, so that it can recover.
+      return phase.isInCrashLoop
+        ? Math.max(minReady - current.ready, Math.min(countUsable(phase, old), wanted, phase.maxRunning - 1))
+        : minReady - current.ready;
     case 'canary':
       return maxRestored;
     case 'held': {
       if (previous === undefined) return sum(Array.from(old.values(), totalOf));
-      const useful = sum(Array.from(old.values(), ({ proven, ready }) => proven + ready));
-      const existing = useful + (old.get(previous)?.unproven ?? 0);
+      const existing = countUsable(phase, old);
       const forMinimum = neededWhileHeld(phase, current);
       return Math.min(maxRestored, Math.max(existing, phase.total - keptWhileHeld(phase, current), forMinimum));
     }
@@ -52,6 +55,11 @@ function oldShareOf(phase: Phase, current: InstanceCounts, old: ByConfiguration<
       // Keep the ready old instances. Keep unready old instances only if they displace no ready new instance.
       return Math.min(wanted, Math.max(sum(Array.from(old.values(), ({ ready }) => ready)), wanted - current.ready));
   }
+}
+
+/** Counts the old instances that have been ready, or that run the previous configuration. */
+function countUsable({ previous }: Phase, old: ByConfiguration<InstanceCounts>): number {
+  return sum(Array.from(old, ([id, { proven, ready, unproven }]) => ready + proven + (id === previous ? unproven : 0)));
 }
 
 function currentTargetOf(phase: Phase, current: InstanceCounts, old: number): number {

@@ -89,6 +89,8 @@ export interface ServicesView {
   agentCountOf(appId: string): number | undefined;
   /** Returns why the update of an `instances: all` app cannot continue, if it cannot. */
   updateBlockerOf(appId: string): string | undefined;
+  /** Returns why the app's version is not rolled back although it is in a crash loop, as a clause. */
+  rollbackBlockerOf(appId: string): string | undefined;
   /** Returns the app's versions, newest first, including the current one. */
   versionsOf(appId: string): readonly App[];
   /** Returns the rollout in progress, or the last one if it did not succeed. */

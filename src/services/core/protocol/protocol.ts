@@ -249,6 +249,8 @@ type ServicesOperation =
       readonly force: boolean;
       /** True if the caller did not ask for `force`, which only supersedes a failing deployment. */
       readonly isForceImplied?: boolean | undefined;
+      /** Sets `App.rollsBackOnCrashLoop` for the configurations that the change deploys. */
+      readonly rollsBackOnCrashLoop?: true | undefined;
       /** Validates the change without applying it. The result is `planned` unless the change would be rejected. */
       readonly isDryRun?: boolean | undefined;
       /** Makes a dry run ignore deployment locks. Has no effect on a real change. */

@@ -60,6 +60,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
       omittedOutdated > 0 && isRolloutActive(rollout) ? undefined : listed,
     ),
     updateBlocker: spec.allAgents && view.updateBlockerOf(spec.id),
+    rollbackBlocker: app.rollsBackOnCrashLoop && view.rollbackBlockerOf(spec.id),
     reservations: view.reservationsOf(spec.id),
     sharedVolumes: sharedVolumesOf(spec).map((volume) => view.sharedVolumeOf(volume)),
   };

@@ -68,7 +68,10 @@ function planOf(context: ServicesContext, appEntry: AppEntry): SlotPlan {
   const { state } = context;
   const { app, rollout } = appEntry;
   const [target, previous] = [app.lastConfigChangeAt, fallbackOf(appEntry)];
-  const isHeld = (rollout !== undefined && isRolloutHeld(rollout)) || lacksSecret(state, appEntry, target);
+  const isInCrashLoop =
+    rollout?.state === 'rolling' && appEntry.instanceIndex.findCrashLoop(target, context.now.unixMs) !== undefined;
+  const isHeld =
+    (rollout !== undefined && isRolloutHeld(rollout)) || isInCrashLoop || lacksSecret(state, appEntry, target);
   const mayStart =
     previous !== undefined && !lacksSecret(state, appEntry, previous) && !isFallbackUnsafe(context, appEntry);
   return { target, fallback: mayStart ? previous : undefined, isHeld };

@@ -32,6 +32,8 @@ import { reconcileAllAgentsApp } from './reconcile-all-agents.js';
 const MAX_ACTIONS_PER_APP = 500;
 /** The share of a step's budget that a secret update uses. It rewrites the app's history, and may concern thousands of apps. */
 const SECRET_UPDATE_COST = 20;
+/** How often a rollout checks whether a running task has ended its crash loop, which no event reports. */
+const RECOVERY_CHECK_MS = 1_000;
 
 type Launches = ReconcileDecision['launch'];
 
@@ -75,7 +77,9 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   const reservations = isResident ? context.state.reservations : undefined;
   const { instanceIndex } = appEntry;
   const app = { ...appEntry.app, spec: withDefaultSpread(context.state, appEntry.app.spec) };
-  const phase = withRoomAtHome(appEntry, withSafeFallback(context, appEntry, phaseOf(appEntry, context.state.secrets)));
+  const looping = appEntry.rollout && instanceIndex.findCrashLoop(app.lastConfigChangeAt, context.now.unixMs);
+  const planned = phaseOf(appEntry, context.state.secrets, looping !== undefined);
+  const phase = withRoomAtHome(appEntry, withSafeFallback(context, appEntry, planned));
   const { launch, end } =
     transition ??
     (isResident ? scaleDownByData(context, appEntry) : undefined) ??
@@ -96,6 +100,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   const added = isResident ? queueResidentInstances(context, appEntry, due) : addAll(context, appEntry, due);
   if (appEntry.app.isDeleting && appEntry.instances.size === 0) removeApp(context, appId);
   else advanceRollout(context, appEntry);
+  if (looping?.hasBeenReady === true) context.reconcileLater(appEntry, RECOVERY_CHECK_MS);
   if (isResident) context.volumes.resizer.review(context, appEntry);
   const done = end.length + added;
   if (done === 0 && backlog.length === 0) appEntry.losses = 0;

@@ -29,6 +29,7 @@ export interface AppChangeRequest {
   readonly keepsVolumes?: boolean | undefined;
   readonly restarts: boolean;
   readonly restores: string | undefined;
+  readonly rollsBackOnCrashLoop?: true | undefined;
   /** The requested pinned image digests. `AppChange.imageDigests` describes the defaults. */
   readonly imageDigests: ImageDigests | undefined;
   readonly version: string;
@@ -89,7 +90,7 @@ function deleteApp(
 
 function createApp(
   context: ServicesContext,
-  { appId, version, by, deploymentId, imageDigests }: AppChangeRequest,
+  { appId, version, by, deploymentId, imageDigests, rollsBackOnCrashLoop }: AppChangeRequest,
   spec: AppSpec,
 ): AppChangeOutcome {
   const app = { spec, version, lastScalingAt: version, lastConfigChangeAt: version, isDeleting: false, by };
@@ -98,6 +99,7 @@ function createApp(
     ...app,
     createdAt: version,
     isUnproven: true,
+    rollsBackOnCrashLoop,
     secretVersions,
     imageDigests: selectPins(spec, imageDigests),
   });
@@ -146,6 +148,7 @@ function updateApp(
     lastConfigChangeAt: configuration,
     isDeleting: false,
     isUnproven: configuration !== healthy,
+    rollsBackOnCrashLoop: (isReconfigured ? wanted : before).rollsBackOnCrashLoop,
     imageDigests: existing === undefined ? pinsOfNewConfiguration(before, wanted, spec) : existing.imageDigests,
     ...(existing === undefined
       ? { secretVersions: context.state.secrets.newestVersionsFor(spec) }

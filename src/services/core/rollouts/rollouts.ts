@@ -28,6 +28,7 @@ import type { InstancesByStatus } from '../state/instance-index.js';
 import { countLive } from '../state/instance-index.js';
 import type { ServicesContext } from '../step/context.js';
 import { awaitCanaryRequests, checkRequests, requestFailureOf } from './check-requests.js';
+import { findCrashLoopRollback } from './crash-loops.js';
 import { advanceStabilityPeriod } from './stability.js';
 
 /** The cause of a rollout that the scheduler has failed or an operator has aborted. */
@@ -91,6 +92,7 @@ export function beginRollout(context: ServicesContext, appEntry: AppEntry, rollo
 export function advanceRollout(context: ServicesContext, appEntry: AppEntry): void {
   checkRequests(context, appEntry);
   advanceStabilityPeriod(context, appEntry, isAllReady(appEntry));
+  if (rollBackCrashLoop(context, appEntry)) return;
   const { rollout } = appEntry;
   if (rollout === undefined) rollBackIfUnstable(context, appEntry);
   if (rollout === undefined || hasRolloutEnded(rollout)) return;
@@ -156,25 +158,42 @@ function failForRequests(context: ServicesContext, appEntry: AppEntry, rollout: 
 /** Applies `on_failure: rollback` to a version that keeps crashing or fails requests after its rollout, but within its stability period. */
 function rollBackIfUnstable(context: ServicesContext, appEntry: AppEntry): void {
   const { app, currentStreak, older } = appEntry;
-  const { id: appId, instances } = app.spec;
   if (app.isUnproven !== true || app.isDeleting) return;
   const final = findFinalFailure(appEntry) ?? requestFailureOf(context.state, app);
   if (final === undefined && (currentStreak?.count ?? 0) < LOOP_FAILURES) return;
   if (effectiveRolloutPolicy(app.spec).onFailure !== 'rollback' || findReleaseOf(context.state, app)) return;
-  // The app's deployment has usually finished. The rollback then gets a placeholder deployment id, and does not lock
-  // the app.
-  const rollout: Rollout = {
-    appId,
-    deploymentId: context.state.lockOf(appId) ?? context.options.uuid(),
-    from: findLastHealthyVersion([app, ...older])?.lastConfigChangeAt,
-    to: app.lastConfigChangeAt,
-    instancesBefore: instances,
+  const failure = final ?? taskFailureOf(appEntry, `${currentStreak?.count} tasks failed within the stability period`);
+  rollBackUnproven(context, appEntry, findLastHealthyVersion([app, ...older]), failure);
+}
+
+/** Performs the default rollback after a crash loop, or records what prevents it. Returns whether it began. */
+function rollBackCrashLoop(context: ServicesContext, appEntry: AppEntry): boolean {
+  const due = findCrashLoopRollback(context, appEntry);
+  if (appEntry.rollbackBlocker !== due?.blocker) appEntry.revision++;
+  appEntry.rollbackBlocker = due?.blocker;
+  return due !== undefined && due.blocker === undefined && rollBackUnproven(context, appEntry, due.target, due.failure);
+}
+
+/** Rolls back to `target` during or after the rollout of the current version. Returns whether the rollback began. */
+function rollBackUnproven(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  target: App | undefined,
+  failure: RolloutFailure,
+): boolean {
+  const { lastConfigChangeAt: to, spec } = appEntry.app;
+  // If the app's deployment has finished, the rollback gets a placeholder deployment id, and does not lock the app.
+  const rollout: Rollout = appEntry.rollout ?? {
+    appId: spec.id,
+    deploymentId: context.state.lockOf(spec.id) ?? context.options.uuid(),
+    to,
+    instancesBefore: spec.instances,
     state: 'rolling',
     progressAt: context.now.unixMs,
   };
-  const failure = final ?? taskFailureOf(appEntry, `${currentStreak?.count} tasks failed within the stability period`);
-  if (beginRollback(context, appEntry, rollout, failure))
-    context.outbox.log('warn', 'rolling back a version that is not stable', { app: appId, reason: failure.reason });
+  if (!beginRollback(context, appEntry, { ...rollout, from: target?.lastConfigChangeAt }, failure)) return false;
+  context.outbox.log('warn', 'rolling back a version that is not stable', { app: spec.id, reason: failure.reason });
+  return true;
 }
 
 /** Returns the instances of the current configuration that have failed and will not restart (`restart: never`). */

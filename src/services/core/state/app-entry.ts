@@ -93,6 +93,8 @@ export class AppEntry {
    */
   lastStreak: { readonly configId: string; readonly failures: FailureStreak } | undefined;
   stability: StabilityPeriod | undefined;
+  /** Why the current version stays although its crash loop calls for a rollback, as a clause. */
+  rollbackBlocker: string | undefined;
   requestCheck: RequestCheck | undefined;
   /** The routes that fail too many requests, by key. Undefined if there are none. */
   routeIncidents: ReadonlyMap<string, RouteIncident> | undefined;

@@ -3,6 +3,7 @@
  * a reconciler decision does not grow with the number of instances.
  */
 import { addToCount } from '../../../base/group-by.js';
+import { isInCrashLoop, LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
 import { type Instance, isCompleted } from '../../records/instances.js';
 
 export type InstanceStatus =
@@ -83,6 +84,8 @@ export class InstanceIndex {
   readonly #byConfigId = new Map<string, Groups>();
   /** The results of `countsOf`, by configuration and field. */
   readonly #counts = new Map<string, Map<string, Map<string, number>>>();
+  /** The instances whose failure streak is long enough for a crash loop, by id. They may have recovered since. */
+  readonly #failing = new Map<string, Instance>();
 
   /** Updates the index for one instance. `before` is undefined for an addition, `after` for a removal. */
   replace(before: Instance | undefined, after: Instance | undefined): void {
@@ -91,6 +94,15 @@ export class InstanceIndex {
     if (before !== undefined) this.#count(before, -1);
     if (before !== undefined && !isSameBucket(before, after)) this.#remove(before);
     if (after !== undefined) this.#groupsOf(after.configId)[instanceStatusOf(after)].set(after.id, after);
+    if (after !== undefined && (after.failures?.count ?? 0) >= LOOP_FAILURES) this.#failing.set(after.id, after);
+    else if (before?.failures !== undefined) this.#failing.delete(before.id);
+  }
+
+  /** Returns an instance of the configuration that is in a crash loop, if any. `now` is in Unix ms. */
+  findCrashLoop(configId: string, now: number): Instance | undefined {
+    for (const instance of this.#failing.values())
+      if (instance.configId === configId && isInCrashLoop(instance, now)) return instance;
+    return undefined;
   }
 
   of(configId: string): InstancesByStatus {

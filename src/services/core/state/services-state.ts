@@ -259,6 +259,10 @@ export class ServicesState implements ServicesView {
     return this.slotsByApp.get(appId)?.size;
   }
 
+  rollbackBlockerOf(appId: string): string | undefined {
+    return this.appEntry(appId)?.rollbackBlocker;
+  }
+
   updateBlockerOf(appId: string): string | undefined {
     return this.slotsByApp.get(appId)?.blocker;
   }

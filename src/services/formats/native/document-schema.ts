@@ -337,10 +337,17 @@ const rollout = fields({
   max_extra: key(percentage, 'The share of additional instances. It is 0% with a volume of its own.', '100%'),
   canary: key(count, 'New instances that run beside all old ones until promoted, by you or `auto_promote: true`.', 0),
   auto_promote: flag.optional(),
-  min_healthy: key(duration, 'How long a new instance must stay healthy. It is 10s without a health check.', '0s'),
+  min_healthy: key(
+    duration,
+    'How long a new instance must stay up and healthy to be ready. See `rollout` for its other default.',
+    '0s',
+  ),
   deadline: key(duration, 'Fails the update if no new instance becomes ready for this long.'),
   drain: key(duration, 'The time between the end of traffic and the stop signal.', '5s'),
-  on_failure: key(z.enum(['none', 'pause', 'rollback']), 'The action after a failed update.', 'none'),
+  on_failure: key(
+    z.enum(['none', 'pause', 'rollback']),
+    'The action after a failed update. Without it, only a [crash loop](docs/deployments.md#failed-updates) is rolled back.',
+  ),
   on_secret_change: key(z.enum(['restart', 'none']), 'The action after one of its secrets changes.', 'restart'),
 });
 
@@ -368,7 +375,7 @@ const serviceKeys = {
   ),
   rollout: key(
     rollout,
-    'How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set.',
+    'How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s.',
   ),
 };
 

@@ -238,6 +238,7 @@ function expandService(service: AppDocument | PodDocument, isPinned: boolean, bu
     minHealthySeconds: amountOf(DURATION, pacing.min_healthy),
     deadlineSeconds: amountOf(DURATION, pacing.deadline),
     onFailure: pacing.on_failure ?? 'none',
+    ...(pacing.on_failure === 'none' && { keepsFailedVersion: true }),
     drainSeconds: amountOf(DURATION, pacing.drain) ?? DEFAULT_DRAIN_SECONDS,
     onSecretChange: pacing.on_secret_change === 'none' ? 'none' : undefined,
   };

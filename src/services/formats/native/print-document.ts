@@ -9,6 +9,7 @@ import {
   hasDockerSemantics,
   isOnHostNetwork,
   UNCHECKED_SECONDS,
+  writtenOnFailureOf,
 } from '../../spec/app-traits.js';
 import type { Constraint } from '../../spec/common-spec.js';
 import { withAppDefaults } from '../../spec/completion/app-defaults.js';
@@ -296,7 +297,7 @@ function printServiceKeys(spec: AppSpec) {
     auto_promote: rollout.autoPromote || undefined,
     min_healthy: formatUnlessDefault(DURATION, rollout.minHealthySeconds, spec.healthChecks[0] ? 0 : UNCHECKED_SECONDS),
     deadline: formatUnlessDefault(DURATION, rollout.deadlineSeconds),
-    on_failure: rollout.onFailure === 'none' ? undefined : rollout.onFailure,
+    on_failure: writtenOnFailureOf(rollout),
     on_secret_change: rollout.onSecretChange,
   };
   // Print even the default `drain` if no other pacing key is printed: the pacing defaults apply only if at least one

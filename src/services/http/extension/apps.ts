@@ -93,7 +93,7 @@ export function showApp({ isEarlierCommand, permissions, services }: ApiRequest,
       ? withEarlierVolumes(app.spec, (volume) => view.sharedVolumeOf(volume).current?.size ?? 1)
       : app.spec,
     instances: buildInstanceReports(view, app, now),
-    targets: reportTargets(view, app),
+    targets: reportTargets(view, app, now),
     heldInstance: findHeldInstance(view, app, now),
     areHealthKillsHeld: view.areHealthKillsHeld || undefined,
     reservations,

@@ -119,7 +119,14 @@ export function planStateOf({ permissions, services: { jobs, view } }: ApiReques
       if (app === undefined || !permissions.maySee(app.spec)) return undefined;
       const paths = [...view.instancesOf(id).values()].flatMap(({ place }) => place?.unbackedVolumes ?? []);
       const hosts = [...view.instancesOf(id).values()].flatMap(({ place }) => place?.host ?? []);
-      return { ...buildAppReport(view, app), spec: app.spec, hosts, unbackedVolumes: [...new Set(paths)] };
+      const hasImageCheck = [...view.instancesOf(id).values()].some(({ place }) => place?.hasImageCheck);
+      return {
+        ...buildAppReport(view, app),
+        spec: app.spec,
+        hasImageCheck,
+        hosts,
+        unbackedVolumes: [...new Set(paths)],
+      };
     },
     job(id) {
       const job = jobs.jobs.get(id);

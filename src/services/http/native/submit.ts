@@ -32,7 +32,8 @@ export function submit(request: ApiRequest, prepare: () => Submission | Promise<
   let submission: Submission;
   const plan = async () => {
     submission = await prepare();
-    return submission.change;
+    const { change: prepared } = submission;
+    return prepared.type === 'apps' ? ({ ...prepared, rollsBackOnCrashLoop: true } as const) : prepared;
   };
   return change(request, plan, (result, warnings) => {
     if (result.type === 'locked') return errorReplyOf(describeLock(request, submission.change, result.deployments));

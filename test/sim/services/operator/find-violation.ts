@@ -20,6 +20,7 @@ export const APP_MODEL: Model<Scenario> = {
     placement: 'anywhere',
     canary: 'none',
     onFailure: 'none',
+    isNative: false,
     stopSeconds: 0,
     onSecretChange: undefined,
     waitsForUnreachable: false,

@@ -6,7 +6,7 @@ import { taskIdOf } from '../../../../src/services/records/instances.js';
 import { type Definition, definitionOf, idOf, isGood, isSameRelease, nameOfRelease } from './definitions.js';
 import type { LiveCluster, Observer, Task } from './live-cluster.js';
 import { brokenConstraint, hasCapacity, minimumReady, type ReferenceModel, Violation } from './reference-model.js';
-import { AGENT_NAMES, type AgentName, type AppName, type Policy } from './scenario.js';
+import { AGENT_NAMES, type AgentName, type AppName, type Policy, rollsBackCrashLoops } from './scenario.js';
 import { SecretModel } from './secret-model.js';
 
 /** A fault can make a good update miss its deadline for this long after it is over. */
@@ -74,7 +74,7 @@ export class Invariants implements Observer {
   /** Without a request, only an automatic rollback may change a definition. */
   #checkDefinition(name: AppName, expected: Definition, actual: Definition): void {
     if (isSameRelease(expected.release, actual.release) && expected.instances === actual.instances) return;
-    if (this.policy.onFailure !== 'rollback')
+    if (this.policy.onFailure !== 'rollback' && !rollsBackCrashLoops(this.policy))
       throw new Violation('definitions', `${name} became ${JSON.stringify(actual)} without a request`);
     this.#requireExcuse(name, expected, 'was rolled back');
     this.acceptRollback(name, actual);

@@ -35,10 +35,11 @@ export interface Rules {
 }
 
 export class OperatorApi {
-  /** `planted` replaces the real functions. */
+  /** `planted` replaces the real functions. With `isNative`, the core takes Marathon's requests for native ones. */
   constructor(
     private readonly world: ServicesSimulation,
     private readonly planted: Partial<Rules>,
+    private readonly isNative = false,
   ) {}
 
   /** Sends a Marathon API request. `target` is relative to /v2. */
@@ -97,7 +98,9 @@ export class OperatorApi {
       readBody: async () => Buffer.from(JSON.stringify(body)),
     };
     const submitChange = async (change: ServicesChange) => {
-      const id = world.ask(change);
+      const id = world.ask(
+        this.isNative && change.type === 'apps' ? { ...change, rollsBackOnCrashLoop: true } : change,
+      );
       world.settle();
       return assertPresent(world.answers.get(id), 'the core answers every request');
     };

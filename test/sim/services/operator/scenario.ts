@@ -20,6 +20,8 @@ export interface Policy {
   readonly maximumOverCapacity: number;
   readonly canary: 'none' | 'manual' | 'auto';
   readonly onFailure: 'none' | 'rollback' | 'pause';
+  /** Whether changes count as made through the native API, which rolls back a crash loop even with `onFailure: 'none'`. */
+  readonly isNative?: boolean | undefined;
   /** How long a task takes to end after its KILL. */
   readonly stopSeconds: number;
   /** Undefined if the apps use no secret. */
@@ -28,6 +30,10 @@ export interface Policy {
   readonly waitsForUnreachable: boolean;
   /** App b depends on app a. The other apps ignore this. */
   readonly hasDependency: boolean;
+}
+
+export function rollsBackCrashLoops({ isNative, onFailure }: Policy): boolean {
+  return isNative === true && onFailure === 'none';
 }
 
 export const APPS = ['a', 'b', 'c'] as const;
@@ -72,7 +78,7 @@ const STEPS = 24;
 
 export function scenarioOf(seed: number): Scenario {
   const random = seededRandom(seed);
-  const policy = policyOf(random);
+  const policy = { ...policyOf(random), isNative: seed % 3 > 0 };
   // Each scenario leaves some kinds of steps out. That makes long runs of the remaining kinds likely.
   const kinds = ACTIONS.filter((_, i) => i === 0 || random.next() < 0.6);
   const apps = pick<readonly AppName[]>(random, [['a'], ['a', 'a', 'b'], APPS]);

@@ -24,6 +24,7 @@ import {
   APPS,
   type AppName,
   type Program,
+  rollsBackCrashLoops,
   type Scenario,
 } from './scenario.js';
 
@@ -60,7 +61,7 @@ export class Session {
     this.#scenario = scenario;
     this.#invariants = new Invariants(policy, this.#model, () => this.#cluster);
     this.#cluster = new LiveCluster({ ...product, stopSeconds: policy.stopSeconds, observer: this.#invariants });
-    this.#api = new OperatorApi(this.#cluster.world, product);
+    this.#api = new OperatorApi(this.#cluster.world, product, policy.isNative);
   }
 
   async run(): Promise<void> {
@@ -312,7 +313,9 @@ export class Session {
     return this.#request(async () => {
       const { release } = assertPresent(this.#model.definitions.get(app), app);
       const locks = this.#deploymentsOf(app);
+      const wasRolledBack = this.#view.versionsOf(idOf(app))[1]?.failure?.isDefaultRollback === true;
       const response = await this.#api.rollBack(idOf(app), force);
+      if (wasRolledBack) return this.#expectDefinition(app);
       if (response?.status === 409 && !force && locks.length > 0) return;
       if (response?.status === 200) {
         this.#invariants.acceptRollback(app, assertPresent(this.#actualDefinition(app), app), true);
@@ -407,7 +410,10 @@ export class Session {
     const { policy } = this.#scenario;
     const state = this.#view.rolloutOf(idOf(app))?.state;
     if (!this.#invariants.canRun(app, definition) || this.#model.rollbackTargets(app) === undefined) return undefined;
-    if (state === 'rolling' && policy.onFailure === 'rollback')
+    // A failing readiness check kills no task, so it causes no loop.
+    const { checks, program } = definition.release;
+    const loops = definition.instances > 0 && (program === 'crashing' || !checks.includes('readiness'));
+    if (state === 'rolling' && (policy.onFailure === 'rollback' || (loops && rollsBackCrashLoops(policy))))
       return `${app} never rolls back from ${nameOfRelease(definition.release)}`;
     // Unready instances of an earlier bad update can take the capacity that a healthy one would need.
     const configurations = new Set(this.#cluster.tasksOf(idOf(app)).map(({ configuration }) => configuration));

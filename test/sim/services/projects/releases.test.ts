@@ -349,6 +349,20 @@ describe('data that a new version may have changed', () => {
   const old = withImage('postgres:16', 'serve db');
 
   test.each([
+    ['a different image', withImage('postgres:17', 'crash 1'), 'crash 1'],
+    ['the same image', withImage('postgres:16', 'crash 1'), 'serve db'],
+  ])('decides the default rollback of a change outside a release, with %s', (_, service, cmd) => {
+    const world = new ProjectSimulation();
+    expect(world.release(withDb(old))).toBe('succeeded');
+    const current = () => world.core.view.apps.get('/shop/db');
+    const apps =
+      service.kind === 'app' ? [{ id: '/shop/db', spec: service.spec, basedOn: current()?.version ?? null }] : [];
+    world.ask({ type: 'apps', apps, force: false, rollsBackOnCrashLoop: true });
+    world.run(60);
+    expect([world.started.includes('crash 1'), current()?.spec.cmd]).toEqual([true, cmd]);
+  });
+
+  test.each([
     ['a different image', withImage('postgres:17', 'crash 1'), 'kept'],
     ['the same image', withImage('postgres:16', 'crash 1'), 'restored'],
     ['a read-only volume', withImage('postgres:17', 'crash 1', 'RO'), 'restored'],

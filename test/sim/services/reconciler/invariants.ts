@@ -57,7 +57,7 @@ const COUNTS = [0, 1, 2, 3, 4];
 const CANARIES = 1;
 const APP = { spec: specOf({}), lastConfigChangeAt: 'new' } as App;
 
-/** Every distinct phase of an app with up to four instances, with and without its secret. */
+/** Every distinct phase of an app with up to four instances, with and without its secret or a crash loop. */
 export const PHASES: readonly Phase[] = [...new Map(allPhases().map((it) => [JSON.stringify(it), it])).values()];
 
 function allPhases(): readonly Phase[] {
@@ -75,7 +75,8 @@ function allPhases(): readonly Phase[] {
             phases.push(phaseOf({ app: { ...APP, spec }, rollout, appOf: () => APP }, { findUnavailable }));
           }
     }
-  return phases;
+  const updates = phases.filter(({ lacksSecret, name, previous }) => name === 'moving' && previous && !lacksSecret);
+  return [...phases, ...updates.map((phase) => ({ ...phase, isInCrashLoop: true }))];
 }
 
 /** A set of instances, with the sets in which one of its running instances is unconfirmed. */
@@ -153,7 +154,11 @@ export function findBrokenInvariant(phase: Phase, before: Situation): string | u
     if (launchesOf(cautious) > launchesOf(decision) || cautious.end.length > decision.end.length)
       return 'an unconfirmed instance adds no launch and no stop';
   }
-  if (isMoving && !phase.lacksSecret && isEmpty(decision) && isStalled(phase, before))
+  const readyOld = ({ kinds }: Situation) =>
+    kinds.filter((it) => it.configuration !== 'new' && it.state === 'ready').length;
+  if (phase.isInCrashLoop && readyOld(after) < Math.min(readyOld(before), phase.wanted, phase.maxRunning - 1))
+    return 'no old instance stops for a version in a crash loop';
+  if (isMoving && !phase.lacksSecret && !phase.isInCrashLoop && isEmpty(decision) && isStalled(phase, before))
     return 'an update that waits for nothing is complete or continues';
   const canaries = after.kinds.filter(({ configuration, state }) => configuration === 'new' && !IDLE.includes(state));
   if (phase.name === 'canary' && launchesOf(decision, 'new') > 0 && canaries.length > CANARIES)

@@ -107,7 +107,10 @@ it.each([
 describe('the data at a path', () => {
   const own = { size: '16M', per_instance: true };
   const mounting = (volumes: object, more = {}) =>
-    shop({ image: 'db', network: 'host', volumes }, { volumes: { a: '16M', x: own, y: own, ...more } });
+    shop(
+      { image: 'db', network: 'host', rollout: { min_healthy: '0s' }, volumes },
+      { volumes: { a: '16M', x: own, y: own, ...more } },
+    );
 
   it.each([
     [{ '/d': 'a' }, { '/d': 'b' }, /^\/d starts empty, on the new volume shop:b\. .* stays in the volume shop:a\./],

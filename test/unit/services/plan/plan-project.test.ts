@@ -280,7 +280,8 @@ describe('the ports of an image', () => {
     (cluster as ProjectCluster).registry = {};
     expect(cluster.plan(project({ a: APP })).services).toMatchObject([{ change: 'none', warnings: [] }]);
     expect(portsOf(cluster, { image: 'shop:2' })).toEqual(['tcp-80', 'tcp-443']);
-    expect(cluster.plan(project({ a: { image: 'shop:2' } })).services[0]?.warnings).toHaveLength(1);
+    const checked = { image: 'shop:2', health: { cmd: 'true' } };
+    expect(cluster.plan(project({ a: checked })).services[0]?.warnings).toHaveLength(1);
   });
 
   it('follow the pin, not the tag', () => {

@@ -241,7 +241,7 @@ struct RouteSpec {
   static RouteSpec from_json(const Json& json);
 };
 
-/// How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set.
+/// How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s.
 struct RolloutSpec {
   /// The share of instances that stays ready. It is 50% with a volume of its own. The default is `100%`.
   std::optional<std::string> min_ready{};
@@ -250,13 +250,13 @@ struct RolloutSpec {
   /// New instances that run beside all old ones until promoted, by you or `auto_promote: true`. The default is `0`.
   std::optional<std::int64_t> canary{};
   std::optional<bool> auto_promote{};
-  /// How long a new instance must stay healthy. It is 10s without a health check. The default is `0s`.
+  /// How long a new instance must stay up and healthy to be ready. See `rollout` for its other default. The default is `0s`.
   std::optional<std::string> min_healthy{};
   /// Fails the update if no new instance becomes ready for this long.
   std::optional<std::string> deadline{};
   /// The time between the end of traffic and the stop signal. The default is `5s`.
   std::optional<std::string> drain{};
-  /// The action after a failed update. The default is `none`. Values: none | pause | rollback.
+  /// The action after a failed update. Without it, only a crash loop is rolled back. Values: none | pause | rollback.
   std::optional<std::string> on_failure{};
   /// The action after one of its secrets changes. The default is `restart`. Values: restart | none.
   std::optional<std::string> on_secret_change{};
@@ -361,7 +361,7 @@ struct AppDocument {
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
   /// Whether an instance restarts after it exits. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
-  /// How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set.
+  /// How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s.
   Box<RolloutSpec> rollout{};
   /// Settings without a native key, in Marathon's spelling.
   std::optional<Json> marathon{};
@@ -578,7 +578,7 @@ struct PodDocument {
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
   /// Whether an instance restarts after it exits. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
-  /// How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set.
+  /// How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s.
   Box<RolloutSpec> rollout{};
   /// Settings without a native key, in Marathon's spelling.
   std::optional<Json> marathon{};
@@ -677,7 +677,7 @@ struct ProjectServiceSpec {
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
   /// Whether an instance restarts after it exits. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
-  /// How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set.
+  /// How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s.
   Box<RolloutSpec> rollout{};
   /// Settings without a native key, in Marathon's spelling.
   std::optional<Json> marathon{};

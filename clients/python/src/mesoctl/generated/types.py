@@ -168,7 +168,7 @@ class RouteSpec(TypedDict):
     """The names of middlewares of the ingress."""
 
 class RolloutSpec(TypedDict):
-    """How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set."""
+    """How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s."""
     min_ready: NotRequired[str]
     """The share of instances that stays ready. It is 50% with a volume of its own. The default is `100%`."""
     max_extra: NotRequired[str]
@@ -177,13 +177,13 @@ class RolloutSpec(TypedDict):
     """New instances that run beside all old ones until promoted, by you or `auto_promote: true`. The default is `0`."""
     auto_promote: NotRequired[bool]
     min_healthy: NotRequired[str]
-    """How long a new instance must stay healthy. It is 10s without a health check. The default is `0s`."""
+    """How long a new instance must stay up and healthy to be ready. See `rollout` for its other default. The default is `0s`."""
     deadline: NotRequired[str]
     """Fails the update if no new instance becomes ready for this long."""
     drain: NotRequired[str]
     """The time between the end of traffic and the stop signal. The default is `5s`."""
     on_failure: NotRequired[Literal["none", "pause", "rollback"]]
-    """The action after a failed update. The default is `none`."""
+    """The action after a failed update. Without it, only a crash loop is rolled back."""
     on_secret_change: NotRequired[Literal["restart", "none"]]
     """The action after one of its secrets changes. The default is `restart`."""
 
@@ -290,7 +290,7 @@ class AppDocument(TypedDict):
     restart: NotRequired[Literal["always", "on-failure", "never"]]
     """Whether an instance restarts after it exits. The default is `always`."""
     rollout: NotRequired[RolloutSpec]
-    """How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set."""
+    """How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s."""
     marathon: NotRequired[Any]
     """Settings without a native key, in Marathon's spelling."""
 
@@ -487,7 +487,7 @@ class PodDocument(TypedDict):
     restart: NotRequired[Literal["always", "on-failure", "never"]]
     """Whether an instance restarts after it exits. The default is `always`."""
     rollout: NotRequired[RolloutSpec]
-    """How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set."""
+    """How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s."""
     marathon: NotRequired[Any]
     """Settings without a native key, in Marathon's spelling."""
 
@@ -586,7 +586,7 @@ class ProjectServiceSpec(TypedDict):
     restart: NotRequired[Literal["always", "on-failure", "never"]]
     """Whether an instance restarts after it exits. The default is `always`."""
     rollout: NotRequired[RolloutSpec]
-    """How instances are replaced. The defaults of `min_healthy` and `drain` apply if any key other than `min_ready` and `max_extra` is set."""
+    """How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s."""
     marathon: NotRequired[Any]
     """Settings without a native key, in Marathon's spelling."""
     needs: NotRequired[Mapping[str, Literal["started", "ready", "succeeded"]]]

@@ -362,7 +362,7 @@ public final class Types {
     public RouteSpec addMiddlewares(String value) { appendItem("middlewares", value); return this; }
   }
 
-  /** How instances are replaced. The defaults of <code>min_healthy</code> and <code>drain</code> apply if any key other than <code>min_ready</code> and <code>max_extra</code> is set. */
+  /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
   public static final class RolloutSpec extends JsonObject {
     public RolloutSpec() { }
     public RolloutSpec(ObjectNode json) { super(json); }
@@ -380,9 +380,9 @@ public final class Types {
     public RolloutSpec canary(long value) { set("canary", value); return this; }
     public Boolean autoPromote() { return readField("auto_promote", BOOLEAN); }
     public RolloutSpec autoPromote(boolean value) { set("auto_promote", value); return this; }
-    /** How long a new instance must stay healthy. It is 10s without a health check. The default is <code>0s</code>. */
+    /** How long a new instance must stay up and healthy to be ready. See <code>rollout</code> for its other default. The default is <code>0s</code>. */
     public String minHealthy() { return readField("min_healthy", STRING); }
-    /** How long a new instance must stay healthy. It is 10s without a health check. The default is <code>0s</code>. */
+    /** How long a new instance must stay up and healthy to be ready. See <code>rollout</code> for its other default. The default is <code>0s</code>. */
     public RolloutSpec minHealthy(String value) { set("min_healthy", value); return this; }
     /** Fails the update if no new instance becomes ready for this long. */
     public String deadline() { return readField("deadline", STRING); }
@@ -392,9 +392,9 @@ public final class Types {
     public String drain() { return readField("drain", STRING); }
     /** The time between the end of traffic and the stop signal. The default is <code>5s</code>. */
     public RolloutSpec drain(String value) { set("drain", value); return this; }
-    /** The action after a failed update. The default is <code>none</code>. */
+    /** The action after a failed update. Without it, only a crash loop is rolled back. */
     public String onFailure() { return readField("on_failure", STRING); }
-    /** The action after a failed update. The default is <code>none</code>. Values: <code>none</code>, <code>pause</code>, <code>rollback</code>. */
+    /** The action after a failed update. Without it, only a crash loop is rolled back. Values: <code>none</code>, <code>pause</code>, <code>rollback</code>. */
     public RolloutSpec onFailure(String value) { set("on_failure", value); return this; }
     /** The action after one of its secrets changes. The default is <code>restart</code>. */
     public String onSecretChange() { return readField("on_secret_change", STRING); }
@@ -684,9 +684,9 @@ public final class Types {
     public String restart() { return readField("restart", STRING); }
     /** Whether an instance restarts after it exits. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
     public AppDocument restart(String value) { set("restart", value); return this; }
-    /** How instances are replaced. The defaults of <code>min_healthy</code> and <code>drain</code> apply if any key other than <code>min_ready</code> and <code>max_extra</code> is set. */
+    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
     public RolloutSpec rollout() { return readField("rollout", objectOf(RolloutSpec::new)); }
-    /** How instances are replaced. The defaults of <code>min_healthy</code> and <code>drain</code> apply if any key other than <code>min_ready</code> and <code>max_extra</code> is set. */
+    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
     public AppDocument rollout(RolloutSpec value) { set("rollout", value); return this; }
     /** Settings without a native key, in Marathon's spelling. */
     public JsonNode marathon() { return readField("marathon", NODE); }
@@ -1204,9 +1204,9 @@ public final class Types {
     public String restart() { return readField("restart", STRING); }
     /** Whether an instance restarts after it exits. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
     public PodDocument restart(String value) { set("restart", value); return this; }
-    /** How instances are replaced. The defaults of <code>min_healthy</code> and <code>drain</code> apply if any key other than <code>min_ready</code> and <code>max_extra</code> is set. */
+    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
     public RolloutSpec rollout() { return readField("rollout", objectOf(RolloutSpec::new)); }
-    /** How instances are replaced. The defaults of <code>min_healthy</code> and <code>drain</code> apply if any key other than <code>min_ready</code> and <code>max_extra</code> is set. */
+    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
     public PodDocument rollout(RolloutSpec value) { set("rollout", value); return this; }
     /** Settings without a native key, in Marathon's spelling. */
     public JsonNode marathon() { return readField("marathon", NODE); }
@@ -1481,9 +1481,9 @@ public final class Types {
     public String restart() { return readField("restart", STRING); }
     /** Whether an instance restarts after it exits. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
     public ProjectServiceSpec restart(String value) { set("restart", value); return this; }
-    /** How instances are replaced. The defaults of <code>min_healthy</code> and <code>drain</code> apply if any key other than <code>min_ready</code> and <code>max_extra</code> is set. */
+    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
     public RolloutSpec rollout() { return readField("rollout", objectOf(RolloutSpec::new)); }
-    /** How instances are replaced. The defaults of <code>min_healthy</code> and <code>drain</code> apply if any key other than <code>min_ready</code> and <code>max_extra</code> is set. */
+    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
     public ProjectServiceSpec rollout(RolloutSpec value) { set("rollout", value); return this; }
     /** Settings without a native key, in Marathon's spelling. */
     public JsonNode marathon() { return readField("marathon", NODE); }
