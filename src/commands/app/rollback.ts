@@ -8,7 +8,7 @@ export default class AppRollback extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app show APP',
     exits:
-      '3 no such app or version · 5 no services · 6 another rollout is in progress, or data is at risk · 7 not ready within --timeout (the rollout continues)',
+      '3 no such app or version · 5 no services · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
@@ -19,7 +19,7 @@ export default class AppRollback extends BaseCommand {
   static override flags = {
     ...rolloutFlags,
     'accept-data-risk': Flags.boolean({
-      summary: "roll a project's service back even if that risks its data",
+      summary: "omit the warning that the rollback risks a project's data",
     }),
   };
 

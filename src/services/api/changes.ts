@@ -218,7 +218,7 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
       action: z.literal('rollback'),
       version: name.optional().describe('The default is the last healthy version before the current one.'),
       force,
-      accept_data_risk: z.boolean().optional().describe("Rolls a project's service back even if that risks its data."),
+      accept_data_risk: z.boolean().optional().describe("Omits the warning that the rollback risks a project's data."),
     }),
     z.strictObject({
       ...appAction,

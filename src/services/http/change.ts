@@ -44,8 +44,10 @@ export async function change(
         { ...answer, message: request.withoutHiddenIds(withoutHiddenJobs(permissions, services.jobs, answer)) },
         [],
       );
-    if (answer.type !== 'stale')
-      return withWarnings(withChangeWarnings(write(answer, warnings), warnings), request.warnings);
+    if (answer.type === 'stale') continue;
+    // The core's warnings concern data, and come first because the header has room for only a few.
+    const all = [...(('warnings' in answer && answer.warnings) || []), ...warnings];
+    return withWarnings(withChangeWarnings(write(answer, all), all), request.warnings);
   }
   return new ErrorReply(503, 'Too many concurrent changes to the same apps: try again');
 }

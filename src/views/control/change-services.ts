@@ -5,12 +5,12 @@ import type { ServicesClient } from '../../services/api/services-client.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
 import type { AppChange, JobChange, ProjectChange } from '../fields/services/service-rows.js';
 
-/** Applies `change` to an app. Resolves once the scheduler has accepted it. */
+/** Applies `change` to an app. Resolves to the scheduler's warnings once it has accepted the change. */
 export async function changeApp(
   client: ServicesClient | undefined,
   { app, change }: { readonly app: string; readonly change: AppChange },
   signal: AbortSignal,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { native } = requireServices(client);
   const target = { kind: 'app', name: workloadName(app) } as const;
   const send = () => {
@@ -19,11 +19,12 @@ export async function changeApp(
     const { from, ...rollback } = change;
     return native.act({ ...target, ...rollback, if_version: from }, signal);
   };
-  await send().catch((error) => {
+  const { warnings = [] } = await send().catch((error) => {
     // Omit the command-line advice for a locked app, because the view offers to force the change in its confirmation
     // prompt.
     throw withConflictAdvice(error, 'locked', []);
   });
+  return warnings.map(({ message }) => `Warning: ${message}`);
 }
 
 export async function changeJob(

@@ -145,10 +145,15 @@ export class CommandDispatcher {
     }
   }
 
-  async #runAction(action: () => Promise<string>, failureTitle?: string): Promise<void> {
+  /** `action` resolves to a status message. Warnings that follow it are shown in a panel. */
+  async #runAction(action: () => Promise<string | readonly string[]>, failureTitle?: string): Promise<void> {
     const { ui, onResult } = this.#options;
     try {
-      ui.onActionDone({ ok: true, text: await action() });
+      const [status = '', ...warnings] = [await action()].flat();
+      ui.onActionDone({
+        ok: true,
+        ...(warnings.length > 0 ? { title: status, text: warnings.join(' ') } : { text: status }),
+      });
     } catch (error) {
       ui.onActionDone({ ok: false, text: failureText(error), title: failureTitle });
     }

@@ -44,8 +44,8 @@ export class ServicesDispatcher {
     this.#followed = undefined;
   }
 
-  /** Sends a change to the scheduler. Resolves to a status message once the change is accepted. */
-  async change(command: ServicesChange): Promise<string> {
+  /** Sends a change to the scheduler. Resolves to a status message and the scheduler's warnings once it is accepted. */
+  async change(command: ServicesChange): Promise<string | readonly [status: string, ...warnings: string[]]> {
     const { connect, signal } = this.#options;
     const services = await connect(signal);
     if (command.kind === 'change-project') {
@@ -53,12 +53,14 @@ export class ServicesDispatcher {
       this.#followed?.feed.markChanged('project', command.project);
       return projectChangePrompt(command.project, command.change).outcome;
     }
-    const isApp = command.kind === 'change-app';
-    await (isApp ? changeApp(services, command, signal) : changeJob(services, command, signal));
     // Refresh explicitly, because some changes produce no event.
-    this.#followed?.feed.markChanged(isApp ? 'app' : 'job', isApp ? command.app : command.job);
-    return isApp
-      ? appChangeAcceptedText(command.app, command.change)
-      : jobChangePrompt(command.job, command.change).outcome;
+    if (command.kind === 'change-job') {
+      await changeJob(services, command, signal);
+      this.#followed?.feed.markChanged('job', command.job);
+      return jobChangePrompt(command.job, command.change).outcome;
+    }
+    const warnings = await changeApp(services, command, signal);
+    this.#followed?.feed.markChanged('app', command.app);
+    return [appChangeAcceptedText(command.app, command.change), ...warnings];
   }
 }

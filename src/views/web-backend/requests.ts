@@ -84,8 +84,7 @@ export async function handleBrowserRequest(
       await changeProject(await findServicesClient(context, signal), request, signal);
       return {};
     case 'changeApp':
-      await changeApp(await findServicesClient(context, signal), request, signal);
-      return {};
+      return { warnings: await changeApp(await findServicesClient(context, signal), request, signal) };
     case 'changeJob':
       await changeJob(await findServicesClient(context, signal), request, signal);
       return {};

@@ -527,7 +527,7 @@ export interface ResponseByName extends OperationResponses {
   readonly launch: RelaunchCommandResponse;
   readonly files: readonly FileEntry[];
   readonly read: FileTextChunk;
-  readonly changeApp: Readonly<Record<string, never>>;
+  readonly changeApp: { readonly warnings: readonly string[] };
   readonly changeProject: Readonly<Record<string, never>>;
   readonly changeJob: Readonly<Record<string, never>>;
 }

@@ -21,6 +21,7 @@ import { findIdClash } from '../validation/id-clashes.js';
 import { validateResidentAppChange } from '../validation/resident-changes.js';
 import { findScopeConflict } from '../validation/scope-conflicts.js';
 import { checkRoleShare, checkSharedLimits, checkTeamServicePorts } from '../validation/shared-limits.js';
+import { warnOfDataRisk, withResultWarnings } from './rollback-warnings.js';
 
 type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 
@@ -102,9 +103,7 @@ function tryChange(
   const { state } = context;
   if (request.apps.some(({ id, basedOn }) => (state.apps.get(id)?.version ?? null) !== basedOn))
     return { type: 'stale' };
-  const clash = request.apps
-    .map((app) => clashOf(context, app) ?? dataRiskOf(context, app))
-    .find((why) => why !== undefined);
+  const clash = request.apps.map((app) => clashOf(context, app)).find((why) => why !== undefined);
   if (clash !== undefined) return refuse(409, clash);
   const [refusal] = request.apps.flatMap(
     (app) => validateResidentAppChange(state, app) ?? validatePriority(context, app, by) ?? [],
@@ -144,12 +143,13 @@ function tryChange(
   if (request.isDryRun === true)
     return { type: 'planned', steps: planDeploymentSteps(predictOutcomes(context, change), depths) };
 
+  const warnings = change.apps.flatMap((app) => warnOfDataRisk(context, app));
   const rollouts = new Map(change.apps.map(({ id }) => [id, state.rolloutOf(id)]));
   for (const id of locks) {
     const deployment = state.deployments.get(id);
     if (deployment !== undefined) cancelDeployment(context, deployment);
   }
-  return applyPlan(context, change, by, { specs, groups, depths, running, rollouts });
+  return withResultWarnings(applyPlan(context, change, by, { specs, groups, depths, running, rollouts }), warnings);
 }
 
 /** Returns the ids of the deployments that lock an app changed by the request. */
@@ -202,13 +202,6 @@ function clashOf({ state }: ServicesContext, { id, spec }: AppChange): string | 
     return undefined;
   const kind = before.spec.pod === undefined ? 'an app' : 'a pod';
   return `${id} is ${kind}: ${before.isDeleting ? 'wait until its deletion has finished' : 'delete it first'}, or choose another id`;
-}
-
-function dataRiskOf(context: ServicesContext, change: AppChange): string | undefined {
-  const { acceptsDataRisk, id, isRollback, restores, spec } = change;
-  if (spec === null || acceptsDataRisk === true || (isRollback !== true && restores === undefined)) return undefined;
-  const imageDigests = change.imageDigests ?? context.state.appEntry(id)?.appOf(restores ?? '')?.imageDigests;
-  return context.findRollbackRisk({ spec, imageDigests });
 }
 
 /**

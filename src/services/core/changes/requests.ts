@@ -25,6 +25,7 @@ import { isVolumeMounted, putReservation, releaseReservation } from '../volumes/
 import { createReservation, deleteOrphan, finishImport, growVolume, markRestore } from '../volumes/volume-requests.js';
 import { changeApps } from './changes.js';
 import { buildAppRevertChanges, buildGroupRevertChanges } from './revert.js';
+import { warnOfDataRisk, withResultWarnings } from './rollback-warnings.js';
 import { addDueSecretUpdate } from './secret-updates.js';
 
 export function handleChangeRequest(
@@ -214,10 +215,11 @@ function controlRollout(context: ServicesContext, change: RolloutChange, by: Cha
     // A secret that was corrected since the failure may have caused it.
     if (reason !== undefined) addDueSecretUpdate(context, appEntry, rollout.deploymentId);
   } else if (action !== 'abort' || !['rolling', 'awaiting', 'paused'].includes(rollout.state)) return refusal;
-  else if (!beginRollback(context, appEntry, rollout, ABORTED, by.principal)) {
+  else {
     const old = appEntry.appOf(rollout.from ?? '');
-    const risk = old && context.findRollbackRisk(old);
-    return risk === undefined ? refuseAbort(appId) : { type: 'refused', status: 409, message: `${risk} --force` };
+    const warnings = warnOfDataRisk(context, { id: appId, spec: old?.spec ?? null, restores: rollout.from });
+    if (!beginRollback(context, appEntry, rollout, ABORTED, by)) return refuseAbort(appId);
+    return withResultWarnings({ type: 'done' }, warnings);
   }
   return { type: 'done' };
 }

@@ -1,6 +1,5 @@
 /** Decides which services a rollback leaves on their new version, because the old one might not understand or mount their data. */
 
-import { sh } from '../../../base/text/shell-word.js';
 import { isRenamed } from '../../plan/mount-changes.js';
 import type { App } from '../../records/apps.js';
 import type { Release, VolumeWriter } from '../../records/projects.js';
@@ -149,7 +148,7 @@ function describeVolumeSwitch(
   return undefined;
 }
 
-/** Applies the rules of a project's rollback to the rollback of one of its apps. Returns the refusal's message, if any. */
+/** Applies the rules of a project's rollback to the rollback of one of its apps. Returns the risk as a clause, if any. */
 export function findRollbackRisk(
   context: ServicesContext,
   { imageDigests = {}, spec }: Pick<App, 'imageDigests' | 'spec'>,
@@ -168,11 +167,7 @@ export function findRollbackRisk(
   const hasDeployed = ({ state, steps }: Release) =>
     state === 'succeeded' && versions.some((one) => one.lastConfigChangeAt === steps[id]?.configId);
   const target = (project.find(hasDeployed) ?? latest).number;
-  const risk = findKeptServices(context, latest, { spec: latest.plan.spec, restored: { [id]: old }, target }).get(id);
-  const accept = sh`mesoctl app rollback ${id.slice(1)} ${versions[0]?.version ?? 'VERSION'} --accept-data-risk`;
-  return (
-    risk && `cannot roll back ${id.slice(1)}: ${risk}. If the old version can use the data as it is now, run: ${accept}`
-  );
+  return findKeptServices(context, latest, { spec: latest.plan.spec, restored: { [id]: old }, target }).get(id);
 }
 
 /**

@@ -217,7 +217,7 @@ export interface AppChange {
   readonly restores?: ConfigId | undefined;
   /** True if `spec` comes from the app's history. It may then name smaller or fewer volumes than exist. `restores` implies it. */
   readonly isRollback?: boolean | undefined;
-  /** Skips the check that a rollback is safe for the data of a project's service. A release makes its own check. */
+  /** Omits the warning that a rollback risks the data of a project's service. A release makes its own check. */
   readonly acceptsDataRisk?: boolean | undefined;
   /**
    * Allows the app to add and drop volumes, and retains the data when a volume is dropped or the app is deleted. A
@@ -318,8 +318,9 @@ export type AppChangeResult =
       readonly deploymentId: string;
       readonly version: string;
       readonly jobs?: readonly JobChangeResult[];
+      readonly warnings?: readonly string[];
     }
-  | { readonly type: 'done'; readonly jobs?: readonly JobChangeResult[] }
+  | { readonly type: 'done'; readonly jobs?: readonly JobChangeResult[]; readonly warnings?: readonly string[] }
   /** The result of `create-reservation`. The reservation's state shows when its volumes exist. */
   | { readonly type: 'reserved'; readonly instanceId: string }
   /** The result of a dry run. */

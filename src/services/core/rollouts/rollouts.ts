@@ -314,25 +314,26 @@ function fail(context: ServicesContext, appEntry: AppEntry, rollout: Rollout, fa
 }
 
 /**
- * Rolls back to the previous configuration, keeping its remaining tasks. Returns false if there is none, or if it would
- * risk a project's data. `principal` is the requesting user.
+ * Rolls back to the previous configuration, keeping its remaining tasks. Returns false if there is none, or if an
+ * automatic rollback, which has no `requester`, would risk a project's data.
  */
 export function beginRollback(
   context: ServicesContext,
   appEntry: AppEntry,
   rollout: Rollout,
   cause: RolloutFailure,
-  principal?: string,
+  requester?: { readonly principal?: string | undefined },
 ): boolean {
   const { from, to } = rollout;
   const { reason } = cause;
   const before = from === undefined || from === to ? undefined : appEntry.appOf(from);
-  if (before === undefined || from === undefined || context.findRollbackRisk(before) !== undefined) return false;
+  if (before === undefined || from === undefined) return false;
+  if (requester === undefined && context.findRollbackRisk(before) !== undefined) return false;
   const version = context.newVersion();
   const spec = context.state.routeOwners.withoutConflicts(toRollbackSpec(before.spec, appEntry.app.spec));
   const lost = (before.spec.routes ?? []).filter((route) => !spec.routes?.includes(route)).map(formatRoute);
   const note = lost.length === 0 ? '' : `; omitted routes that are no longer available: ${lost.join(', ')}`;
-  const by = { principal, message: `back from ${appEntry.app.version}: ${reason}${note}` };
+  const by = { principal: requester?.principal, message: `back from ${appEntry.app.version}: ${reason}${note}` };
   const app: App = {
     ...appEntry.app,
     spec,

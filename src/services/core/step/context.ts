@@ -187,7 +187,7 @@ export class ServicesContext {
   readonly kills = new KillTracker();
   readonly offerManager: OfferHandler;
   readonly volumes: ReservationHandler;
-  /** Returns why an app must not return to this version, if it is a project's service and that would risk its data. */
+  /** Returns why a return to this version may harm the app's data, if the app is a project's service. */
   readonly findRollbackRisk: (old: Pick<App, 'imageDigests' | 'spec'>) => string | undefined;
   readonly portCooldown = new PortCooldown();
   /** Ids of deployments that may be able to advance. */

@@ -87,10 +87,15 @@ async function prepareAppAction(request: ApiRequest, action: Action<'app'>): Pro
   requireVersion('app', id, app.version, action.if_version);
   return {
     change: await appChangeOf(request, app, action),
-    respond(result): ChangeResponse {
+    respond(result, warnings): ChangeResponse {
       // Read the version from the stored app, because an abort creates a new version without a new deployment.
       const current = request.services.view.apps.get(id) ?? app;
-      return { kind: 'app', name: nameOf(id), ...outcomeOfApp(request, id, current.version, result) };
+      return {
+        kind: 'app',
+        name: nameOf(id),
+        ...outcomeOfApp(request, id, current.version, result),
+        ...(warnings.length > 0 && { warnings: warnings.map((message) => ({ message })) }),
+      };
     },
   };
 }

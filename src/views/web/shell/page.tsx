@@ -47,6 +47,7 @@ interface PageInfo {
 }
 
 const OUTCOME_MS = 10_000;
+const READING_MS_PER_CHAR = 150;
 
 let pageInfo: PageInfo = { title: '', command: 'mesoctl top', outcome: '' };
 let outcomeTimer = 0;
@@ -57,11 +58,14 @@ function updatePageInfo(changes: Partial<PageInfo>): void {
   for (const listener of listeners) listener();
 }
 
-/** Shows an action's result for ten seconds, such as `killing web.7f3a on node-17`. */
+/** Shows an action's result, such as `killing web.7f3a on node-17`, for ten seconds, or long enough to read it. */
 export function showActionResult(outcome: string): void {
   updatePageInfo({ outcome });
   clearTimeout(outcomeTimer);
-  outcomeTimer = setTimeout(() => updatePageInfo({ outcome: '' }), OUTCOME_MS);
+  outcomeTimer = setTimeout(
+    () => updatePageInfo({ outcome: '' }),
+    Math.max(OUTCOME_MS, outcome.length * READING_MS_PER_CHAR),
+  );
 }
 
 /** Returns the current page's title, CLI command and last action result, for the application shell. */

@@ -8,6 +8,7 @@ import type { Exchange } from '../../../../src/http/exchange.js';
 import { ANONYMOUS_CALLER } from '../../../../src/security/caller.js';
 import { ALLOW_ALL_APPROVER } from '../../../../src/security/rules/approver.js';
 import type { SchedulerRequest } from '../../../../src/services/api/connection/scheduler-connection.js';
+import { parseChangeWarnings } from '../../../../src/services/api/headers.js';
 import { readServicesError } from '../../../../src/services/api/services-error.js';
 import { Permissions } from '../../../../src/services/auth/permissions.js';
 import { ApiRequest } from '../../../../src/services/http/api-request.js';
@@ -141,7 +142,8 @@ export class Boundary {
       readBody: async () => Buffer.from(JSON.stringify(json)),
     };
     const request = new ApiRequest(exchange as Exchange, this.#scheduler() as ActiveScheduler, PERMISSIONS, () => {});
-    const { body = '{}', status } = await dispatch(request, decodeURIComponent(route));
+    const { body = '{}', headers, status } = await dispatch(request, decodeURIComponent(route));
+    for (const warning of parseChangeWarnings(headers?.Warning)) this.print(`mesoctl: warning: ${warning}`);
     const text = typeof body === 'string' ? body : joinParts(body).toString();
     if (status >= 300) throw await readServicesError(toResponse(status, text), path);
     return JSON.parse(text);

@@ -178,6 +178,24 @@ it.for([
   expect((await play({ seed: 1, steps })).transcript.join('\n')).toMatch(warning);
 });
 
+it.for([
+  ['app rollback', [deploy({ image: 2 })]],
+  ['app rollback', [deploy({ volume: 'other' })]],
+  [
+    'app abort',
+    [{ do: 'app scale shop/db 2' }, { do: 'app set shop/db', edit: { image: 2, failing: 'db' }, isDetached: true }],
+  ],
+] as const)('warns in "%s" after %j, and starts the old version', async ([command, change]) => {
+  const { covered, error, transcript } = await play({
+    seed: 1,
+    steps: [deploy(), ...change, { do: `${command} shop/db` }],
+  });
+  expect([error, covered.has(`warned ${command}`)], transcript.join('\n')).toEqual([undefined, true]);
+  expect(transcript.join('\n').split('# repair')[0]).toMatch(
+    /mesoctl app (rollback|abort) .*db:1 starts on \w+ with data=/s,
+  );
+});
+
 it.for([false, true])('does not hide an orphan when per_instance changes from %s', async (isPerInstance) => {
   const [before, after] = [deploy({ isPerInstance }), deploy({ isPerInstance: !isPerInstance })];
   const steps = [{ do: 'snapshot' }, before, { do: 'snapshot restore' }, after];

@@ -46,6 +46,7 @@ const COMMON_FLAGS = {
 const LEADS_ON = /mesoctl \w| --\w|Try: (shop|one of these names)|has no rollout to|add the key "backup"/;
 /** The warnings which say that an archive lacks some writes. */
 const NEWER_DATA = /Warning: (another copy may have newer data|\S+ on \S+ (was|may have been) used |any writes to)/;
+const DATA_RISK = /warning: the rollback of \S+ risks its data.*undo the rollback: mesoctl app rollback /;
 
 function parse(line: string) {
   const { positionals, values } = parseArgs({ args: line.split(' '), options: OPTIONS, allowPositionals: true });
@@ -176,13 +177,13 @@ export class Operator {
       case 'app promote':
       case 'app pause':
       case 'app resume':
-      case 'app abort':
         return controlRollout(name, command.slice('app '.length) as Parameters<typeof controlRollout>[1], flags);
+      case 'app abort':
+        return this.#rollBackApp(line, () => controlRollout(name, 'abort', flags));
       case 'app restart':
         return restartApp(name, flags);
       case 'app rollback':
-        await rollBackApp(name, argument, flags);
-        return flags['accept-data-risk'] && oracle.programsNamed(world.deployed);
+        return this.#rollBackApp(line, () => rollBackApp(name, argument, flags));
       case 'app delete':
         return this.#delete(name, () => deleteApps([name], flags), `/${name}`);
       case 'app wipe':
@@ -229,6 +230,16 @@ export class Operator {
     this.oracle.programsNamed(
       targets.flatMap(({ kind, spec }) => (kind === 'app' ? JSON.parse(`${spec.env.PROGRAM}`) : [])),
     );
+  }
+
+  /** The rollback of one app names its old version only with the flag, or if it warns and says how to undo it. */
+  async #rollBackApp({ command, flags, name }: CommandLine, send: () => Promise<number>): Promise<void> {
+    const outputAt = this.transcript.length;
+    await send();
+    const hasWarned = DATA_RISK.test(this.transcript.slice(outputAt).join());
+    if (hasWarned) this.covered.add(`warned ${command}`);
+    if (hasWarned || flags['accept-data-risk'])
+      this.oracle.programsNamed(this.world.deployed.filter(({ service }) => name === `shop/${service}`));
   }
 
   /** The consent covers what `volume list` shows under the name. With `owner`, it omits shared volumes. */

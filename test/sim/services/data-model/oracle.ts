@@ -157,7 +157,7 @@ export class Oracle {
     this.programsNamed(programsOf(file));
   }
 
-  /** The operator has named these images and volumes, in a file or with `--accept-data-risk`. */
+  /** The operator has named these images and volumes, in a file, with `--accept-data-risk`, or in a rollback that has warned. */
   programsNamed(programs: readonly Program[]): void {
     for (const { image, mounts, service } of programs)
       for (const [key, value] of Object.entries({ ...mounts, image }))

@@ -76,10 +76,10 @@ export const DATA_BUGS: readonly DataBug[] = [
     seed: 1123,
   },
   {
-    name: 'the rollback of an app starts an old image on upgraded data',
+    name: 'the rollback of an app starts an old image on upgraded data without a warning',
     file: 'services/core/changes/changes.ts',
-    from: 'dataRiskOf(context, app)',
-    to: 'undefined',
+    from: 'warnOfDataRisk(context, app)',
+    to: '[]',
     invariant: 'starts its image',
     seed: 1530,
   },

@@ -11,6 +11,9 @@ import { owning, project, sharing, VolumeScenario } from './volume-scenario.js';
 
 const DB = '/shop/db';
 const AT_RISK = { type: 'refused', message: expect.stringContaining('--accept-data-risk') };
+const WARNED = {
+  warnings: [expect.stringContaining('risks its data'), expect.stringMatching(/app rollback shop\/db \S+Z --force$/)],
+};
 
 class Shop extends VolumeScenario {
   constructor(file: ReturnType<typeof project>) {
@@ -173,11 +176,16 @@ describe.each(['shared', 'per-instance'])('a service with %s volumes', (kind) =>
     expect(shop.holderOf('data').hasNewerWrites).toBe(isUsed);
   });
 
-  it('returns to an abandoned volume only if the risk is accepted', () => {
+  it('returns to an abandoned volume with a warning if it is rolled back alone', () => {
     const shop = new Shop(fileOf(kind));
     const old = shop.db.spec;
     shop.deploy(fileOf(kind, ['other']));
-    expect(shop.change(old, { isRollback: true })).toMatchObject(AT_RISK);
+    expect(shop.change(old, { isRollback: true })).toMatchObject({ type: 'deployed', ...WARNED });
+  });
+
+  it("returns to an abandoned volume in a project's rollback only if the risk is accepted", () => {
+    const shop = new Shop(fileOf(kind));
+    shop.deploy(fileOf(kind, ['other']));
     shop.release({ action: 'stop' });
     expect(shop.request({ action: 'rollback', acceptsDataRisk: false })).toMatchObject(AT_RISK);
     shop.release({ action: 'rollback', acceptsDataRisk: true });
@@ -311,22 +319,41 @@ describe('a service whose new image has run on its data', () => {
     return { old, shop };
   }
 
-  it.each([{ isRollback: true, acceptsDataRisk: true }, {}])(
-    'refuses a rollback, even when stopped, but accepts %j',
-    (more) => {
-      const { old, shop } = upgraded('serve 17');
-      shop.scale(0);
-      expect(shop.change(old, { isRollback: true })).toMatchObject(AT_RISK);
-      expect(shop.change(old, more).type).toBe('deployed');
-    },
-  );
+  it('is rolled back on request with a warning, even when stopped', () => {
+    const { old, shop } = upgraded('serve 17');
+    shop.scale(0);
+    const { version } = shop.db;
+    const result = shop.change(old, { isRollback: true });
+    expect(result).toMatchObject({ type: 'deployed', ...WARNED });
+    expect(JSON.stringify(result)).toContain(`shop/db ${version} --force`);
+  });
 
-  it('is not rolled back by an abort, by cancelling its deployment, or by its failures', () => {
-    const rollout = { minHealthySeconds: 60, onFailure: 'rollback' } as AppSpec['rollout'];
-    const { shop } = upgraded('fail 6', { rollout });
+  it.each([{ isRollback: true, acceptsDataRisk: true }, {}])('gets no warning for the change %j', (more) => {
+    const { old, shop } = upgraded('serve 17');
+    const result = shop.change(old, more);
+    expect([result.type, 'warnings' in result]).toEqual(['deployed', false]);
+  });
+
+  const rollout = { minHealthySeconds: 60, onFailure: 'rollback' } as AppSpec['rollout'];
+
+  it.each([
+    ['abort', 0],
+    ['abort', 90],
+    ['cancel', 0],
+  ])('is rolled back with a warning by the request %s after %i s', (request, seconds) => {
+    const { old, shop } = upgraded('fail 6', { rollout });
     const [deploymentId = ''] = shop.world.core.view.deployments.keys();
-    expect(shop.ask({ type: 'rollout', appId: DB, action: 'abort' })).toMatchObject(AT_RISK);
-    expect(shop.ask({ type: 'cancel', deploymentId, force: false })).toMatchObject(AT_RISK);
+    shop.world.run(seconds);
+    const abort = { type: 'rollout', appId: DB, action: 'abort' } as const;
+    expect(shop.ask(request === 'abort' ? abort : { type: 'cancel', deploymentId, force: false })).toMatchObject(
+      WARNED,
+    );
+    shop.world.run(90);
+    expect([shop.db.spec.cmd, shop.problem?.code === 'down', shop.tasks.length]).toEqual([old.cmd, false, 1]);
+  });
+
+  it('is not rolled back by its failures', () => {
+    const { shop } = upgraded('fail 6', { rollout });
     shop.world.run(90);
     expect([shop.db.spec.cmd, shop.world.core.view.rolloutOf(DB)?.state]).toEqual(['fail 6', 'failed']);
   });
@@ -376,10 +403,10 @@ describe('a project that 0.2.0 deployed, and that has no release', () => {
     expect(shop.tasks).toEqual(['db a3']);
   });
 
-  it('refuses a rollback to other data', () => {
+  it('warns of a rollback to other data', () => {
     const { put } = adopted();
     put('/srv/b');
-    expect(put('/srv/a', { isRollback: true })).toMatchObject(AT_RISK);
+    expect(put('/srv/a', { isRollback: true })).toMatchObject(WARNED);
   });
 });
 

@@ -237,6 +237,19 @@ describe('the data at a path', () => {
     expect(plan.services[0].warnings.join()).toMatch(/other data, that of the volume shop:a.* stays in .*shop:b/);
   });
 
+  it.each([false, true])(
+    'is named by the rollback of one app, unless accept_data_risk is true: %s',
+    async (accepts) => {
+      const { act } = await start(mounting({ '/d': 'a' }), mounting({ '/d': 'b' }, { b: '16M' }));
+      const { json, status } = await act('app', 'shop/db', 'rollback', { accept_data_risk: accepts });
+      const expected = [/last wrote to the volume shop:b/, /undo the rollback: mesoctl app rollback shop\/db /];
+      expect(status).toBe(200);
+      expect(json.warnings).toEqual(
+        accepts ? undefined : expected.map((one) => ({ message: expect.stringMatching(one) })),
+      );
+    },
+  );
+
   it("is lost in an image's VOLUME only if the tasks are replaced", async () => {
     const { apply, converge, planOf, world } = await start();
     await apply([shop()]);

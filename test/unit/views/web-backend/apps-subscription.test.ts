@@ -96,3 +96,13 @@ test('a change that a deployment blocks fails with an error that names the app',
   await handleBrowserRequest(context, { ask: 'changeJob', job: 'report', change: { action: 'delete' } }, signal);
   expect(services.changes.at(-1)).toBe('DELETE /mesoctl/v2/jobs/report');
 });
+
+test("the response to an app's change has the scheduler's warnings", async () => {
+  const { cluster, services, context } = await startContext();
+  cluster.value = services.address;
+  services.refusal = { status: 200, body: { warnings: [{ message: 'the rollback risks its data.' }] } };
+  const abort = { ask: 'changeApp', app: '/shop/web', change: { action: 'abort' } } as const;
+  expect(await handleBrowserRequest(context, abort, new AbortController().signal)).toEqual({
+    warnings: ['Warning: the rollback risks its data.'],
+  });
+});

@@ -1613,7 +1613,7 @@ struct PerformActionRequest {
   std::optional<std::int64_t> attached_ranks{};
   /// The default is the project's `rollback_to`.
   std::optional<std::int64_t> release{};
-  /// Rolls a project's service back even if that risks its data.
+  /// Omits the warning that the rollback risks a project's data.
   std::optional<bool> accept_data_risk{};
   /// The new time limit, counted from the start. Only an administrator extends a started run.
   std::optional<std::string> timeout{};

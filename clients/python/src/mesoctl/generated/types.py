@@ -1195,7 +1195,7 @@ class PerformActionRequest(TypedDict):
     dry_run: NotRequired[bool]
     """Changes nothing, and returns the `plan` or the refusal."""
     accept_data_risk: NotRequired[bool]
-    """Rolls a project's service back even if that risks its data."""
+    """Omits the warning that the rollback risks a project's data."""
 
 class PlanRequestPendingSecret(TypedDict):
     """Secrets that the client will set before it applies the documents."""

@@ -18,8 +18,9 @@ interface AppProps {
 }
 
 async function change(app: string, wanted: AppChange): Promise<string> {
-  await sendRequest({ ask: 'changeApp', app, change: wanted });
-  return appChangeAcceptedText(app, wanted);
+  const { warnings } = await sendRequest({ ask: 'changeApp', app, change: wanted });
+  const status = appChangeAcceptedText(app, wanted);
+  return warnings.length === 0 ? status : `${status}. ${warnings.join(' ')}`;
 }
 
 export function AppActions({ row, payload, cluster }: AppProps) {

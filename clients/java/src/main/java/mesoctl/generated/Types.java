@@ -2509,9 +2509,9 @@ public final class Types {
     public Boolean dryRun() { return readField("dry_run", BOOLEAN); }
     /** Changes nothing, and returns the <code>plan</code> or the refusal. */
     public PerformActionRequest dryRun(boolean value) { set("dry_run", value); return this; }
-    /** Rolls a project's service back even if that risks its data. */
+    /** Omits the warning that the rollback risks a project's data. */
     public Boolean acceptDataRisk() { return readField("accept_data_risk", BOOLEAN); }
-    /** Rolls a project's service back even if that risks its data. */
+    /** Omits the warning that the rollback risks a project's data. */
     public PerformActionRequest acceptDataRisk(boolean value) { set("accept_data_risk", value); return this; }
   }
 
