@@ -12,7 +12,7 @@ import { targetOfDocument } from '../formats/native/read-document.js';
 import { expandService, readProjectDocument, toProjectSpec } from '../formats/native/read-project.js';
 import type { Release } from '../records/projects.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { hasPrivatePorts, isPrivatePort, PRIVATE_PORT_LABEL } from '../spec/app-traits.js';
+import { isPrivatePort, PRIVATE_PORT_LABEL } from '../spec/app-traits.js';
 import { validateBackupExclusions, warnOfUncoveredMounts } from '../spec/backup-coverage.js';
 import { isDeepEqual, withBackupOf } from '../spec/configuration.js';
 import { digestOf, type ImageDigests } from '../spec/image-digests.js';
@@ -139,7 +139,13 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
     if (lacksPorts && resolved !== undefined) step.entry.warnings.push(UNKNOWN_PORTS_WARNING);
     step.entry.summary = withStartOrStop(step.entry.summary, unpinned, state, request.isStopped);
     if (unpinned.kind === 'app')
-      step.entry.warnings.push(...warnOfOpenPorts(unpinned.spec, step.service, document.services[step.entry.name]));
+      step.entry.warnings.push(
+        ...warnOfOpenPorts(
+          unpinned.spec,
+          step.service.deferred && unpinned.before?.spec,
+          document.services[step.entry.name],
+        ),
+      );
     // An unchanged service keeps only its own digests, because inheriting another service's digest would restart it.
     const pinned = isUnchanged ? own : { ...pins, ...own };
     const service = withoutAssignedValues(step.service, existing.get(spec.id), state.app(spec.id)?.spec);
@@ -283,17 +289,21 @@ function planService(planned: PlannedObject, project: ProjectDocument, state: Pr
   };
 }
 
-/** Warns of ports that look private in the document but are open to every machine. */
+/** Warns of ports that look private in the document but are open to every machine. `running` is the definition that stays in effect, if the change is deferred. */
 function* warnOfOpenPorts(
   spec: AppSpec,
-  { deferred }: ServiceSpec,
+  running: AppSpec | undefined,
   written: ServiceDocument | undefined,
 ): Iterable<string> {
   const ports = spec.scope === undefined ? [] : (spec.container?.portMappings ?? []);
   const describe = (open: typeof ports) =>
     `${open.map(({ containerPort, protocol }) => `${containerPort}/${protocol}`).join(', ')} ${open.length === 1 ? 'is' : 'are'} still open to every machine`;
-  if (deferred !== undefined && hasPrivatePorts(spec))
-    yield `${describe(ports.filter(isPrivatePort))}, until the service changes or you run "mesoctl project restart"`;
+  const isOpen = ({ containerPort, protocol }: (typeof ports)[number]) =>
+    running?.container?.portMappings?.some(
+      (one) => one.containerPort === containerPort && one.protocol === protocol && !isPrivatePort(one),
+    );
+  const pending = ports.filter((one) => isPrivatePort(one) && isOpen(one));
+  if (pending.length > 0) yield `${describe(pending)}, until the service changes or you run "mesoctl project restart"`;
   const unlabelled = ports.filter(({ hostPort, labels }) => !hostPort && labels?.[PRIVATE_PORT_LABEL] === undefined);
   if (unlabelled.length > 0 && valueAt(written, ['marathon', 'container', 'portMappings']) !== undefined)
     yield `${describe(unlabelled)}: write each port as {container: NUMBER}, or give its mapping the label ${PRIVATE_PORT_LABEL} with "true" or "false"`;

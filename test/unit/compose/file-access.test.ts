@@ -128,6 +128,15 @@ describe.each(['app', 'job'])('an %s that the converter of 0.3.0 wrote', (kind) 
   });
 });
 
+test('does not call the private port of an app of 0.3.0 open while a change of its files is postponed', async () => {
+  const cluster = new ProjectCluster();
+  const converted = await convert('expose: [80], volumes: ["./conf:/c"]');
+  cluster.deploy(withReadOnlyFiles({ ...converted, notes: [] }).source.value);
+  const [service] = cluster.plan(converted.document).services;
+  expect(service?.deferred).toContain('files');
+  expect(service?.warnings.join()).not.toContain('open');
+});
+
 test('scaling an app of 0.3.0 that has read-only files restarts nothing', async () => {
   const cluster = new ProjectCluster();
   const { source, warnings } = withReadOnlyFiles({ ...(await convert('configs: [c]')), notes: [] });
