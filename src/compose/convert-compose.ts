@@ -62,8 +62,8 @@ export interface ComposeConversion {
   readonly volumeKeys?: ReadonlyMap<string, string | undefined>;
   /** See `MountConverter.formerNames`. */
   readonly formerVolumeNames?: ReadonlyMap<string, readonly string[]>;
-  /** See `MountConverter.localFiles`. */
-  readonly localFiles?: ReadonlySet<string>;
+  /** See `MountConverter.hasFilesInVolumes`. */
+  readonly hasFilesInVolumes?: boolean;
   readonly notes: readonly ComposeNote[];
   /** The base directory for relative paths in the services' `build` settings. */
   readonly directory: string;

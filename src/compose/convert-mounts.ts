@@ -47,8 +47,8 @@ export class MountConverter {
   readonly volumeKeys = new Map<string, string | undefined>();
   /** The other names that 0.3.0 may have given the volume of a local directory, depending on the client's system. */
   readonly formerNames = new Map<string, readonly string[]>();
-  /** The files that are in a volume only because its local directory has them, as `SERVICE:PATH`. */
-  readonly localFiles = new Set<string>();
+  /** Whether the volume of a local directory gets files from that directory, which can hide its data. */
+  hasFilesInVolumes = false;
   /** The converted mounts that can hold data, as `SERVICE:PATH`, by their source in the file. */
   readonly #labels = new Map<string, readonly string[]>();
   readonly #project: Project;
@@ -72,7 +72,6 @@ export class MountConverter {
     const addFiles = (entries: readonly FileEntry[] | undefined, report: Diagnostics, access?: FileSpec) => {
       for (const [path, file] of entries ?? []) {
         files.set(path, { ...file, ...access });
-        this.localFiles.delete(`${service.key}:${path}`);
         origins.set(`files.${path}`, report.path);
       }
     };
@@ -90,7 +89,7 @@ export class MountConverter {
       const entries = mount.local === undefined ? undefined : this.#localEntries(mount, mount.local);
       addFiles(entries, mount.report);
       if (entries && mount.local) warnOfPrivateFiles(entries, mount.local, target, context, mount.report);
-      for (const [path] of (volume && entries) ?? []) this.localFiles.add(`${service.key}:${path}`);
+      if (volume !== undefined && entries?.length) this.hasFilesInVolumes = true;
       origins.set(`volumes.${target}`, mount.report.path);
     }
     for (const [key, references] of Object.entries({ configs, secrets }))

@@ -61,7 +61,7 @@ export function convertProject(project: Project, role: string | undefined, root:
   return {
     document,
     sourceOf,
-    localFiles: mounts.localFiles,
+    hasFilesInVolumes: mounts.hasFilesInVolumes,
     volumeKeys: mounts.volumeKeys,
     formerVolumeNames: mounts.formerNames,
     readValues: () => readSecrets(own, Object.values(services), project, root),

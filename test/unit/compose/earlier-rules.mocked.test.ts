@@ -211,7 +211,12 @@ it.each([true, false])('project rollback prints its plan, with --dry-run %s', as
 });
 
 it.each([
-  ['is refused if it would hide data', [], async () => true, /^cannot deploy shop: .* has at \/data\/rows/],
+  [
+    'is deployed with a warning if it hides data',
+    [],
+    async () => true,
+    /^(?!cannot).*warning: .* has at \/data\/rows.* without that local file/s,
+  ],
   ['may cover an empty mount point', [], async () => false, /^(?!.*hide).*files \+\/data\/rows/s],
   ['hides data if it is mounted by name', ['./data/rows:/data/rows'], async () => true, /warning: .* would hide/],
   ['gets a warning if the agent cannot answer', [], () => Promise.reject(new Error('down')), /may hide .*: down/],

@@ -15,7 +15,7 @@ import { waitForDeletions } from '../../shared/waiting/wait-for-changes.js';
 import { printTaskWarnings } from '../../shared/waiting/wait-reports.js';
 import { printWarnings } from '../app/apply-documents.js';
 import type { AppDeleteFlags, RolloutControlFlags } from '../app/change-apps.js';
-import { checkHiddenFiles } from './hidden-files.js';
+import { warnOfHiddenFiles } from './hidden-files.js';
 import { printPlan } from './print-plan.js';
 import { fetchProject } from './show-project.js';
 import { awaitRelease } from './wait-for-release.js';
@@ -74,7 +74,7 @@ async function showRollbackPlan(
   const { plan } = await send(session, (signal) => services.native.act({ ...request, dry_run: true }, signal));
   if (plan === undefined) return undefined;
   printPlan(plan, session, isDryRun, 'Not in the restored release');
-  await checkHiddenFiles(plan, (await fetchProject(plan.name, session)).definition as ProjectDocument, session);
+  await warnOfHiddenFiles(plan, (await fetchProject(plan.name, session)).definition as ProjectDocument, session);
   if (plan.secrets !== undefined && !request.keep_secrets)
     console.printMessage(
       `warning: the restored secret versions may have been revoked. ${isDryRun ? 'To keep the current ones, add' : 'If so, deploy the current ones again, and roll back with'} --keep-secrets.`,

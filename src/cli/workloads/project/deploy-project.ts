@@ -27,7 +27,7 @@ import {
 import type { AppDeleteFlags } from '../app/change-apps.js';
 import { formatAppUrls } from '../route/route-messages.js';
 import { type BuildFlags, buildImages } from './build-images.js';
-import { checkHiddenFiles } from './hidden-files.js';
+import { warnOfHiddenFiles } from './hidden-files.js';
 import { changesOf, printPlan } from './print-plan.js';
 import { pendingSecretsOf, planSecrets, printSecretPlan, setSecrets } from './project-secrets.js';
 import {
@@ -100,7 +100,7 @@ function withProjectHint(error: unknown, { composeName, name }: LocalProject): u
 
 async function release(project: LocalProject, session: ServicesSession, flags: ProjectDeployFlags): Promise<Outcome> {
   const { cluster, services } = session;
-  const { directory, inactiveServices, localFiles, name, variables } = project;
+  const { directory, hasFilesInVolumes, inactiveServices, name, variables } = project;
   const current = await send(session, (signal) => services.native.project({ name }, signal));
   requireSameProject(project, Object.values((current?.definition as ProjectDocument | undefined)?.services ?? {}));
   const secrets = await planSecrets(await withStoredVolumeNames(project, session), current?.role, session);
@@ -122,7 +122,7 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
   // `apply` is atomic, so a separate plan is needed only for a dry run, or before storing secrets, prompting the
   // user or checking files.
   const planned =
-    flags['dry-run'] || asksToPrune || secrets.changes.length > 0 || (localFiles?.size ?? 0) > 0
+    flags['dry-run'] || asksToPrune || secrets.changes.length > 0 || hasFilesInVolumes
       ? await printPlanOf(
           planDocuments(
             documents,
@@ -131,8 +131,7 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
           ),
         )
       : undefined;
-  if (planned !== undefined)
-    await checkHiddenFiles(planned, secrets.source.value as ProjectDocument, session, localFiles);
+  if (planned !== undefined) await warnOfHiddenFiles(planned, secrets.source.value as ProjectDocument, session);
   if (planned !== undefined && flags['dry-run']) return { status: 0, plan: planned };
   if (asksToPrune && planned !== undefined && planned.removed.length > 0) {
     const question = {

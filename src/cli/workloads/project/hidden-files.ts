@@ -1,5 +1,5 @@
 /** Finds the data that a release's new files would hide in the volumes of local directories. */
-import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { getErrorMessage } from '../../../base/error.js';
 import type { ProjectChangeResponse } from '../../../services/api/changes.js';
 import type { AppDocument, ProjectDocument } from '../../../services/formats/native/document-schema.js';
 import { LOCAL_VOLUME_PREFIX } from '../../../services/spec/project-spec.js';
@@ -9,15 +9,11 @@ import { AgentVolumes } from '../volume/agent-volumes.js';
 import { VolumeCatalog } from '../volume/volume-catalog.js';
 import { isCurrent } from '../volume/volume-reference.js';
 
-/**
- * Throws REFUSED if one of `localFiles` would hide data. Other files only get a warning, because the user has mounted
- * them by name or restores them. An agent that cannot answer blocks nothing.
- */
-export async function checkHiddenFiles(
+/** Warns of each new file that hides data. That loses nothing, because the data stays in the volume. */
+export async function warnOfHiddenFiles(
   plan: ProjectChangeResponse,
   document: ProjectDocument | undefined,
   session: ServicesSession,
-  localFiles?: ReadonlySet<string>,
 ): Promise<void> {
   const added = plan.services.flatMap(({ files, name: service }) => {
     const { volumes = {} } = (document?.services?.[service] ?? {}) as AppDocument;
@@ -47,12 +43,10 @@ export async function checkHiddenFiles(
         `warning: the new files may hide data in ${row.reference}, which its agent cannot check: ${getErrorMessage(error)}`,
       );
     }
-    const effect = `a read-only copy would hide the data that ${row.reference} has at ${[...new Set(hiding.map(({ path }) => path))].join(', ')}`;
-    if (hiding.some(({ path, service }) => localFiles?.has(`${service}:${path}`)))
-      throw new MesoError(
-        'REFUSED',
-        `cannot deploy ${plan.name}: ${effect}. Move the local file out of the mounted directory. To hide the data on purpose, mount that file by its own name`,
+    const paths = [...new Set(hiding.map(({ path }) => path))].join(', ');
+    if (hiding.length > 0)
+      console.printMessage(
+        `warning: a read-only copy would hide the data that ${row.reference} has at ${paths}. The data stays in the volume. To use it, deploy without that local file.`,
       );
-    if (hiding.length > 0) console.printMessage(`warning: ${effect}. The data stays in the volume.`);
   }
 }
