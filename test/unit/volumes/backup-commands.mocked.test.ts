@@ -117,6 +117,13 @@ it('names a backup that the restore of a project skips, because no service mount
   expect(await restore('shop:data')).not.toContain('shop:pages');
 });
 
+it('restores the volumes that match, and guesses a renamed one without --replace', async () => {
+  world.snapshots = backupOf('new').map((one) => (one.name === 'wal' ? { ...one, app: 'shop:log', name: 'log' } : one));
+  expect(await restore('shop')).toMatch(
+    /import .shop:data.*shop:wal\S* has no backup.*shop:log has a backup.*run: mesoctl volume restore shop:wal --from shop:log(;|$)/,
+  );
+});
+
 it('warns if a restore takes only part of a backup', async () => {
   expect(await restore('shop:wal')).toContain('backup new also has shop:data');
 });

@@ -78,13 +78,13 @@ it('asks which of two replicas fills the volume that they now share', () => {
   ]);
 });
 
-it('refuses to leave a volume empty while a backup of the project matches none', () => {
+it('restores what matches, and suggests a renamed volume without --replace if nothing does', () => {
   const owners = [owner('shop:pg'), owner('shop:uploads')];
   const all = [saved('b2', 'shop:uploads'), saved('a1', OWN)];
-  expect(restore(owners, all, { 'env-file': 'env' })).toEqual([
+  expect(restore(owners, all)).toEqual(['b2']);
+  expect(restore(owners, all.slice(1), { 'env-file': 'env', replace: true }).slice(0, 2)).toEqual([
     'NOT_FOUND',
     'restore shop:pg --from shop/db:data --env-file env',
-    'restore shop:uploads --env-file env',
   ]);
   expect(restore(owners.slice(0, 1), all, { from: 'shop/db:data' }, 'shop:pg')).toEqual(['a1']);
   expect(restore(owners.slice(1), all)).toEqual(['b2']);
@@ -93,7 +93,10 @@ it('refuses to leave a volume empty while a backup of the project matches none',
 
 it('overwrites a copy that the service would not start on only if it is named', () => {
   const all = [saved('b2', OWN), saved('a1', OWN)];
-  expect(restore([owner(OWN, { a: { surplus: 'older' }, b: {} })], all)).toEqual([
+  const returned = [owner(OWN, { a: { surplus: 'older' }, b: {} })];
+  expect(restore(returned, all)).toEqual(['b2']);
+  expect(restore(returned, all, { id: 'a1' })[0]).toBe('AMBIGUOUS');
+  expect(restore(returned, all.slice(1))).toEqual([
     'AMBIGUOUS',
     'export shop/db/a FILE',
     'restore shop/db/a0000000',

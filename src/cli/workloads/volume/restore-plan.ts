@@ -71,11 +71,11 @@ export function planRestore(
     throw new MesoError('AMBIGUOUS', `${scope.name} has volumes on several agents: name those to restore on ${agent}`, {
       suggestions: steps.map(({ owner, target }) => commandFor({ choice, owner, scope }, target)),
     });
-  if (id === undefined) rejectUnmatched(scope, all, steps, choice);
   if (steps.some(({ snapshots }) => snapshots.size > 0)) return steps;
   const what = `${id === undefined ? '' : ` ${id}`} of ${from ?? scope.name}${(id ?? from) ? '' : ` in role ${scope.role}`}`;
   throw new MesoError('NOT_FOUND', `the repository has no complete backup${what}`, {
     suggestions: [
+      ...suggestRenames(scope, all, steps, choice),
       sh`mesoctl volume backups ${from ?? scope.name} --env-file FILE`,
       '--from APP for the backups of another name or role',
     ],
@@ -137,9 +137,10 @@ function commandFor(
     from = choice.from && sourceOf(owner.app, scope, choice.from),
     id = choice.id,
     name,
+    replace = choice.replace,
   }: RestoreChoice & { readonly name?: string | undefined } = {},
 ): string {
-  const { agent, 'env-file': file, replace } = choice;
+  const { agent, 'env-file': file } = choice;
   const instance = target && !isShared(owner) ? instanceReference(target) : owner.app;
   const volume = name ?? (owner.hasOneVolume || owner.volumeNames.length > 1 ? undefined : owner.volumeNames[0]);
   const reference = volume && !isShared(owner) ? `${instance}:${volume}` : instance;
@@ -149,30 +150,29 @@ function commandFor(
     .join(' ');
 }
 
-/** Throws if a volume gets no data, while the project has the backup of a volume that none of its services mounts. */
-function rejectUnmatched(
+/**
+ * Returns the commands that would give a volume without a backup one that matches no volume, in case it was renamed.
+ * Each pair is a guess, so no command has `--replace`.
+ */
+export function suggestRenames(
   scope: BackupScope,
   all: readonly Snapshot[],
   steps: readonly RestoreStep[],
   choice: RestoreChoice,
-): void {
-  const filled = steps.filter(({ snapshots }) => snapshots.size > 0);
-  const empty = steps.find(({ owner }) => !filled.some((step) => step.owner === owner));
-  const sources = listUnmatched(scope, all, choice);
-  if (empty === undefined || sources.length === 0) return;
-  const { owner, target } = empty;
-  const message = `${owner.app} has no backup, and the backups of ${sources.join(', ')} match no volume`;
-  throw new MesoError('NOT_FOUND', `${message}. Nothing was restored: restore each volume by its name`, {
-    suggestions: [
-      ...sources.map((from) => commandFor({ choice, owner, scope }, target, { from, name: owner.volumeNames[0] })),
-      ...filled.map((step) => commandFor({ choice, owner: step.owner, scope }, step.target)),
-    ],
-  });
+): readonly string[] {
+  const sources = choice.id === undefined ? listUnmatched(scope, all, choice) : [];
+  return [...groupBy(steps, ({ owner }) => owner).values()]
+    .filter((own) => own.every(({ snapshots }) => snapshots.size === 0))
+    .flatMap(([{ owner, target }]) =>
+      sources.map((from) =>
+        commandFor({ choice, owner, scope }, target, { from, name: owner.volumeNames[0], replace: false }),
+      ),
+    );
 }
 
 /** Returns a volume of each instance to fill. Throws if two copies compete for one instance. */
 function findTargets(candidates: Candidates): readonly VolumeRow[] {
-  const { owner } = candidates;
+  const { choice, owner } = candidates;
   const instancesOf = (rows: readonly VolumeRow[]) =>
     Array.from(groupBy(rows, instanceReference).values(), ([row]) => row);
   const usable = instancesOf(
@@ -182,6 +182,12 @@ function findTargets(candidates: Candidates): readonly VolumeRow[] {
   const all = instancesOf([...lost, ...usable]);
   if (usable.length === 0) return lost;
   if (all.length === 1 || isShared(owner)) return usable;
+  // An older spare stays as it is if the instances in use get their own backups. Any other restore could overwrite it, or
+  // give its backup to none.
+  const inUse = usable.filter(({ surplus }) => surplus === undefined);
+  const sparesOriginal =
+    choice.id === undefined && inUse.length > 0 && inUse.every((row) => historyOf(row, candidates).length > 0);
+  if (lost.length === 0 && sparesOriginal) return usable;
   const original = usable.find(({ surplus }) => surplus === 'older');
   if (lost.length === 0 && original === undefined) return usable;
   const cause = original
@@ -273,7 +279,9 @@ function selectVolumes(chosen: Snapshot, target: VolumeRow | undefined, candidat
         commandFor(
           candidates,
           target,
-          selected.has(name) ? { name } : { name: missing, from: isShared({ app }) ? app : `${app}:${name}` },
+          selected.has(name)
+            ? { name }
+            : { name: missing, from: isShared({ app }) ? app : `${app}:${name}`, replace: false },
         ),
       ),
     },

@@ -17,7 +17,7 @@ import {
 import { backupToJson } from './backup-volume.js';
 import { withNewReservation } from './import-target.js';
 import { importArchive } from './import-volume.js';
-import { listUnmatched, planRestore, type RestoreStep } from './restore-plan.js';
+import { listUnmatched, planRestore, type RestoreStep, suggestRenames } from './restore-plan.js';
 import { runTransfer } from './run-transfer.js';
 import { withUnfinishedRestore } from './unfinished-restore.js';
 import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
@@ -89,8 +89,11 @@ export function restoreVolumes(reference: string, id: string | undefined, flags:
         (name) =>
           `${name} has a backup, but was not restored, because the project uses no such volume. If you need it, deploy its service or profile with --no-start, and restore the volume by its name.`,
       );
+      const renames = suggestRenames(scope, all, steps, { ...flags, id }).map(
+        (command) => `a volume without a backup may have been renamed. Only in that case, run: ${command}`,
+      );
       return {
-        messages: [...listOmissions(scope, steps, id), ...unmatched, ...listCaveats(steps, all, id)].map(
+        messages: [...listOmissions(scope, steps, id), ...unmatched, ...renames, ...listCaveats(steps, all, id)].map(
           (text) => `Warning: ${text}`,
         ),
         json: flags.json ? restored : undefined,
@@ -148,6 +151,8 @@ function* listOmissions(scope: BackupScope, steps: readonly RestoreStep[], id: s
     );
     for (const name of new Set(id === undefined ? spares.map(instanceReference) : []))
       yield `the spare ${name} was not restored, because ${owner.app} would not start on it. Name it to restore it.`;
+    for (const { reference } of id === undefined ? spares.filter(({ surplus }) => surplus === 'older') : [])
+      yield `${reference} is older than the copy in use, and may have the only complete data. To save it, run: ${sh`mesoctl volume export ${reference} FILE`}`;
     for (const { omitted, snapshots, target } of own) {
       if (omitted.length > 0)
         yield `the backups of other instances of ${owner.app} were not restored: ${omitted.join(', ')}. If you need them, start more instances, scale to 0, and restore with --replace.`;
