@@ -11,6 +11,7 @@ import { toDefinitionChange } from '../core/read/project-definitions.js';
 import type { ApiRequest } from './api-request.js';
 import { withoutHiddenJobs } from './authorize-parents.js';
 import { appChangeWarnings, jobChangeWarnings } from './change-warnings.js';
+import { downgradeWarnings } from './downgrade-warning.js';
 import type { Reply } from './reply.js';
 import { ErrorReply, isErrorReply, jsonReply } from './reply.js';
 import { withChangeWarnings, withWarnings } from './warning-header.js';
@@ -34,6 +35,7 @@ export async function change(
     const defined = toDefinitionChange(services.view, services.jobs, planned);
     const jobs = defined.type === 'apps' ? (defined.jobs ?? []).map((one) => one.change) : [];
     const warnings = [
+      ...downgradeWarnings(planned, defined, services.view, services.jobs),
       ...appChangeWarnings(defined, services.view, permissions),
       ...jobChangeWarnings(jobs, services.jobs, permissions),
     ];

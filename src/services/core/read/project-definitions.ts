@@ -39,6 +39,13 @@ export function toDefinitionChange(view: ServicesView, jobs: JobsView, change: S
   };
 }
 
+/** Returns the ids of the services whose new definitions the request leaves postponed. A restart applies them all. */
+export function deferredIdsOf(view: ServicesView, jobs: JobsView, change: ServicesChange): readonly string[] {
+  if (change.type !== 'project' || change.action === 'restart') return [];
+  const services = Object.values(targetSpecOf(view, jobs, change)?.services ?? {});
+  return services.flatMap(({ deferred, spec }) => (deferred ? spec.id : []));
+}
+
 export function workloadOf({ kind, spec }: ServiceSpec): AppSpec | RunSpec {
   return kind === 'app' ? spec : spec.run;
 }
