@@ -13,9 +13,7 @@ export const BACKUP_SECRET_VARIABLE = 'MESOCTL_BACKUP_SECRET';
 export const BACKUP_INIT_VARIABLE = 'MESOCTL_BACKUP_INIT';
 /** The environment variable with which `volume backup --accept-shrink` accepts a collapse in a volume's size. */
 export const BACKUP_SHRINK_VARIABLE = 'MESOCTL_BACKUP_ACCEPT_SHRINK';
-/** The environment variable that marks a backup which the schedule has started. */
-export const BACKUP_SCHEDULED_VARIABLE = 'MESOCTL_BACKUP_SCHEDULED';
-/** The exit status of a requested backup that was saved, but found a collapse in a volume's size. Its run succeeds. */
+/** The exit status of a backup that was saved, but found a collapse in a volume's size. Its run succeeds. */
 export const BACKUP_SHRUNK_STATUS = 65;
 
 /** With a volume's mount path appended, the task label that holds the shell command which copies that volume. */

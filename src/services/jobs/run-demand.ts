@@ -1,11 +1,9 @@
 /** Presents a run to placement as a task template, with extra environment variables that identify the run. */
-import { BACKUP_PLAN_VARIABLE, BACKUP_SCHEDULED_VARIABLE } from '../../wire/backup-task.js';
 import { labelOfJob } from '../../wire/job-label.js';
 import { ATTACHED_INPUT_LABEL, ATTACHED_OUTPUT_LABEL } from '../../wire/launch-label.js';
 import type { PlacementDemand, WaitingTask } from '../placement/placement.js';
 import type { InstancePlacement } from '../records/instances.js';
 import type { Run } from '../records/jobs.js';
-import { scheduledRunId } from '../records/run-id.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import { commandOfRun } from '../spec/run-command.js';
@@ -35,8 +33,6 @@ function buildWaitingTask(run: Run, unit: Run, appId: string): WaitingTask {
     MESOCTL_RUN_ATTEMPT: String(attempt),
     MESOCTL_RUN_PREEMPTIONS: String(preemptions),
   };
-  if (BACKUP_PLAN_VARIABLE in run.spec.run.env && run.id === scheduledRunId(run.jobId, run.dueAt))
-    extraEnv[BACKUP_SCHEDULED_VARIABLE] = 'true';
   const { container, user = '' } = run.spec.run;
   // A team's allocated user has no passwd entry, so functions such as Python's getuser() fail without these variables.
   if (container?.docker === undefined && /^\d+$/.test(user)) {

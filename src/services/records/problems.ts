@@ -37,7 +37,7 @@ export const SEVERITIES = {
   /** The last run of a job failed, timed out or was missed. */
   'run-failed': 'bad',
   /**
-   * A backup job's last run failed, was missed, found a collapse in size, or is still active when the next is due.
+   * A backup job's last run failed, was missed, or is still active when the next is due.
    * Also reported for an app whose backup job was refused.
    */
   'backup-stale': 'bad',
@@ -64,6 +64,8 @@ export const SEVERITIES = {
   'rolled-back': 'waiting',
   /** A job skips its scheduled runs because an earlier run has not ended. */
   'run-skipped': 'waiting',
+  /** A backup job has saved a volume whose size has collapsed, which may be an accident or by design. */
+  'backup-shrunk': 'waiting',
   /** Despite `backup`, an app or job has a mount that no backup can cover, or a volume without a backup so far. */
   'backup-missing': 'waiting',
   /** A reservation or a volume belongs to no app, and is retained until an operator deletes it. */

@@ -13,7 +13,7 @@ import { Resources } from '../../../src/offers/resources/resources.js';
 import { requestClone } from '../../../src/runtime/volumes/backup/clone-socket.js';
 import { RESTIC_STATUS, Restic, type Snapshot } from '../../../src/runtime/volumes/backup/restic.js';
 import { readResticSettings, redact } from '../../../src/runtime/volumes/backup/restic-settings.js';
-import { type BackupRun, describeFailure, runBackup } from '../../../src/runtime/volumes/backup/run-backup.js';
+import { type BackupRun, runBackup } from '../../../src/runtime/volumes/backup/run-backup.js';
 import { needsOfTask } from '../../../src/security/rules/team-policy.js';
 import { backupSchema } from '../../../src/services/formats/marathon/backup-schema.js';
 import type { VolumeRow } from '../../../src/views/fields/services/volume-rows.js';
@@ -271,7 +271,7 @@ describe('a run with an earlier backup', () => {
       ...more,
     }).then(
       (status) => status === 0 || lines.push(`status ${status}`),
-      (error: Error) => lines.push(describeFailure(error).replace('The backup failed: ', '')),
+      (error: Error) => lines.push(error.message),
     );
     return lines.join('\n');
   }
@@ -326,12 +326,12 @@ describe('a run with an earlier backup', () => {
     expect(await backUp({ bytes: 32, earlier }, holding('other'))).toMatch(/^backup (?!.*shrunkFrom).*\nprune/);
   });
 
-  it('fails a scheduled run after a collapse, and removes nothing', async () => {
-    const earlier = { bytes: 3 * MB };
-    expect(await backUp({ bytes: 32, earlier }, { isScheduled: true })).toMatch(
-      /^backup .*\nThe backup was saved, but .* shrunk.*$/,
-    );
-    expect(await backUp({ bytes: MB, earlier }, { isScheduled: true })).toContain('\nforget');
+  it('warns of an empty volume while another cluster backs up one of its name', async () => {
+    const volumes = [{ id: 'w', app: 'db', instance: 'b', name: 'data', since: 5 }];
+    const logged: string[] = [];
+    const run = { volumes, cluster: 'staging', log: (line: string) => void logged.push(line) };
+    expect(await backUp({ entries: 1, timeMs: 6, earlier: { cluster: 'own' } }, run)).toMatch(/^backup .*,blank=true$/);
+    expect(logged[0]).toMatch(/^Warning: .* another cluster.*restore backup b$/);
   });
 
   it.each([1, 2])(

@@ -37,6 +37,7 @@ const DATA_PROBLEMS: readonly ServiceProblem['code'][] = [
   'data-left-behind',
   'volume-unavailable',
   'backup-missing',
+  'backup-shrunk',
   'backup-stale',
 ];
 

@@ -14,7 +14,6 @@ import type { VolumeClones } from '../../../runtime/volumes/transfer/volume-clon
 import {
   BACKUP_INIT_VARIABLE,
   BACKUP_PLAN_VARIABLE,
-  BACKUP_SCHEDULED_VARIABLE,
   BACKUP_SECRET_VARIABLE,
   BACKUP_SHRINK_VARIABLE,
   type BackupPlan,
@@ -73,7 +72,6 @@ export class BackupTasks {
       [BACKUP_SECRET_VARIABLE]: secret,
       [BACKUP_INIT_VARIABLE]: spec.environment[BACKUP_INIT_VARIABLE] ?? '',
       [BACKUP_SHRINK_VARIABLE]: spec.environment[BACKUP_SHRINK_VARIABLE] ?? '',
-      [BACKUP_SCHEDULED_VARIABLE]: spec.environment[BACKUP_SCHEDULED_VARIABLE] ?? '',
       PATH: process.env.PATH ?? '/usr/bin:/bin',
       HOME: SANDBOX,
       TMPDIR: SANDBOX,

@@ -2,10 +2,10 @@
  * The program of a backup task. It runs in the task's container, with the environment that `backup-tasks.ts` builds.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { getErrorMessage } from '../../../base/error.js';
 import {
   BACKUP_INIT_VARIABLE,
   BACKUP_PLAN_VARIABLE,
-  BACKUP_SCHEDULED_VARIABLE,
   BACKUP_SECRET_VARIABLE,
   BACKUP_SHRINK_VARIABLE,
 } from '../../../wire/backup-task.js';
@@ -13,7 +13,7 @@ import { startProcessTiedToParent } from '../../process/tied-process.js';
 import { requestClone } from './clone-socket.js';
 import { Restic } from './restic.js';
 import { readResticSettings } from './restic-settings.js';
-import { describeFailure, runBackup } from './run-backup.js';
+import { runBackup } from './run-backup.js';
 
 async function main(signal: AbortSignal): Promise<void> {
   const { [BACKUP_PLAN_VARIABLE]: plan = '', [BACKUP_SECRET_VARIABLE]: secret = '', ROLE: role, TEAM } = process.env;
@@ -27,7 +27,6 @@ async function main(signal: AbortSignal): Promise<void> {
     ...JSON.parse(plan),
     role,
     createsRepository: Boolean(process.env[BACKUP_INIT_VARIABLE]),
-    isScheduled: Boolean(process.env[BACKUP_SCHEDULED_VARIABLE]),
     acceptsShrink: Boolean(process.env[BACKUP_SHRINK_VARIABLE]),
     // Kill restic when this process exits. Otherwise restic would see EOF on stdin and save a truncated archive.
     restic: new Restic(settings, { signal, start: startProcessTiedToParent }),
@@ -40,6 +39,6 @@ async function main(signal: AbortSignal): Promise<void> {
 const stopped = new AbortController();
 for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => stopped.abort(new Error('the task was stopped')));
 main(stopped.signal).catch((error: unknown) => {
-  process.stderr.write(`${describeFailure(stopped.signal.reason ?? error)}\n`);
+  process.stderr.write(`The backup failed: ${getErrorMessage(stopped.signal.reason ?? error)}\n`);
   process.exitCode = 1;
 });

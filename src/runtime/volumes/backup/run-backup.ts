@@ -1,6 +1,5 @@
 /** The steps of a backup task: open the repository, save a clone, and apply the retention policy. See DESIGN.md. */
 import { randomBytes, randomInt } from 'node:crypto';
-import { getErrorMessage } from '../../../base/error.js';
 import { getOrInsert } from '../../../base/get-or-insert.js';
 import { formatBytes, formatElapsedMs } from '../../../base/text/format.js';
 import { BACKUP_SHRUNK_STATUS, type BackupPlan, type BackupVolume, KEEP_PERIODS } from '../../../wire/backup-task.js';
@@ -21,7 +20,6 @@ export interface BackupRun extends BackupPlan {
   readonly role: string;
   readonly createsRepository: boolean;
   readonly acceptsShrink?: boolean;
-  readonly isScheduled?: boolean;
   readonly restic: Pick<Restic, 'list' | 'run' | 'save' | 'snapshots'>;
   clone(): Promise<RemoteClone>;
   sleep(ms: number): Promise<void>;
@@ -40,11 +38,6 @@ const OPEN_ADVICE =
   'Check the server and the secret. Only if this repository has never existed, create it with "mesoctl volume backup APP --init".';
 
 class LockedError extends Error {}
-class CollapseError extends Error {}
-
-export function describeFailure(error: unknown): string {
-  return `${error instanceof CollapseError ? 'The backup was saved, but' : 'The backup failed:'} ${getErrorMessage(error)}`;
-}
 
 /** Resolves to the task's exit status once the backup is saved. */
 export async function runBackup(run: BackupRun): Promise<number> {
@@ -80,9 +73,6 @@ export async function runBackup(run: BackupRun): Promise<number> {
     log(
       `Warning: the volume "${before.name}" has shrunk from ${formatBytes(before.bytes)}, so backup ${before.backup} is retained. Stop its services and run "mesoctl volume restore ${before.app.split(':')[0]} ${before.backup} --replace", or run "mesoctl volume backup ${before.app} --accept-shrink"`,
     );
-  // The warnings of a scheduled run go unread, so it removes no backup.
-  if (run.isScheduled && pinned.length > 0)
-    throw new CollapseError('a volume has shrunk. Follow the warning in this log');
   // Skip retention if a snapshot is unreadable, because its backup would look incomplete and be removed.
   if (unreadable.length > 0)
     throw new Error(
@@ -115,17 +105,21 @@ function continues(later: Omit<BackupVolume, 'id'> & Pick<BackupPlan, 'cluster'>
 }
 
 /**
- * Throws if a new, empty volume may replace one whose last backup has data. A successful run would appear as a fresh
- * backup of the lost data.
+ * Throws if a new, empty volume has replaced one whose last backup has data. A successful run would appear as a fresh
+ * backup of the lost data. Only warns if another cluster still backs that volume up, because both may be in use.
  */
-function rejectEmptyReplacement({ cluster, predecessors, volumes }: BackupRun, complete: readonly Snapshot[]): void {
+function rejectEmptyReplacement(
+  { cluster, log, predecessors, volumes }: BackupRun,
+  complete: readonly Snapshot[],
+): void {
   const former = complete.filter(({ isBlank, lineage = '' }) => !isBlank && (predecessors?.includes(lineage) ?? true));
   for (const { app, name, since = 0 } of volumes) {
     const last = former.find((one) => one.app === app && one.name === name);
-    if (last !== undefined && last.bytes > 0 && (last.timeMs < since || differ(last.cluster, cluster)))
-      throw new Error(
-        `the new volume of ${app} is empty, so nothing was saved. If it replaces a lost one, use "mesoctl volume restore" to restore backup ${last.backup}`,
-      );
+    if (last === undefined || last.bytes === 0) continue;
+    const advice = `If it replaces a lost one, use "mesoctl volume restore" to restore backup ${last.backup}`;
+    if (last.timeMs < since) throw new Error(`the new volume of ${app} is empty, so nothing was saved. ${advice}`);
+    if (differ(last.cluster, cluster))
+      log(`Warning: the new volume of ${app} is empty, unlike that of another cluster. ${advice}`);
   }
 }
 

@@ -284,29 +284,32 @@ export function findJobProblem(
   // problem is reported for that dependency's job.
   const newest = runs.find(isRunFinished);
   if (allRuns.every(isRunFinished) || newest?.state !== 'skipped' || newest.blockedBy !== undefined) {
-    const missing = diagnoseMissingBackup(backupGaps, { spec, version });
-    return missing && toProblem('job', spec.id, missing);
+    const warning = diagnoseShrunkBackup(runs) ?? diagnoseMissingBackup(backupGaps, { spec, version });
+    return warning && toProblem('job', spec.id, warning);
   }
   const cause = 'an earlier run is still active';
   return toProblem('job', spec.id, { code: 'run-skipped', summary: 'skipped a run', cause, since: newest.dueAt });
 }
 
-/** Reports a stale backup if a run has failed or was skipped since the last successful one, or if that found a collapse. */
+/** Reports a stale backup if a run has failed or was skipped since the last successful one. */
 function diagnoseBackup(runs: readonly Run[], queue: JobsView['queue']): Diagnosis | undefined {
   const ended = runs.filter((run) => isRunFinished(run) && run.state !== 'stopped');
   const success = ended.findIndex(({ state }) => state === 'succeeded');
   const [last, ...earlier] = success < 0 ? ended : ended.slice(0, success);
-  if (last === undefined) {
-    const { endedAt: since = 0, exitStatus, jobId } = ended[0] ?? {};
-    if (exitStatus !== BACKUP_SHRUNK_STATUS) return undefined;
-    const cause = `"mesoctl job logs ${jobId}" shows how to restore it or accept its size`;
-    return { code: 'backup-stale', summary: 'has saved a volume that has lost most of its data', cause, since };
-  }
+  if (last === undefined) return undefined;
   const { dueAt, endedAt = dueAt } = earlier.at(-1) ?? last;
   const summary = `${FAILED_RUNS[last.state] ?? 'skipped a run'}, so its backup is stale`;
   const [queued] = last.state === 'skipped' ? runs.flatMap(({ id }) => queue.find(id) ?? []) : [];
   const cause = queued === undefined ? last.message : `an earlier run ${describeWaitReason(queued)}`;
   return { code: 'backup-stale', summary, cause, since: endedAt };
+}
+
+/** Warns if the last successful run has found a collapse in size. Only the run of a backup succeeds with that status. */
+function diagnoseShrunkBackup(runs: readonly Run[]): Diagnosis | undefined {
+  const { endedAt: since = 0, exitStatus, jobId } = runs.find(({ state }) => state === 'succeeded') ?? {};
+  if (exitStatus !== BACKUP_SHRUNK_STATUS) return undefined;
+  const cause = `"mesoctl job logs ${jobId}" shows how to restore it or accept its size`;
+  return { code: 'backup-shrunk', summary: 'has saved a volume that has lost most of its data', cause, since };
 }
 
 export function toOrphanProblem({

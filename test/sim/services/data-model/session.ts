@@ -135,6 +135,8 @@ async function backUp(operator: Operator, action: string): Promise<void> {
     const { problems = [] } = (await services.problems(NO_TIMEOUT)) ?? {};
     const own = problems.filter(({ id }) => id === `/shop/${service}` || jobs.includes(id));
     // An app lists only its most urgent problem, so that of its backup may be next in line.
-    return own.some(({ code, id }) => code.startsWith('backup-') || world.core.view.backupGaps.get(id)?.size);
+    return own.some(
+      ({ code, id }) => ['backup-stale', 'backup-missing'].includes(code) || world.core.view.backupGaps.get(id)?.size,
+    );
   });
 }

@@ -7,7 +7,7 @@ import type { ServicesEffect, ServicesEvent } from '../../../../src/services/cor
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
 import { isReleaseActive } from '../../../../src/services/records/projects.js';
 import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
-import { BACKUP_PLAN_VARIABLE, BACKUP_SCHEDULED_VARIABLE, type BackupPlan } from '../../../../src/wire/backup-task.js';
+import { BACKUP_PLAN_VARIABLE, type BackupPlan } from '../../../../src/wire/backup-task.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';
 import { ROLE, volumeIdsIn } from '../reserving-cluster.js';
@@ -37,10 +37,7 @@ export class World extends ResidentSimulation {
   /** The effects that the machines have yet to see. */
   readonly #effects: ServicesEffect[];
   readonly #writers = new Map<string, Writer>();
-  readonly #backups = new Map<
-    string,
-    { readonly plan: BackupPlan; readonly machine: Machine; readonly isScheduled: boolean }
-  >();
+  readonly #backups = new Map<string, { readonly plan: BackupPlan; readonly machine: Machine }>();
   /** Counts the effects on machines, except for the crashes that follow the end of a release. */
   #changes = 0;
   #snapshot: World['stored'] | undefined;
@@ -207,11 +204,7 @@ export class World extends ResidentSimulation {
     this.cluster.update(taskId, 'TASK_RUNNING');
     const plan = read(BACKUP_PLAN_VARIABLE);
     if (plan !== undefined) {
-      this.#backups.set(taskId, {
-        plan: JSON.parse(plan),
-        machine,
-        isScheduled: Boolean(read(BACKUP_SCHEDULED_VARIABLE)),
-      });
+      this.#backups.set(taskId, { plan: JSON.parse(plan), machine });
       return;
     }
     const program: Program = JSON.parse(read('PROGRAM') ?? '');
@@ -235,7 +228,7 @@ export class World extends ResidentSimulation {
   }
 
   async #runBackups(): Promise<void> {
-    for (const [taskId, { isScheduled, machine, plan }] of this.#backups) {
+    for (const [taskId, { machine, plan }] of this.#backups) {
       this.#backups.delete(taskId);
       if (!this.#isLive(taskId)) continue;
       const clone = async () => {
@@ -251,8 +244,9 @@ export class World extends ResidentSimulation {
       };
       const run = { role: ROLE, createsRepository: false, restic: new Restic({}), sleep: async () => {} };
       try {
-        await runBackup({ ...plan, ...run, isScheduled, clone, log: this.#log });
-        this.cluster.update(taskId, 'TASK_FINISHED');
+        const status = await runBackup({ ...plan, ...run, clone, log: this.#log });
+        if (status === 0) this.cluster.update(taskId, 'TASK_FINISHED');
+        else this.cluster.update(taskId, 'TASK_FAILED', { message: `Command exited with status ${status}` });
       } catch (error) {
         if (error instanceof TypeError) throw error;
         this.#log(`The backup failed: ${error}`);

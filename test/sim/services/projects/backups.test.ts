@@ -11,7 +11,7 @@ import { previousReleaseOf } from '../../../../src/services/records/app-versions
 import type { AppSpec, HealthCheck } from '../../../../src/services/spec/app-spec.js';
 import type { BackupSettings } from '../../../../src/services/spec/common-spec.js';
 import type { JobSpec } from '../../../../src/services/spec/job-spec.js';
-import { BACKUP_INIT_VARIABLE, BACKUP_SCHEDULED_VARIABLE } from '../../../../src/wire/backup-task.js';
+import { BACKUP_INIT_VARIABLE } from '../../../../src/wire/backup-task.js';
 import { runSpec } from '../job-simulation.js';
 import { residentSpec } from '../resident-simulation.js';
 import { app } from './project-simulation.js';
@@ -401,17 +401,17 @@ it('reports the copy that a stopped service would not start on', async () => {
   expect((await volumes()).map((one) => one.surplus)).toEqual([undefined, undefined]);
 });
 
-it('marks the task of a scheduled backup, but not that of a requested one', () => {
+it('does not mark a scheduled backup, which an agent of 0.4.0 would fail after a collapse', () => {
   const { backUp, jobs, world } = start({ ...spec, backup: { ...backup, cron: '*/10 * * * *' } });
   backUp();
   world.advance(600_000);
-  const marks = world.core.jobs
-    .runsOf(jobs()[0]?.spec.id ?? '')
-    .map((run) => buildRunPlacementDemand(run, '', []).waiting[0]?.extraEnv?.[BACKUP_SCHEDULED_VARIABLE]);
-  expect(new Set(marks)).toEqual(new Set(['true', undefined]));
+  const runs = world.core.jobs.runsOf(jobs()[0]?.spec.id ?? '');
+  expect(runs.length).toBeGreaterThan(1);
+  for (const run of runs)
+    expect(buildRunPlacementDemand(run, '', []).waiting[0]?.extraEnv).not.toHaveProperty('MESOCTL_BACKUP_SCHEDULED');
 });
 
-it('takes a requested backup that finds a collapse for a success, and a problem until the next one', () => {
+it('takes a backup that finds a collapse for a success, and a warning until the next one', () => {
   const { backUp, jobs, scenario, world } = start(withData(sharing('db', ['data'])));
   backUp();
   const job = () => jobs()[0] ?? expect.unreachable();
@@ -424,7 +424,7 @@ it('takes a requested backup that finds a collapse for a success, and a problem 
   scenario.rest();
   world.restart();
   scenario.rest();
-  expect([run().state, problem()]).toEqual(['succeeded', 'backup-stale']);
+  expect([run().state, problem()]).toEqual(['succeeded', 'backup-shrunk']);
   backUp();
   expect(problem()).toBeUndefined();
 });
