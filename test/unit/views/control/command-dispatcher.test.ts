@@ -158,6 +158,16 @@ const task = {
 const KEY = `${FRAMEWORK}/web.1`;
 
 describe('CommandDispatcher', () => {
+  it.each([
+    [undefined, { text: 'rolling back shop/db' }],
+    [[{ message: 'it risks its data.' }], { title: 'rolling back shop/db', text: 'Warning: it risks its data.' }],
+  ])('reports the rollback of an app with the warnings %j as %j', async (warnings, outcome) => {
+    const { dispatcher, results } = open(modelOf(1), {}, { native: { act: async () => ({ warnings }) } });
+    const change = { action: 'rollback', version: 'v1', from: 'v2', force: false } as const;
+    dispatcher.dispatch({ kind: 'change-app', app: '/shop/db', change });
+    await expect.poll(() => results.actions).toEqual([{ ok: true, ...outcome }]);
+  });
+
   it('kills a task and reports its agent, a disconnected agent or the rejection', async () => {
     const asked: api.Call_KillTask[] = [];
     const answers: (api.Response_KillTask | MesoError)[] = [
