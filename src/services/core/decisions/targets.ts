@@ -40,9 +40,9 @@ function oldShareOf(phase: Phase, current: InstanceCounts, old: ByConfiguration<
     case 'moving':
       // A task in a crash loop is briefly ready after each start, which must not stop an old instance. One place stays
       // free for it, so that it can recover.
-      return phase.isInCrashLoop
-        ? Math.max(minReady - current.ready, Math.min(countUsable(phase, old), wanted, phase.maxRunning - 1))
-        : minReady - current.ready;
+      if (phase.isInCrashLoop)
+        return Math.max(minReady - current.ready, Math.min(countUsable(phase, old), wanted, phase.maxRunning - 1));
+      return minReady - current.ready;
     case 'canary':
       return maxRestored;
     case 'held': {
