@@ -6,6 +6,7 @@
 import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { MesoError } from '../../base/error.js';
+import { grantsHostPath } from '../../security/rules/team-policy.js';
 import type { ContainerSpec, ContainerVolume } from '../containerizer.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
 import { isMaskingMount } from '../isolators/namespaces/namespaces-mnt.js';
@@ -98,15 +99,10 @@ export async function prepareContainerVolumes(
     const path = given.get(wanted) ?? hostPathOf(wanted);
     const isDriverVolume = given.has(wanted);
     const teamPolicy = isDriverVolume ? undefined : spec.team?.policy;
-    if (path !== undefined)
-      return {
-        source: await resolveOrCreateHostPath(path, { ...rules, isDriverVolume, readOnly, teamPolicy }),
-        containerPath,
-        readOnly,
-        isHostPath: true,
-        isDriverVolume,
-      };
-    return resolveSandboxVolume(spec, volume) ?? notFound(volume);
+    if (path === undefined) return resolveSandboxVolume(spec, volume) ?? notFound(volume);
+    const source = await resolveOrCreateHostPath(path, { ...rules, isDriverVolume, readOnly, teamPolicy });
+    const isPrivate = teamPolicy !== undefined && !grantsHostPath(teamPolicy, source, true);
+    return { source, containerPath, readOnly, isHostPath: true, isDriverVolume, isPrivate };
   };
   const found: ResolvedVolume[] = persistent.map((volume) => ({ ...volume, isPersistent: true }));
   // Resolve sequentially, because a volume may refer to a directory that an earlier one creates.

@@ -6,13 +6,23 @@ import { withoutUndefined } from '../../base/json-object.js';
 import type { Tmpfs } from '../../wire/container-settings.js';
 import type { ContainerSpec, ContainerVolume } from '../containerizer.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
-import { MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY, MS_REC } from '../isolators/namespaces/clone-flags.js';
+import {
+  MS_BIND,
+  MS_NODEV,
+  MS_NOEXEC,
+  MS_NOSUID,
+  MS_PRIVATE,
+  MS_RDONLY,
+  MS_REC,
+} from '../isolators/namespaces/clone-flags.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 
 /** A volume whose source on the host has been resolved. */
 export interface ResolvedVolume extends ContainerVolume {
   /** Whether the source is a host path. `source` is then a real path, and links that appear later are not followed. */
   readonly isHostPath?: boolean | undefined;
+  /** Whether the host's later mounts must not appear in the volume. The kernel cannot make those read-only. */
+  readonly isPrivate?: boolean | undefined;
   /** Whether this is a persistent volume, whose files are stored with their in-container uids and gids. */
   readonly isPersistent?: boolean | undefined;
   /** Whether a volume driver has mounted it. */
@@ -51,7 +61,8 @@ export function planVolumeMounts(
   const isForeign = ({ image, isHostPath }: ResolvedVolume) =>
     image !== undefined || (isHostPath && root !== undefined);
   const mount = (volume: ResolvedVolume, target: string): MountStep => {
-    const flags = MS_BIND | MS_REC | (volume.readOnly ? MS_RDONLY : 0) | (isForeign(volume) ? foreign : 0);
+    const access = (volume.readOnly ? MS_RDONLY : 0) | (volume.isPrivate === true ? MS_PRIVATE : 0);
+    const flags = MS_BIND | MS_REC | access | (isForeign(volume) ? foreign : 0);
     const step = { ...sourceOf(volume), target, type: '', flags, data: '' };
     return needsIdMapping && volume.isPersistent === true ? { ...step, isIdMapped: true } : step;
   };

@@ -74,6 +74,13 @@ test('set changes only the members that it names', async () => {
   expect(sent()).toMatchObject([{ create: false, team: { members, domains: ['a.test'], quota: undefined } }]);
 });
 
+test('apply warns of a read-only host path below a writable one', async () => {
+  const host_paths = [{ path: '/srv', writable: true }, { path: '/srv/data' }, { path: '/srv-data' }];
+  const { console } = cluster({ files: [{ policy: { ...SHOP.policy, host_paths } }] });
+  await applyTeams([], {} as never);
+  expect(console.printMessage.mock.calls).toEqual([[expect.stringContaining('team shop can write to /srv/data,')]]);
+});
+
 test('apply needs --force to withdraw a grant that is in use', async () => {
   const { console, sent } = cluster({ files: [{ policy: { networks: ['bridge'] } }] });
   await expect(applyTeams([], {} as never)).rejects.toThrow(/nothing was changed.*app \/web/s);

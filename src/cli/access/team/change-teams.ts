@@ -4,6 +4,7 @@ import { MesoError } from '../../../base/error.js';
 import { diffLines } from '../../../base/text/line-diff.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { isBoundTo } from '../../../security/rules/shares.js';
+import { grantsHostPath } from '../../../security/rules/team-policy.js';
 import { rightsOfMember, rolesOfTeam, type Teams } from '../../../security/rules/teams.js';
 import { scalarsOf, toQuotaAmounts } from '../../../views/fields/cluster/quota.js';
 import { replaceControlChars } from '../../../views/text/width.js';
@@ -149,6 +150,12 @@ async function storeTeam(team: Team, before: Teams, flags: ChangeFlags, session:
     session,
   );
   if (!json) await console.print(`${dry_run ? `Would ${action}` : VERBS[action]} team ${name}\n`);
+  // Grants add up, so a read-only path protects nothing below a writable one.
+  for (const { path, writable } of team.policy.host_paths ?? [])
+    if (writable !== true && grantsHostPath(team.policy, path, true))
+      console.printMessage(
+        `mesoctl: warning: team ${name} can write to ${replaceControlChars(path)}, because a path above it is "rw". Grant only the subdirectories that it may write to`,
+      );
   for (const { name: user } of dry_run ? [] : users) {
     const listedIt = (other: Team | undefined) => other !== undefined && rightsOfMember([other], user) !== undefined;
     const left = teams.slice(1).filter((other) => listedIt(before.get(other.name)));

@@ -79,7 +79,8 @@ static int clone_with(int source, uint64_t flags, struct mount_attr wanted) {
   unsigned int depth = flags & MS_REC ? AT_RECURSIVE : 0;
   int tree = (int)syscall(SYS_open_tree, source, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH | depth);
   wanted.attr_set |= flags & PER_MOUNT_FLAGS;
-  if (tree < 0 || wanted.attr_set == 0 ||
+  wanted.propagation = flags & MS_PRIVATE;
+  if (tree < 0 || (wanted.attr_set | wanted.propagation) == 0 ||
       syscall(SYS_mount_setattr, tree, "", AT_EMPTY_PATH | depth, &wanted, sizeof wanted) == 0)
     return tree;
   close_quietly(tree);

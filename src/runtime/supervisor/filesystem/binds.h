@@ -21,7 +21,10 @@ int bind_open_secrets(const struct plan *plan, const char **detail);
 void bind_copy_devices(const struct plan *plan, int nodes);
 /* Closes the descriptors opened by `bind_open_secrets` and `bind_copy_devices`, and each step's `mount_fd`. */
 void bind_close_sources(const struct plan *plan);
-/* Creates a detached bind mount. `flags` may contain MS_REC, MOUNT_IDMAPPED, MOUNT_SECRET and PER_MOUNT_FLAGS. */
+/*
+ * Creates a detached bind mount. `flags` may contain MS_REC, MS_PRIVATE, MOUNT_IDMAPPED, MOUNT_SECRET and PER_MOUNT_FLAGS.
+ * Without MS_PRIVATE, it receives the later mounts of its source, which keep their own flags.
+ */
 int bind_clone(int source, uint64_t flags);
 /* Sets the user namespace for later MOUNT_IDMAPPED mounts. */
 void bind_set_userns(int userns);
