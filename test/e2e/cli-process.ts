@@ -15,7 +15,7 @@ const SIGNAL_NUMBERS: Readonly<Record<string, number>> = { SIGINT: 2, SIGKILL: 9
 
 type Environment = Readonly<Record<string, string>>;
 
-function commandEnvironment(env: Environment): NodeJS.ProcessEnv {
+export function commandEnvironment(env: Environment): NodeJS.ProcessEnv {
   const { NO_COLOR: _noColor, FORCE_COLOR: _forceColor, ...inherited } = cleanEnvironment();
   return { ...inherited, ...env };
 }
