@@ -83,5 +83,10 @@ export function isServicesCaller({ principal, proof }: Caller): boolean {
   return proof === 'ticket' && principal === SERVICES_PRINCIPAL;
 }
 
+/** Whether the caller may run the built-in scheduler: the services process, an administrator, or a caller without an account. */
+export function mayRunServices(caller: Caller): boolean {
+  return (caller.level ?? 'admin') === 'admin' || caller.isRoot === true || isServicesCaller(caller);
+}
+
 /** The principal of the admin socket. */
 export const ROOT_PRINCIPAL = 'root';

@@ -52,6 +52,11 @@ export function appContainerOf(taskId: string): string | undefined {
   return APP_TASK.exec(taskId)?.slice(1).join(' ');
 }
 
+/** Returns the id of the job whose run has this task of the built-in scheduler. Undefined for other tasks. */
+export function jobIdOfTask(taskId: string): string | undefined {
+  return JOB_TASK.exec(taskId)?.[1];
+}
+
 export function parseUsageKey(key: string) {
   const [frameworkId = '', role = '', workload = '', account = '', label] = key.split('\n');
   return { frameworkId, role, workload, account, label };
@@ -135,7 +140,7 @@ export function parseGpuIndexesLabel(labels: mesos.Labels | undefined): number[]
   return labelValue(labels, GPU_INDEXES_LABEL)?.match(/\d+/g)?.map(Number) ?? [];
 }
 
-function labelValue(labels: mesos.Labels | undefined, wanted: string): string | undefined {
+export function labelValue(labels: mesos.Labels | undefined, wanted: string): string | undefined {
   return labels?.labels?.find(({ key }) => key === wanted)?.value;
 }
 

@@ -12,15 +12,16 @@ import {
 } from '../../security/rules/shares.js';
 import { type Teams, teamOf } from '../../security/rules/teams.js';
 import { BACKUP_INIT_VARIABLE, BACKUP_SHRINK_VARIABLE } from '../../wire/backup-task.js';
+import { describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobChange, JobChangeResult } from '../core/protocol/job-protocol.js';
 import { isBackupJob } from '../core/state/backup-jobs.js';
-import { isRunFinished, type Job, type Run } from '../records/jobs.js';
+import { authorOf, isRunFinished, type Job, type Run } from '../records/jobs.js';
 import { manualRunId } from '../records/run-id.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { selectPins } from '../spec/image-digests.js';
-import type { JobSpec, RunSettings, RunSpec, Schedule } from '../spec/job-spec.js';
+import type { JobSpec, RunSpec, Schedule } from '../spec/job-spec.js';
 import { validateBatchSettings, validateJobDependencies } from '../spec/rules/batch-rules.js';
 import {
   cycleMessage,
@@ -32,6 +33,7 @@ import { validateRunPaths } from '../spec/run-command.js';
 import { type NextDueTimeFn, nextJobDueTime } from '../spec/schedule/job-due-time.js';
 import { readSchedules } from '../spec/schedule/read-schedules.js';
 import { type FieldError, isSpecErrors, SpecErrors } from '../spec/spec-errors.js';
+import { authorField, authorOfDefinition, authorOfRun, type RunOverrides } from './authors.js';
 import type { DependencyTracker } from './dependency-tracker.js';
 import type { JobTable } from './job-table.js';
 import { type ArrayRest, findArrayRest } from './member-rules.js';
@@ -53,13 +55,6 @@ export interface JobRequestContext {
   readonly isGraphChecked?: boolean;
 }
 
-/** Per-run overrides: a replacement definition or command, additional environment variables, and settings. */
-type RunOverrides = Pick<RunSpec, 'args'> & {
-  readonly spec?: JobSpec | undefined;
-  readonly env?: RunSpec['env'] | undefined;
-  readonly settings?: RunSettings | undefined;
-};
-
 type PutJob = Extract<JobChange, { readonly type: 'put-job' }>;
 type SwitchJob = Extract<JobChange, { readonly type: 'switch-job' }>;
 type SetPriority = Extract<JobChange, { readonly type: 'set-priority' }>;
@@ -69,6 +64,8 @@ type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
 type RunRequest = RunOverrides &
   Pick<RunJob, 'account' | 'after' | 'boundRoles' | 'isAttached' | 'isHeld' | 'leaseSeconds'> & {
     readonly rest?: ArrayRest | undefined;
+    /** The run whose overrides a retry reuses. */
+    readonly retried?: Run | undefined;
   };
 
 /** Number of waiting and blocked runs in the cluster at which requests for more are refused. */
@@ -207,6 +204,11 @@ function putJob(
   const obstacle = findLimitObstacle(spec, owner, host);
   if (obstacle !== undefined && !isBackupJob(spec) && !isDeepEqual(before?.spec.run, spec.run))
     return refuse(422, `cannot store job "${spec.id}": ${obstacle}`);
+  const author = authorOfDefinition(before, spec.run, account);
+  // Otherwise the owner of the secret could adopt this change unawares, with the next edit of the job.
+  const changesAuthor = before === undefined || author !== authorOf(before);
+  const tied = changesAuthor ? whyNotUseSecrets({ spec, account: author }, host) : undefined;
+  if (tied !== undefined) return refuse(409, `cannot store job "${spec.id}": ${tied}`);
   if (isDryRun) return { type: 'done' };
   const refusal = context.isGraphChecked === true ? undefined : checkGraph(new Map([[spec.id, spec]]), context);
   if (refusal !== undefined) return refusal;
@@ -226,6 +228,7 @@ function putJob(
     serial,
     served: before?.served,
     account: owner,
+    ...authorField(author, owner),
     succeededParents,
     isTemporary,
   };
@@ -252,6 +255,12 @@ function findLimitObstacle(
   if (spec.run.requeue && runLimits.apply(spec, account).run.timeoutSeconds === undefined)
     return '--requeue needs a time limit. Set --kill-after ("timeout" in a file)';
   return runLimits.findExceeded(spec.run, account);
+}
+
+/** Returns the cause if the job or run names a secret that is tied to another job or account. */
+function whyNotUseSecrets(run: Pick<Run, 'account' | 'spec'>, { secrets }: JobSchedulerContext): string | undefined {
+  const secret = secrets.findUnavailableFor(run);
+  return secret?.tie && `${describeUnavailableSecret(secret)}. Use a secret of your own`;
 }
 
 /** Records a job's change in the cluster's history. Temporary jobs are skipped, because each is just a single run. */
@@ -389,6 +398,7 @@ function prepareRun(
     isHeld,
     leaseSeconds,
     rest,
+    retried,
     settings,
     spec: definition,
   }: RunRequest,
@@ -420,6 +430,14 @@ function prepareRun(
   if (errors.length > 0) return refuseInvalid(errors);
   const obstacle = findLimitObstacle({ ...spec, run: own }, account, host);
   if (obstacle !== undefined) return refuse(422, `cannot start job "${spec.id}": ${obstacle}`);
+  const jobAuthor = authorOfDefinition(table.jobs.get(spec.id), stored.run, account);
+  const author = authorOfRun(
+    { args, env, settings, spec: definition },
+    jobAuthor,
+    retried ? authorOf(retried) : account,
+  );
+  const tied = whyNotUseSecrets({ spec: { ...spec, run: own }, account: author }, host);
+  if (tied !== undefined) return refuse(409, `cannot start job "${spec.id}": ${tied}`);
   const isAsIs = definition === undefined && args === undefined && env === undefined && settings === undefined;
   // A job that is only started by hand is a name for its runs, so a corrected command must clear its failure.
   const isAutomatic = stored.schedules.length > 0 || stored.dependencies !== undefined || host.isInProject(stored);
@@ -437,6 +455,7 @@ function prepareRun(
           ...(isAutomatic && commandLineOf(own) !== commandLineOf(stored.run) && { hasOtherCommand: true }),
         },
     account,
+    ...authorField(author, account),
     ...(isAttached === true ? { isAttached } : {}),
     leaseSeconds,
     ...(isHeld && { hold: { since: now, account } }),
@@ -513,7 +532,15 @@ function retryRun(
   const spec = run.exemptions === undefined ? run.spec : context.host.runLimits.apply(run.spec, account);
   return runJob(
     job,
-    { ...overridesOf({ ...run, spec }), rest, after: conditionsOfRetry(run), account, boundRoles, isAttached },
+    {
+      ...overridesOf({ ...run, spec }),
+      rest,
+      retried: run,
+      after: conditionsOfRetry(run),
+      account,
+      boundRoles,
+      isAttached,
+    },
     context,
   );
 }

@@ -274,7 +274,7 @@ export class JobScheduler implements JobSchedulerHooks {
 
   #serve(job: Job, first: number, host: JobSchedulerContext): void {
     const { nextDue } = this.#options;
-    const { account, spec } = job;
+    const { account, author, spec } = job;
     const now = host.now.unixMs;
     const { next: nextDueAt, times } = listElapsedDueTimes(spec, first, now, nextDue);
     const { restoredAt = 0 } = host;
@@ -285,6 +285,7 @@ export class JobScheduler implements JobSchedulerHooks {
         spec,
         imageDigests: job.imageDigests,
         account,
+        ...(author !== undefined && { author }),
         dueAt: at,
         startBy: at + maxLatenessMs(schedule),
       };
@@ -334,7 +335,7 @@ export class JobScheduler implements JobSchedulerHooks {
     }
     const isReplacing = concurrencyPolicy === 'REPLACE' && other !== undefined;
     // A run that lacks a secret stops no task. `secretsChanged` does that once the run can launch.
-    const canLaunch = host.secrets.findUnavailable(run.spec.run) === undefined;
+    const canLaunch = host.secrets.findUnavailableFor(run) === undefined;
     if (isReplacing) for (const old of others) if (canLaunch || old.state === 'waiting') this.#tracker.stop(old, host);
     this.#tracker.put(newRun(isReplacing ? { ...run, isReplacing } : run), host);
     return 'created';

@@ -261,6 +261,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
       claimKey: this.#entries.get(run.id)?.group?.key ?? '',
       isPreemptible: preemptible,
       account: run.account,
+      secretOwner: this.#deps.host.secrets.findOwnerFor(run),
       borrows: demand.spec.borrows,
       gangId: nodes === undefined ? undefined : demand.waiting[0]?.taskId,
       limitMs: limitMsOf(run),

@@ -181,8 +181,9 @@ export class RunTracker {
       (run) => hasWaitingTask(run) && secretsNamedBy(run.spec.run).length > 0,
     );
     for (const run of waiting) this.#updateQueue(run, host);
-    for (const { dueAt, id, isReplacing, jobId, spec } of waiting) {
-      if (isReplacing !== true || host.secrets.findUnavailable(spec.run) !== undefined) continue;
+    for (const run of waiting) {
+      const { dueAt, id, isReplacing, jobId } = run;
+      if (isReplacing !== true || host.secrets.findUnavailableFor(run) !== undefined) continue;
       for (const old of [...this.#table.liveOf(jobId).values()])
         if (old.id !== id && old.dueAt <= dueAt) this.stop(old, host);
     }
@@ -394,11 +395,11 @@ export class RunTracker {
     return this.#clockSteps?.unsettledForMs(now) ?? 0;
   }
 
-  #describeMiss({ id, spec }: Run, host: JobSchedulerContext): Pick<Run, 'isUnschedulable' | 'message'> {
-    const secret = host.secrets.findUnavailable(spec.run);
+  #describeMiss(run: Run, host: JobSchedulerContext): Pick<Run, 'isUnschedulable' | 'message'> {
+    const secret = host.secrets.findUnavailableFor(run);
     if (secret !== undefined)
       return { message: `a secret was unavailable at the start deadline: ${describeUnavailableSecret(secret)}` };
-    const queued = this.#table.queue.findWithoutPosition(id);
+    const queued = this.#table.queue.findWithoutPosition(run.id);
     if (queued && canNeverStart(queued))
       // Clients before 0.3.0 match the start of this message.
       return {
@@ -407,7 +408,7 @@ export class RunTracker {
       };
     if (queued?.reason.type === 'account-limit')
       return { message: `its account was at its limit in role ${queued.reason.role} at the start deadline` };
-    const why = this.#table.queue.describeRejections(id);
+    const why = this.#table.queue.describeRejections(run.id);
     return { message: `no suitable offer before the start deadline${why === undefined ? '' : `: ${why}`}` };
   }
 
@@ -455,7 +456,7 @@ export class RunTracker {
     const { blockedBy = [], isReplacing, jobId, notBefore = 0, spec } = run;
     if (run.hold !== undefined) return { type: 'held', account: run.hold.account };
     if (isRunBlocked(run)) return { type: 'parent', runIds: blockedBy.map(({ runId }) => runId) };
-    const secret = host.secrets.findUnavailable(spec.run);
+    const secret = host.secrets.findUnavailableFor(run);
     if (secret !== undefined) {
       host.watchSecrets();
       return { type: 'secret', message: describeUnavailableSecret(secret) };

@@ -53,6 +53,7 @@ export interface NewRunOptions {
   readonly given?: Run['given'];
   readonly arrayCount?: number | undefined;
   readonly account?: string | undefined;
+  readonly author?: string | undefined;
   readonly isAttached?: boolean | undefined;
   readonly leaseSeconds?: number | undefined;
   readonly hold?: Run['hold'];

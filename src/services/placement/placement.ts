@@ -63,6 +63,8 @@ export interface SchedulingTraits {
   readonly claimKey: string;
   /** The account that the tasks' usage is charged to. */
   readonly account?: string | undefined;
+  /** The account whose tied secrets the tasks get. */
+  readonly secretOwner?: string | undefined;
   readonly isLongRunning?: boolean | undefined;
   readonly isPreemptible?: boolean | undefined;
   readonly borrows?: boolean | undefined;

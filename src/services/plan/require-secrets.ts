@@ -2,6 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { sh } from '../../base/text/shell-word.js';
+import { describeJobTie, jobTieOf } from '../../security/secrets/job-tie.js';
 import {
   DEFAULT_SECRET_ROLES,
   parseSecretReference,
@@ -77,7 +78,7 @@ function usesOf(planned: PlannedObject): readonly SecretUse[] {
 }
 
 function findProblem(
-  { name, role, version }: SecretUse,
+  { name, planned, role, version }: SecretUse,
   secret: SecretInfo | undefined,
   neededRoles: Iterable<string>,
 ): string | undefined {
@@ -88,6 +89,10 @@ function findProblem(
     const create = `${set}${roles.every((one) => DEFAULT_SECRET_ROLES.includes(one)) ? '' : roleFlag}`;
     return `no secret ${name} for role ${role}. ${secret === undefined ? `Create it: ${create}` : `To share it with the roles that can read it now: ${set} --keep-value${roleFlag}`}`;
   }
+  const tie = jobTieOf(secret);
+  // The core checks the author of a job.
+  if (tie !== undefined && (planned.kind !== 'job' || planned.spec.id !== tie.job))
+    return `${describeJobTie(name, tie)}. Use a secret of your own`;
   const stored = secret.versions?.find((one) => one.version === (version ?? secret.version));
   if (stored !== undefined && stored.lost !== true) return undefined;
   if (version === undefined) return `the value of secret ${name} is lost. Set it again: ${set}`;

@@ -36,6 +36,8 @@ export interface Job {
   readonly succeededParents?: readonly string[] | undefined;
   /** The account that last changed the job. Runs that a schedule or the parents start are charged to it. */
   readonly account?: string | undefined;
+  /** The account that last changed what the job executes, if that is not `account`. Read it with `authorOf`. */
+  readonly author?: string | undefined;
   /** True if the job is deleted a day after its last run. A new definition clears it. Releases before 0.3.0 ignore it. */
   readonly isTemporary?: true | undefined;
   /**
@@ -93,6 +95,8 @@ export interface Run {
    * created.
    */
   readonly account?: string | undefined;
+  /** The account that specified everything that the run executes, if that is not `account`. Read it with `authorOf`. */
+  readonly author?: string | undefined;
   /**
    * The unmet conditions that block the run. Undefined if there are none, never empty. A blocked run keeps the state
    * `waiting`, because older clients treat any unknown state as finished.
@@ -235,6 +239,14 @@ export interface RunMember
 export interface RunTotals {
   readonly succeeded: number;
   readonly failed: number;
+}
+
+/**
+ * Returns the account that specified what a job or run executes. Undefined if an anonymous client or several accounts
+ * did, which is stored as an empty `author`.
+ */
+export function authorOf({ account, author = account }: Pick<Job | Run, 'account' | 'author'>): string | undefined {
+  return author || undefined;
 }
 
 export function isRunFinished({ state }: Pick<Run, 'state'>): boolean {

@@ -1,4 +1,5 @@
 /** What the scheduler reports about the secrets of an app or job. None of these types holds a value. */
+import type { JobTie } from '../../security/secrets/job-tie.js';
 
 /** Why a task cannot be launched with a secret. */
 export type SecretUnavailability =
@@ -18,6 +19,8 @@ export interface UnavailableSecret {
   readonly version?: number | undefined;
   readonly role: string;
   readonly reason: SecretUnavailability;
+  /** Set if the secret is `missing` only because it is tied to another job or account. */
+  readonly tie?: JobTie | undefined;
 }
 
 /** The progress of an app towards the newest version of a secret. */

@@ -8,6 +8,7 @@ import { LogRateLimiter } from '../../base/log-rate-limiter.js';
 import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import { jobTieOf } from '../../security/secrets/job-tie.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import type { SecretMetadata } from '../core/model/secret-catalog.js';
 import type { ServicesEvent } from '../core/protocol/protocol.js';
@@ -77,6 +78,8 @@ async function follow({ logger, operator, post, signal }: SecretWatcherOptions):
     }
 }
 
-function metadataOf({ name, roles = [], version: newest, versions = [] }: SecretInfo): SecretMetadata {
-  return { name, roles, newest, versions: versions.map(({ lost, version }) => ({ version, isLost: lost === true })) };
+function metadataOf(secret: SecretInfo): SecretMetadata {
+  const { name, roles = [], version: newest } = secret;
+  const versions = (secret.versions ?? []).map(({ lost, version }) => ({ version, isLost: lost === true }));
+  return { name, roles, newest, versions, tie: jobTieOf(secret) };
 }

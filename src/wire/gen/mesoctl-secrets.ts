@@ -61,7 +61,8 @@ export interface SetSecret {
   dry_run?: boolean | undefined;
   /**
    * Ties a new secret to this job, which must be created first: the services delete the secret once the job does not
-   * exist. A new value without `job` ends the tie. Masters before 0.4.0 ignore the field.
+   * exist. Only the job's runs get the value, and no other account can reveal or change it. A new value without `job`
+   * ends the tie, and deletes the earlier versions. Masters before 0.4.0 ignore the field.
    */
   job?: string | undefined;
 }

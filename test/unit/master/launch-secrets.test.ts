@@ -1,6 +1,6 @@
 /** How the master core resolves secret references in LAUNCH and LAUNCH_GROUP. */
 import { inspect } from 'node:util';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { NO_SECRETS, noSecretForRole, type Secrets } from '../../../src/daemon/master/core/secrets.js';
 import { fileModesLabels } from '../../../src/wire/file-modes.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -184,5 +184,31 @@ describe('a launch with secrets', () => {
     expect(setUp({ supportsSecrets: false }).launch({ labels }).updates).toMatchObject([
       refusal('too old for file modes'),
     ]);
+  });
+});
+
+describe('the run for which a secret is resolved', () => {
+  const BUILT_IN = { value: 'services-0123456789ab' };
+  const RUN_TASK = 'lab.etl.20270102T030405Z-abc123_7.1';
+  const charged = { key: 'mesoctl.account', value: 'bob' };
+  const owner = { key: 'mesoctl.secret_owner', value: 'ann' };
+
+  it.each([
+    ['a run', BUILT_IN, RUN_TASK, [charged, owner], { job: 'lab.etl', author: 'ann' }],
+    ['a run of a scheduler of 0.4.0', BUILT_IN, RUN_TASK, [charged], { job: 'lab.etl', author: 'bob' }],
+    ['an app', BUILT_IN, 'lab.etl.instance-0a1b._app.1', [charged, owner], undefined],
+    ['another framework that imitates a run', undefined, RUN_TASK, [charged, owner], undefined],
+  ])('is derived from the task of %s', (_, id, taskId, labels, expected) => {
+    const resolve = vi.fn(secrets.resolve);
+    const harness = new Harness({ secrets: { ...secrets, resolve } });
+    const agent = harness.agent();
+    agent.supportsSecrets = true;
+    agent.register();
+    const scheduler = harness.scheduler({ role: 'web', id });
+    scheduler.subscribe();
+    harness.settle();
+    const offer = scheduler.takeOffer();
+    scheduler.launch(offer, taskInfo(offer, taskId, { command: commandOf('db'), labels: { labels } }));
+    expect(resolve.mock.calls).toEqual([[{ name: 'db' }, 'web', expected]]);
   });
 });

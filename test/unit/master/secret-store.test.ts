@@ -13,7 +13,7 @@ import {
 } from '../../../src/daemon/master/secrets/secret-records.js';
 import { SecretStore } from '../../../src/daemon/master/secrets/secret-store.js';
 import type { RaftMembersView } from '../../../src/raft/node/protocol.js';
-import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
+import { ANONYMOUS_CALLER, type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
 import {
   type CertificateAuthority,
   createCertificateAuthority,
@@ -101,6 +101,76 @@ describe('the secrets of jobs', () => {
     expect(await listTied()).toMatchObject([{ name: 'key', job: 'etl' }]);
     await set('key', 'mine');
     expect(await listTied()).toEqual([]);
+  });
+
+  const account = (principal: string, level: Caller['level'] = 'operate'): Caller => ({
+    proof: 'token',
+    principal,
+    level,
+  });
+  const [ann, bob, admin] = [account('ann'), account('bob'), account('boss', 'admin')];
+  const outcome = (result: object) => (isRejection(result) ? result.code : 'done');
+
+  async function withKeyOfAnn() {
+    const { store } = master(OLD_CA);
+    for (const value of ['one', 'two'])
+      await store.set({ name: 'key', value: Buffer.from(value), job: 'lab/etl' }, ann);
+    return store;
+  }
+
+  it('resolves a tied secret only for a run of its job that its owner has specified', async () => {
+    const { reader } = await withKeyOfAnn();
+    const runs = [
+      { job: 'lab.etl', author: 'ann' },
+      { job: 'lab.etl', author: 'bob' },
+      { job: 'lab.etl', author: undefined },
+      { job: 'lab.other', author: 'ann' },
+      undefined,
+    ];
+    for (const name of ['key', '/key@1'])
+      expect(runs.map((run) => outcome(reader.resolve({ name }, '*', run)))).toEqual([
+        'done',
+        ...Array(4).fill('forbidden'),
+      ]);
+  });
+
+  it('reveals every version only to the owner', async () => {
+    const store = await withKeyOfAnn();
+    for (const version of [undefined, 1]) {
+      const results = await Promise.all(
+        [ann, bob, admin].map((caller) => store.read({ name: 'key', version }, caller)),
+      );
+      expect(results.map(outcome)).toEqual(['done', 'forbidden', 'forbidden']);
+    }
+  });
+
+  it.each<[string, Partial<SetSecret>]>([
+    ['a new value', { value: Buffer.from('mine') }],
+    ['a new value for the same job', { value: Buffer.from('mine'), job: 'lab/etl' }],
+    ['a guess of the value', { value: Buffer.from('two'), dry_run: true }],
+    ['a rollback', { from_version: 1 }],
+    ['other roles', { roles: ['web'] }],
+  ])('refuses %s from another account', async (_, change) => {
+    const store = await withKeyOfAnn();
+    expect(outcome(await store.set({ name: 'key', ...change }, bob))).toBe('forbidden');
+    expect(outcome(await store.set({ name: 'key', ...change }, ann))).toBe('done');
+  });
+
+  it('lets only the owner, an administrator and the scheduler delete it', async () => {
+    const store = await withKeyOfAnn();
+    const results = [bob, ann, admin, SERVICES_CALLER].map((caller) =>
+      store.delete({ name: 'key', dry_run: true }, caller),
+    );
+    expect((await Promise.all(results)).map(outcome)).toEqual(['forbidden', 'done', 'done', 'done']);
+  });
+
+  it('keeps the tie in a rollback, and deletes the tied values when the tie ends', async () => {
+    const store = await withKeyOfAnn();
+    await store.set({ name: 'key', from_version: 1 }, ann);
+    expect(outcome(await store.read({ name: 'key' }, bob))).toBe('forbidden');
+    await store.set({ name: 'key', value: Buffer.from('shared') }, ann);
+    const results = await Promise.all([1, 2, 3, 4].map((version) => store.read({ name: 'key', version }, bob)));
+    expect(results.map(outcome)).toEqual(['not-found', 'not-found', 'not-found', 'done']);
   });
 
   it('deletes a secret only at the given version', async () => {

@@ -6,13 +6,17 @@ import { type Rejection, reject } from '../../../base/rejection.js';
 import { currentUserName } from '../../../base/system/account.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { ExecUserScope } from '../../../runtime/containerizer.js';
+import { mayRunServices } from '../../../security/caller.js';
 import type { Action } from '../../../security/rules/actions.js';
 import { type ActionObject, FORBIDDEN } from '../../../security/rules/approver.js';
 import { isRootUser, mayActAsRoot } from '../../../security/rules/root-user.js';
 import { findTeamViolation, needsOfNestedContainer, needsOfSession } from '../../../security/rules/team-policy.js';
+import { SECRET_OWNER_LABEL } from '../../../security/secrets/job-tie.js';
+import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import { isBackupTask } from '../../../wire/backup-task.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isDockerEngineContainer } from '../../../wire/system-container.js';
+import { labelValue } from '../../../wire/usage.js';
 import { rootEquivalenceReason } from '../../../wire/validation/root-equivalence.js';
 import { rootContainerId } from '../containers/container-id.js';
 import type { AgentView } from '../core/model/view.js';
@@ -85,7 +89,26 @@ export function authorizeAttach(
   id: mesos.ContainerID,
   clientUsers: ClientUsers = [],
 ): Rejection | undefined {
-  return auth.approves(`attach_containers_${stream}`, findObject(view, id, clientUsers)) ? undefined : FORBIDDEN;
+  if (!auth.approves(`attach_containers_${stream}`, findObject(view, id, clientUsers))) return FORBIDDEN;
+  // The task's own output is its log.
+  return stream === 'output' && id.parent === undefined ? undefined : rejectOthersSecrets(auth, view, id);
+}
+
+/** Rejects entering a run that holds the tied secrets of another account, which a shell could read. */
+function rejectOthersSecrets(
+  { caller }: AuthorizationContext,
+  { frameworks }: AgentView,
+  id: mesos.ContainerID,
+): Rejection | undefined {
+  if (mayRunServices(caller)) return undefined;
+  const { value } = rootContainerId(id);
+  const task = [...frameworks]
+    .flatMap(([frameworkId, { tasks }]) => (isBuiltInFrameworkId(frameworkId) ? [...tasks.values()] : []))
+    .find(({ container }) => container.id === value);
+  const owner = labelValue(task?.info.labels, SECRET_OWNER_LABEL);
+  return owner === undefined || owner === caller.principal
+    ? undefined
+    : reject('forbidden', `Cannot enter this task, because it has secrets that ${owner} set for its job. Ask ${owner}`);
 }
 
 function findObject(view: AgentView, id: mesos.ContainerID, clientUsers: ClientUsers): ActionObject | undefined {
@@ -142,7 +165,7 @@ export function authorizeContainerLaunch(
   const isAllowed =
     auth.approves(`launch_nested_${what}s_under_parent_with_user`, object) &&
     auth.approves(`launch_nested_${what}s_as_user`, { ...object, value: user, users: undefined });
-  return isAllowed && mayBecome(auth, object.value, user) ? undefined : FORBIDDEN;
+  return isAllowed && mayBecome(auth, object.value, user) ? rejectOthersSecrets(auth, view, id) : FORBIDDEN;
 }
 
 function isInBackupTask({ frameworks }: AgentView, id: mesos.ContainerID): boolean {

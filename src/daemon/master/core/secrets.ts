@@ -1,5 +1,6 @@
 /** The master core's read-only access to the secret store. The shell implements it, because it holds the keys. */
 import { type Rejection, reject } from '../../../base/rejection.js';
+import type { SecretConsumer } from '../../../security/secrets/job-tie.js';
 import type { SecretInfo } from '../../../wire/gen/mesoctl-secrets.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 
@@ -22,9 +23,10 @@ export interface SecretChange {
 export interface Secrets {
   /**
    * Decrypts the value that a task in `role` gets for a reference, whose name is `NAME` or `NAME@VERSION`. The message
-   * of a rejection is meant for the task's status update, and never contains a part of a value.
+   * of a rejection is meant for the task's status update, and never contains a part of a value. Without `run`, a secret
+   * that is tied to a job is refused.
    */
-  resolve(reference: mesos.Secret_Reference, role: string): ResolvedSecret | Rejection;
+  resolve(reference: mesos.Secret_Reference, role: string, run?: SecretConsumer): ResolvedSecret | Rejection;
   find(name: string): SecretInfo | undefined;
   /** Iterates over the metadata of all secrets. Each step reads the current state, so the iteration may be paused. */
   list(): Iterable<SecretInfo>;

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isJsonObject } from '../../../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
+import { describeJobTie, jobTieOf, type SecretConsumer, tieAllowsRun } from '../../../security/secrets/job-tie.js';
 import { parseSecretReference, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
 import { quotedExcerpt } from '../../../wire/decode-error.js';
 import type { SecretInfo, StoredSecret } from '../../../wire/gen/mesoctl-secrets.js';
@@ -29,12 +30,14 @@ export class SecretReader implements Secrets {
     this.#keys = keys;
   }
 
-  resolve({ name: text, key }: mesos.Secret_Reference, role: string): ResolvedSecret | Rejection {
+  resolve({ name: text, key }: mesos.Secret_Reference, role: string, run?: SecretConsumer): ResolvedSecret | Rejection {
     const reference = parseSecretReference(text);
     if (isRejection(reference)) return reference;
     const { name, version } = reference;
     const stored = SECRET_RECORDS.find(this.#records, name);
     if (stored === undefined || !secretAllowsRole(stored.roles ?? [], role)) return noSecretForRole(name, role);
+    const tie = jobTieOf(stored);
+    if (tie !== undefined && !tieAllowsRun(tie, run)) return reject('forbidden', describeJobTie(name, tie));
     const secret = this.decrypt(name, stored, version);
     // Some protobuf libraries send an empty string for an unset field.
     return isRejection(secret) || key === undefined || key === '' ? secret : selectMember(secret, key);

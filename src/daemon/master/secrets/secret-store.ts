@@ -6,7 +6,7 @@
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
-import type { Caller } from '../../../security/caller.js';
+import { type Caller, mayRunServices } from '../../../security/caller.js';
 import type { Approver } from '../../../security/rules/approver.js';
 import { defaultRolesOfName, ownerOfName, whyNameIsReserved } from '../../../security/rules/names.js';
 import {
@@ -18,6 +18,7 @@ import {
   type SharedLimit,
 } from '../../../security/rules/shares.js';
 import { soleTeamOf, teamOf, teamsOf } from '../../../security/rules/teams.js';
+import { jobTieOf, tieAllowsAccount } from '../../../security/secrets/job-tie.js';
 import type { SecretClaim } from '../../../security/secrets/project-claims.js';
 import { formatSecretReference, SECRET_LIMITS, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
 import type * as secrets from '../../../wire/gen/mesoctl-secrets.js';
@@ -117,7 +118,7 @@ export class SecretStore {
     if (isRejection(stored)) return stored;
     if (!this.#options.approver.approves(caller, 'reveal_secrets', { roles: stored.roles ?? [] }))
       return reject('forbidden', `cannot reveal secret ${name}: this requires permission to use one of its roles`);
-    return this.reader.decrypt(name, stored, version);
+    return rejectOtherOwner('reveal', name, stored, caller) ?? this.reader.decrypt(name, stored, version);
   }
 
   async set(request: secrets.SetSecret, caller: Caller): Promise<secrets.SetSecretResult | Rejection> {
@@ -137,6 +138,9 @@ export class SecretStore {
       if (isRejection(stored)) return stored;
       if (!this.#mayChange(caller, stored.roles))
         return reject('forbidden', `cannot delete secret ${name}: this requires permission to use all of its roles`);
+      // The scheduler deletes the secrets of deleted jobs.
+      const foreign = mayRunServices(caller) ? undefined : rejectOtherOwner('delete', name, stored, caller);
+      if (foreign !== undefined) return foreign;
       const result = this.reader.describe(name, stored);
       if (if_version !== undefined && if_version !== result.version)
         return reject('conflict', `cannot delete secret ${name}: its version is ${result.version}, not ${if_version}`);
@@ -186,13 +190,17 @@ export class SecretStore {
     const projectRole = claims[0]?.role;
     const roles = this.#authorizeRoles(request, before, caller, projectRole);
     if (isRejection(roles)) return roles;
+    const foreign = before && rejectOtherOwner('set', name, before, caller);
+    if (foreign !== undefined) return foreign;
     const taken = this.#whyNotUseName(request, before, caller, projectRole);
     if (taken !== undefined) return reject('forbidden', `cannot set secret ${name}: ${taken}`);
     if (before !== undefined && request.job !== undefined && request.job !== before.job)
       return reject('conflict', `cannot set secret ${name} for job ${request.job}: it exists. Choose another name`);
     const value = before === undefined ? request.value : this.#changedValue(request, before);
     if (isRejection(value)) return value;
-    const versions = [...(before?.versions ?? [])];
+    const job = value === undefined || from_version !== undefined ? before?.job : request.job;
+    // The values of a job must not become readable by the role when the tie ends.
+    const versions = job === before?.job ? [...(before?.versions ?? [])] : [];
     if (value !== undefined) {
       const version = this.#lastVersionNumber(name, before) + 1;
       const created = { created_at: this.#options.clock.now().unixMs / 1000, created_by: caller.principal };
@@ -201,7 +209,6 @@ export class SecretStore {
     const pins = claims.flatMap(({ references, role }) => (secretAllowsRole(roles, role) ? references : []));
     const fitted = this.#fitIntoLimits(name, before, { roles, versions: rankVersions(name, versions, pins) }, caller);
     if (isRejection(fitted)) return fitted;
-    const job = value === undefined ? before?.job : request.job;
     const after = { job, roles, versions: versions.filter((one) => fitted.versions?.includes(one)) };
     const result = {
       secret: this.reader.describe(name, after, key),
@@ -325,6 +332,22 @@ export class SecretStore {
   #mayChange(caller: Caller, roles: readonly string[] = []): boolean {
     return this.#options.approver.approves(caller, 'change_secrets', { roles });
   }
+}
+
+/** Rejects a call on a secret that another account has tied to a job. */
+function rejectOtherOwner(
+  verb: string,
+  name: string,
+  stored: secrets.StoredSecret,
+  { principal }: Caller,
+): Rejection | undefined {
+  const tie = jobTieOf(stored);
+  return tieAllowsAccount(tie, principal)
+    ? undefined
+    : reject(
+        'forbidden',
+        `cannot ${verb} secret ${name}: it belongs to ${tie?.owner}, who set it for job ${tie?.job}. It is deleted with that job`,
+      );
 }
 
 /** Returns the versions to retain, most important first: the newest, those that releases pin, and the other recent ones. */

@@ -1,5 +1,6 @@
 /** Formats the state of secrets for histories, problems and commands. Each description is a clause without a final period. */
 import { sh } from '../../../base/text/shell-word.js';
+import { describeJobTie } from '../../../security/secrets/job-tie.js';
 import type { SecretStatus, UnavailableSecret } from '../../records/secrets.js';
 import type { Advice } from '../../records/verdict.js';
 import { type SecretVersions, secretVersionIn } from '../../spec/secrets/secret-references.js';
@@ -17,12 +18,12 @@ export function describeSecretChanges(before: SecretVersions | undefined, after:
   return `${changes.slice(0, MAX_LISTED_CHANGES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
-export function describeUnavailableSecret({ name, reason, role, version }: UnavailableSecret): string {
+export function describeUnavailableSecret({ name, reason, role, tie, version }: UnavailableSecret): string {
   switch (reason) {
     case 'unknown':
       return 'the scheduler has not received the list of secrets from the masters';
     case 'missing':
-      return `no secret ${name} for role ${role}`;
+      return tie === undefined ? `no secret ${name} for role ${role}` : describeJobTie(name, tie);
     case 'lost':
       return `${version === undefined ? 'the value' : `version ${version}`} of secret ${name} is lost: the masters do not have its key`;
     case 'no-version':
@@ -30,10 +31,11 @@ export function describeUnavailableSecret({ name, reason, role, version }: Unava
   }
 }
 
-export function adviseOnSecret({ name, reason, role, version }: UnavailableSecret): Required<Advice> {
+export function adviseOnSecret({ name, reason, role, tie, version }: UnavailableSecret): Required<Advice> {
   const show = sh`mesoctl secret show ${name}`;
   if (reason === 'unknown')
     return { text: "Wait. If this lasts, the scheduler's log has the cause.", commands: ['mesoctl master list'] };
+  if (tie !== undefined) return { text: 'Name another secret in the definition.', commands: [show] };
   if (reason === 'missing')
     return {
       text: 'Create the secret. If it exists, add the role to its other roles with --keep-value.',

@@ -1,11 +1,13 @@
 /** The scheduler's copy of the masters' list of secrets: names, roles and version numbers, but no values. It is not stored. */
 import { isRejection } from '../../../base/rejection.js';
+import { type JobTie, tieAllowsRun } from '../../../security/secrets/job-tie.js';
 import {
   formatSecretReference,
   parseSecretReference,
   type SecretReference,
   secretAllowsRole,
 } from '../../../security/secrets/secret-rules.js';
+import { authorOf, type Job, type Run } from '../../records/jobs.js';
 import type { SecretUnavailability, UnavailableSecret } from '../../records/secrets.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
@@ -17,7 +19,11 @@ export interface SecretMetadata {
   readonly newest: number;
   /** The versions that the masters retain, and whether each value is lost. */
   readonly versions: readonly { readonly version: number; readonly isLost: boolean }[];
+  readonly tie?: JobTie | undefined;
 }
+
+/** A run, or a job as its schedule would run it. */
+type JobOrRun = Pick<Job | Run, 'account' | 'author' | 'spec'>;
 
 export interface SecretListChange {
   readonly changed: readonly SecretMetadata[];
@@ -57,6 +63,10 @@ function referenceOf({ source }: SecretField): SecretReference {
   return isRejection(reference) ? { name: source } : reference;
 }
 
+function isLeftTo({ tie }: SecretMetadata, run: JobOrRun | undefined): boolean {
+  return tieAllowsRun(tie, run && { job: run.spec.id, author: authorOf(run) });
+}
+
 export class SecretCatalog {
   readonly #secrets = new Map<string, SecretMetadata>();
   #isLoaded = false;
@@ -74,22 +84,43 @@ export class SecretCatalog {
   }
 
   /** Returns why the masters would refuse the reference in a task of `role`, or undefined if they would resolve it. */
-  unavailabilityOf({ name, version }: SecretReference, role: string): SecretUnavailability | undefined {
+  unavailabilityOf({ name, version }: SecretReference, role: string, run?: JobOrRun): SecretUnavailability | undefined {
     if (!this.#isLoaded) return 'unknown';
     const secret = this.#find(name, role);
-    if (secret === undefined) return 'missing';
+    if (secret === undefined || !isLeftTo(secret, run)) return 'missing';
     const retained = secret.versions.find((it) => it.version === (version ?? secret.newest));
     if (retained === undefined) return 'no-version';
     return retained.isLost ? 'lost' : undefined;
   }
 
-  /** Returns the first secret that keeps tasks of the definition from launching. */
-  findUnavailable(spec: AppSpec | RunSpec): UnavailableSecret | undefined {
+  /** Returns the first secret that keeps tasks of the app from launching. */
+  findUnavailable(spec: AppSpec): UnavailableSecret | undefined {
+    return this.#findUnavailable(spec);
+  }
+
+  /** Returns a secret that keeps the run from launching. One that a tie withholds comes first. */
+  findUnavailableFor(run: JobOrRun): UnavailableSecret | undefined {
+    return this.#findUnavailable(run.spec.run, run);
+  }
+
+  /** Returns the account whose tied secrets the run gets, if it gets any. */
+  findOwnerFor(run: JobOrRun): string | undefined {
+    const author = authorOf(run);
+    const isOwned = ({ name }: SecretReference) => this.#secrets.get(name)?.tie?.owner === author;
+    return secretsNamedBy(run.spec.run).some(isOwned) ? author : undefined;
+  }
+
+  #findUnavailable(spec: AppSpec | RunSpec, run?: JobOrRun): UnavailableSecret | undefined {
+    const { role } = spec;
+    let first: UnavailableSecret | undefined;
     for (const reference of secretsNamedBy(spec)) {
-      const reason = this.unavailabilityOf(reference, spec.role);
-      if (reason !== undefined) return { ...reference, role: spec.role, reason };
+      const reason = this.unavailabilityOf(reference, role, run);
+      if (reason === undefined) continue;
+      const secret = this.#find(reference.name, role);
+      if (secret !== undefined && !isLeftTo(secret, run)) return { ...reference, role, reason, tie: secret.tie };
+      first ??= { ...reference, role, reason };
     }
-    return undefined;
+    return first;
   }
 
   /**

@@ -265,8 +265,7 @@ export function findJobProblem(
       return toProblem('job', spec.id, { code: 'run-failed', summary, cause: last.message, since });
   }
   const live = runs.filter((run) => !isRunFinished(run));
-  const secret =
-    findSecretAwaitedByRuns(secrets, live) ?? (isScheduled ? secrets.findUnavailable(spec.run) : undefined);
+  const secret = findSecretAwaitedByRuns(secrets, live) ?? (isScheduled ? secrets.findUnavailableFor(job) : undefined);
   if (secret !== undefined && secret.reason !== 'unknown') {
     const details = { cause: describeUnavailableSecret(secret), since: live[0]?.dueAt ?? Date.parse(version) };
     return toProblem('job', spec.id, { code: 'secret-unavailable', summary: 'cannot start runs', ...details });

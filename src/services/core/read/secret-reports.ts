@@ -5,10 +5,9 @@ import type { SecretReference } from '../../../security/secrets/secret-rules.js'
 import { findLastHealthyVersion } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
 import { isQueued } from '../../records/instances.js';
-import type { Run } from '../../records/jobs.js';
+import type { Job, Run } from '../../records/jobs.js';
 import { hasWaitingTask } from '../../records/jobs.js';
 import type { SecretStatus, SecretUpdate, UnavailableSecret } from '../../records/secrets.js';
-import type { RunSpec } from '../../spec/job-spec.js';
 import { secretVersionIn } from '../../spec/secrets/secret-references.js';
 import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from '../model/pinned-versions.js';
 import { pullOnlySecretsOf, type SecretCatalogView, secretsNamedBy } from '../model/secret-catalog.js';
@@ -17,9 +16,10 @@ import { isRolloutHalted } from '../rollouts/rollouts.js';
 import { cacheByRevision } from './instance-summary.js';
 
 /** Returns undefined if the job names no secret. */
-export function jobSecretStatuses(catalog: SecretCatalogView, spec: RunSpec): readonly SecretStatus[] | undefined {
-  const references = secretsNamedBy(spec);
-  return references.length === 0 ? undefined : references.map((it) => unpinnedStatusOf(catalog, it, spec.role));
+export function jobSecretStatuses(catalog: SecretCatalogView, job: Job): readonly SecretStatus[] | undefined {
+  const { run } = job.spec;
+  const references = secretsNamedBy(run);
+  return references.length === 0 ? undefined : references.map((it) => unpinnedStatusOf(catalog, it, run.role, job));
 }
 
 /** Returns undefined if the app names no secret. */
@@ -28,12 +28,17 @@ export function appSecretStatuses(view: ServicesView, app: App): readonly Secret
   return references.length === 0 ? undefined : references.map((it) => appSecretStatusOf(view, app, it));
 }
 
-function unpinnedStatusOf(catalog: SecretCatalogView, reference: SecretReference, role: string): SecretStatus {
+function unpinnedStatusOf(
+  catalog: SecretCatalogView,
+  reference: SecretReference,
+  role: string,
+  job?: Job,
+): SecretStatus {
   return {
     ...reference,
     onChange: reference.version === undefined ? 'none' : 'fixed',
     newest: catalog.newestOf(reference.name, role),
-    unavailable: catalog.unavailabilityOf(reference, role),
+    unavailable: catalog.unavailabilityOf(reference, role, job),
     running: [],
   };
 }
@@ -121,5 +126,5 @@ export function findSecretAwaitedByRuns(
   catalog: SecretCatalogView,
   runs: readonly Run[],
 ): UnavailableSecret | undefined {
-  return runs.filter(hasWaitingTask).flatMap(({ spec }) => catalog.findUnavailable(spec.run) ?? [])[0];
+  return runs.filter(hasWaitingTask).flatMap((run) => catalog.findUnavailableFor(run) ?? [])[0];
 }

@@ -195,8 +195,9 @@ async function listSecretUses({ permissions, query, services: { jobs, view } }: 
       ...status,
     }));
   };
-  const usesOfJob = ({ spec: { id, run } }: Job): readonly SecretUse[] => {
-    const statuses = permissions.maySee(run) ? jobSecretStatuses(view.secrets, run) : undefined;
+  const usesOfJob = (job: Job): readonly SecretUse[] => {
+    const { id, run } = job.spec;
+    const statuses = permissions.maySee(run) ? jobSecretStatuses(view.secrets, job) : undefined;
     return (statuses ?? []).map((status) => ({ kind: 'job', id, role: run.role, restarts: false, ...status }));
   };
   const write = (user: App | Job) =>

@@ -127,7 +127,7 @@ export function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueu
     }),
     runs: runs.slice(0, maxRuns).map((run) => buildRunReport(withoutFileContents(run), queue)),
     used: load && { cpus: load.cpus, memMb: load.mem_mb, workingSetMb: workingSetMbOf(load) },
-    secrets: jobSecretStatuses(secrets, job.spec.run),
+    secrets: jobSecretStatuses(secrets, job),
     awaitedSecret: findSecretAwaitedByRuns(secrets, runs),
   };
 }

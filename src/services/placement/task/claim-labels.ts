@@ -1,7 +1,8 @@
 /**
- * The task labels that the master reads when it holds resources, preempts tasks or charges usage. The scheduler adds
- * them; definitions cannot set them.
+ * The task labels that the master reads when it holds resources, preempts tasks, charges usage or resolves secrets. The
+ * scheduler adds them; definitions cannot set them.
  */
+import { SECRET_OWNER_LABEL } from '../../../security/secrets/job-tie.js';
 import {
   BORROWS_LABEL,
   EXPECTED_SECONDS_LABEL,
@@ -23,6 +24,7 @@ const VALUES = new Map<string, (traits: SchedulingTraits) => string | number | b
   [LONG_RUNNING_LABEL, ({ isLongRunning }) => isLongRunning],
   [EXPECTED_SECONDS_LABEL, ({ maxRuntime }) => maxRuntime?.isEnforced === false && maxRuntime.seconds],
   [ACCOUNT_LABEL, ({ account }) => account],
+  [SECRET_OWNER_LABEL, ({ secretOwner }) => secretOwner],
 ]);
 
 /**

@@ -35,6 +35,7 @@ export function secretDetails(secret: SecretInfo, uses: readonly SecretUse[] | u
   const fields = detailFields([
     ['Problem', versions[0]?.lost === true && lostText],
     ['Roles', roles.join(', ')],
+    ['Only for job', secret.job],
     ['Used by', uses?.length === 0 && 'no app or job'],
   ]);
   const sections = [

@@ -1,6 +1,8 @@
 /** Resolves the secret references of a launch into the values that RunTasks carries. See docs/protocol.md#secrets. */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
+import { SECRET_OWNER_LABEL, type SecretConsumer } from '../../../../security/secrets/job-tie.js';
 import { SECRET_LIMITS } from '../../../../security/secrets/secret-rules.js';
+import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
 import { quotedExcerpt } from '../../../../wire/decode-error.js';
 import { hasOwner, parseFileModes, parseFileOptions } from '../../../../wire/file-modes.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
@@ -11,6 +13,7 @@ import {
   secretConsumerOf,
   secretReferenceId,
 } from '../../../../wire/secret-references.js';
+import { ACCOUNT_LABEL, jobIdOfTask, labelValue } from '../../../../wire/usage.js';
 import type { AcceptCallContext } from './accept-scope.js';
 
 /**
@@ -36,11 +39,19 @@ export function resolveLaunchSecrets(
     if (isRejection(uses)) return uses;
     for (const use of uses) {
       resolved ??= new Map();
-      const rejection = addValue(scope, use, resolved);
+      const rejection = addValue(scope, use, tasks.length === 1 ? runOf(scope, task) : undefined, resolved);
       if (rejection !== undefined) return rejection;
     }
   }
   return resolved && [...resolved.values()];
+}
+
+/** Identifies the run that a task belongs to. The task ids and labels of other frameworks prove nothing. */
+function runOf({ framework }: AcceptCallContext, { labels, task_id }: mesos.TaskInfo): SecretConsumer | undefined {
+  const job = isBuiltInFrameworkId(framework.id) ? jobIdOfTask(task_id.value) : undefined;
+  if (job === undefined) return undefined;
+  // A scheduler of 0.4.0 names only the account that is charged.
+  return { job, author: labelValue(labels, SECRET_OWNER_LABEL) ?? labelValue(labels, ACCOUNT_LABEL) };
 }
 
 /** Lists the references, after checking their number, the file labels and the agent's support for them. */
@@ -71,10 +82,11 @@ function listValidReferences(
 function addValue(
   scope: AcceptCallContext,
   { reference, variable }: SecretReferenceUse,
+  run: SecretConsumer | undefined,
   resolved: Map<string, link.ResolvedSecret>,
 ): Rejection | undefined {
   const id = secretReferenceId(reference);
-  const secret = resolved.get(id) ?? scope.context.secrets.resolve(reference, scope.role);
+  const secret = resolved.get(id) ?? scope.context.secrets.resolve(reference, scope.role, run);
   if (isRejection(secret)) return secret;
   const { value } = secret;
   // Every use is charged, because the agent makes a copy for each.

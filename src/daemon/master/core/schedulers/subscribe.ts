@@ -5,7 +5,7 @@
  */
 
 import { isRejection, reject } from '../../../../base/rejection.js';
-import { type Caller, isServicesCaller } from '../../../../security/caller.js';
+import { type Caller, mayRunServices } from '../../../../security/caller.js';
 import { teamOf, teamsOf } from '../../../../security/rules/teams.js';
 import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
 import { FRAMEWORK_REMOVED_MESSAGE } from '../../../../wire/framework-removed.js';
@@ -86,8 +86,7 @@ export function handleSubscribe(context: Context, event: SubscribeEvent): void {
 
 /** Reserves the built-in scheduler's ids for the accounts that can run it, because the id identifies it everywhere. */
 function authorizeFrameworkId(caller: Caller, id: string): string | undefined {
-  const isAllowed = (caller.level ?? 'admin') === 'admin' || caller.isRoot === true || isServicesCaller(caller);
-  return isAllowed || !isBuiltInFrameworkId(id)
+  return mayRunServices(caller) || !isBuiltInFrameworkId(id)
     ? undefined
     : `Not authorized to register framework ${id}: ids of this form are reserved for the built-in scheduler. Subscribe without an id`;
 }
