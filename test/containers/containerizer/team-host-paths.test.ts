@@ -30,6 +30,13 @@ describe.each(KINDS)("a team's host paths $name", ({ hasImage, isolation }) => {
     mode,
   });
 
+  function makeLayer(): string {
+    const [layer] = makeLayers(mkdtempSync(join(dir, 'image-')));
+    writeFileSync(join(layer, 'etc/passwd'), 'root:x:0:0::/root:/bin/sh\n');
+    writeFileSync(join(layer, 'etc/group'), 'root:x:0:\n');
+    return layer;
+  }
+
   beforeEach(async () => {
     dir = mkdtempSync('/var/tmp/mesoctl-team-paths-');
     chmodSync(dir, 0o755);
@@ -63,7 +70,7 @@ describe.each(KINDS)("a team's host paths $name", ({ hasImage, isolation }) => {
     };
     const task = await agent.shell('echo ready; exec sleep 600', {
       ...common,
-      ...(hasImage && { root: rootOf(dir, makeLayers(mkdtempSync(join(dir, 'image-')))) }),
+      ...(hasImage && { root: rootOf(dir, [makeLayer()]) }),
       containerInfo: { type: 'MESOS', volumes },
       ...more,
     });
