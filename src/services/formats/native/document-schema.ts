@@ -332,22 +332,16 @@ const route = fields({
   middlewares: key(z.array(text), 'The names of middlewares of the ingress.'),
 });
 
+const failureAction = z.enum(['none', 'pause', 'rollback']);
 const rollout = fields({
   min_ready: key(percentage, 'The share of instances that stays ready. It is 50% with a volume of its own.', '100%'),
   max_extra: key(percentage, 'The share of additional instances. It is 0% with a volume of its own.', '100%'),
   canary: key(count, 'New instances that run beside all old ones until promoted, by you or `auto_promote: true`.', 0),
   auto_promote: flag.optional(),
-  min_healthy: key(
-    duration,
-    'How long a new instance must stay up and healthy to be ready. See `rollout` for its other default.',
-    '0s',
-  ),
+  min_healthy: key(duration, 'How long a new instance must stay healthy. `rollout` says when it is 10s.', '0s'),
   deadline: key(duration, 'Fails the update if no new instance becomes ready for this long.'),
   drain: key(duration, 'The time between the end of traffic and the stop signal.', '5s'),
-  on_failure: key(
-    z.enum(['none', 'pause', 'rollback']),
-    'The action after a failed update. Without it, only a [crash loop](docs/deployments.md#failed-updates) is rolled back.',
-  ),
+  on_failure: key(failureAction, 'The action after a failed update. Without it, only a crash loop is rolled back.'),
   on_secret_change: key(z.enum(['restart', 'none']), 'The action after one of its secrets changes.', 'restart'),
 });
 

@@ -250,7 +250,7 @@ struct RolloutSpec {
   /// New instances that run beside all old ones until promoted, by you or `auto_promote: true`. The default is `0`.
   std::optional<std::int64_t> canary{};
   std::optional<bool> auto_promote{};
-  /// How long a new instance must stay up and healthy to be ready. See `rollout` for its other default. The default is `0s`.
+  /// How long a new instance must stay healthy. `rollout` says when it is 10s. The default is `0s`.
   std::optional<std::string> min_healthy{};
   /// Fails the update if no new instance becomes ready for this long.
   std::optional<std::string> deadline{};

@@ -177,7 +177,7 @@ class RolloutSpec(TypedDict):
     """New instances that run beside all old ones until promoted, by you or `auto_promote: true`. The default is `0`."""
     auto_promote: NotRequired[bool]
     min_healthy: NotRequired[str]
-    """How long a new instance must stay up and healthy to be ready. See `rollout` for its other default. The default is `0s`."""
+    """How long a new instance must stay healthy. `rollout` says when it is 10s. The default is `0s`."""
     deadline: NotRequired[str]
     """Fails the update if no new instance becomes ready for this long."""
     drain: NotRequired[str]

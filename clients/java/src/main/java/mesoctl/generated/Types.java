@@ -380,9 +380,9 @@ public final class Types {
     public RolloutSpec canary(long value) { set("canary", value); return this; }
     public Boolean autoPromote() { return readField("auto_promote", BOOLEAN); }
     public RolloutSpec autoPromote(boolean value) { set("auto_promote", value); return this; }
-    /** How long a new instance must stay up and healthy to be ready. See <code>rollout</code> for its other default. The default is <code>0s</code>. */
+    /** How long a new instance must stay healthy. <code>rollout</code> says when it is 10s. The default is <code>0s</code>. */
     public String minHealthy() { return readField("min_healthy", STRING); }
-    /** How long a new instance must stay up and healthy to be ready. See <code>rollout</code> for its other default. The default is <code>0s</code>. */
+    /** How long a new instance must stay healthy. <code>rollout</code> says when it is 10s. The default is <code>0s</code>. */
     public RolloutSpec minHealthy(String value) { set("min_healthy", value); return this; }
     /** Fails the update if no new instance becomes ready for this long. */
     public String deadline() { return readField("deadline", STRING); }
