@@ -109,7 +109,7 @@ describe.each(['json', 'protobuf'] as const)('the extension API in %s', (format)
 
   it("reports the master's version, API version and election time", async () => {
     const info = await client().getInfo();
-    expect(info.api_version).toBe(14);
+    expect(info.api_version).toBe(15);
     expect(info.version).toMatch(/^\d+\.\d+\.\d+/);
     expect(info.elected_at ?? 0).toBeGreaterThanOrEqual(info.started_at ?? Number.POSITIVE_INFINITY);
   });

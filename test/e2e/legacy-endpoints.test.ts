@@ -207,7 +207,7 @@ describe('operator API', () => {
     expect((await asked({ role: 'a b' }))[0]).toBe(400);
     expect((await asked({ resources: [{ name: 'cpus', type: 'SCALAR' }] }))[0]).toBe(400);
     const info = await post(port, '/api/mesoctl/v1', { type: 'GET_INFO' });
-    expect(JSON.parse(info.body).info).toMatchObject({ term: 1, api_version: 14 });
+    expect(JSON.parse(info.body).info).toMatchObject({ term: 1, api_version: 15 });
   });
 });
 

@@ -420,6 +420,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['DELETE /mesoctl/v1/ingresses/NAME'],
   ['GET /mesoctl/v1/secret-uses'],
   ['GET /mesoctl/v1/image-uses'],
+  ['GET /mesoctl/v1/deletions'],
   ['GET /mesoctl/v1/defaults'],
   ['GET /mesoctl/v1/features'],
   ['GET /mesoctl/v1/features/used'],

@@ -6,6 +6,7 @@
 import { isNotFound, MesoError } from '../../base/error.js';
 import type { ArchivedVersion } from '../../wire/volume-transfer.js';
 import type { GroupSettings } from '../formats/marathon/read-group.js';
+import type { DeletedName } from '../records/deletions.js';
 import type { Run, RunMember } from '../records/jobs.js';
 import type { RoutesReport } from '../records/routes.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
@@ -143,6 +144,12 @@ export class ServicesClient {
   async needs(signal: AbortSignal): Promise<readonly WorkloadNeeds[] | undefined> {
     const response = await this.#requestOptional('/mesoctl/v1/needs', signal);
     return (response as { readonly workloads: readonly WorkloadNeeds[] } | undefined)?.workloads;
+  }
+
+  /** Lists the recently deleted names that contain `text`. A scheduler that predates this route has none. */
+  async deletions(text: string, signal: AbortSignal): Promise<readonly DeletedName[]> {
+    const response = await this.#requestOptional(`/mesoctl/v1/deletions?${new URLSearchParams({ text })}`, signal);
+    return (response as { readonly deletions: readonly DeletedName[] } | undefined)?.deletions ?? [];
   }
 
   /** Fetches the features that prevent a downgrade. A scheduler that predates this route has none. */

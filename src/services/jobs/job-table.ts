@@ -7,6 +7,7 @@ import type { JobRecord, JobsView } from '../core/protocol/job-protocol.js';
 import type { Job, Run, RunMember } from '../records/jobs.js';
 import { isRunFinished } from '../records/jobs.js';
 import { jobIdFromRunId, splitMemberId } from '../records/run-id.js';
+import { recordDeletedJob, recordEvictedRun } from './deleted-names.js';
 import { addToHistory, removeFromHistory } from './history.js';
 import { Leases } from './leases.js';
 import { MemberTable } from './member-table.js';
@@ -174,7 +175,10 @@ export class JobTable implements JobsView {
     this.#endedCount -= this.#ended.get(jobId)?.length ?? 0;
     if (this.#ended.delete(jobId)) host.remove({ kind: 'runs', id: jobId });
     const job = this.jobs.get(jobId);
-    if (job !== undefined) publishJobChange(job, host);
+    if (job !== undefined) {
+      publishJobChange(job, host);
+      recordDeletedJob(job, host);
+    }
     this.jobs.delete(jobId);
     this.jobLeases.track(jobId, undefined, host);
     host.remove({ kind: 'job', id: jobId });
@@ -188,8 +192,12 @@ export class JobTable implements JobsView {
   }
 
   #putHistory(jobId: string, runs: readonly Run[], host: JobSchedulerContext): void {
-    for (const { id, members } of this.#ended.get(jobId) ?? [])
-      if (members !== undefined && !runs.some((run) => run.id === id)) this.members.delete(id, host);
+    const retained = new Set(runs.map(({ id }) => id));
+    for (const run of this.#ended.get(jobId) ?? []) {
+      if (retained.has(run.id)) continue;
+      if (run.members !== undefined) this.members.delete(run.id, host);
+      recordEvictedRun(run, this.liveOf(jobId).keys(), host);
+    }
     this.#setHistory(jobId, runs);
     host.put({ kind: 'runs', jobId, runs });
   }

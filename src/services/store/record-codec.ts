@@ -183,6 +183,7 @@ export class RecordCodec {
         return;
       case 'app':
       case 'group':
+      case 'deletion':
       case 'release':
       case 'release-plan':
       case 'job':

@@ -14,6 +14,8 @@ export const INGRESSES_PREFIX = 'part/-9/';
 export const KNOWN_INGRESS_PREFIX = 'part/-8/';
 /** The usage of accounts. It is a record, but an earlier release may delete it like the keys above. */
 export const USAGE_KEY = 'part/-4/usage';
+/** Prefix of deleted names. They are records too, which an earlier release deletes. */
+const DELETION_PREFIX = 'part/-5/';
 /** Prefix of file contents, followed by their SHA-256. It is not under `part/`, so that no earlier release deletes them. */
 export const FILE_CONTENT_PREFIX = 'file/';
 /**
@@ -28,6 +30,7 @@ const ID_PREFIX_CHARS = 200;
 /** Returns a record's key. Instances are excluded, because they share keys (instance-pages.ts). */
 export function recordStoreKey(name: Exclude<StoredRecordId, { readonly kind: 'instance' }>): string {
   const id = idIn(name.id);
+  if (name.kind === 'deletion') return DELETION_PREFIX + id;
   return name.kind === 'run' ? `run/${idIn(name.jobId)}/${id}` : `${name.kind}/${id}`;
 }
 
@@ -45,7 +48,8 @@ export function valueChunkKey(number: number, at: number): string {
 
 /** Returns the number in a `part/` key, or undefined for the key of a record. */
 export function parsePartKeyNumber(key: string): number | undefined {
-  return key.startsWith('part/') && key !== USAGE_KEY ? Number(key.split('/')[1]) : undefined;
+  const isPart = key.startsWith('part/') && key !== USAGE_KEY && !key.startsWith(DELETION_PREFIX);
+  return isPart ? Number(key.split('/')[1]) : undefined;
 }
 
 /**

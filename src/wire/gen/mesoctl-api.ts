@@ -318,6 +318,8 @@ export interface Call_Find {
   complete?: boolean | undefined;
   /** limits tasks and offers to this framework */
   framework_id?: mesos.FrameworkID | undefined;
+  /** also report `deleted`; since API version 15 */
+  with_deleted?: boolean | undefined;
 }
 export const Call_Find: MessageType<Call_Find> = messageType('mesoctl.api.v1.Call.Find', () => [
   { no: 1, name: "kind", label: 'required', kind: 'enum', enum: Kind },
@@ -325,6 +327,7 @@ export const Call_Find: MessageType<Call_Find> = messageType('mesoctl.api.v1.Cal
   { no: 3, name: "limit", label: 'optional', kind: 'scalar', scalar: 'uint32', default: 10 },
   { no: 4, name: "complete", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
   { no: 5, name: "framework_id", label: 'optional', kind: 'message', message: mesos.FrameworkID },
+  { no: 6, name: "with_deleted", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
 ]);
 
 /** The kinds of cluster objects. */
@@ -857,12 +860,30 @@ export interface Response_Find {
   awaited_agents?: number | undefined;
   /** TASKS without a match: the newest matching launch that the master refused. Masters before 0.4.0 omit it. */
   refused_launch?: Task | undefined;
+  /**
+   * With `with_deleted`: a task, framework or agent that an operator removed in the last seven days, and that the
+   * reference would select instead of `matches`.
+   */
+  deleted?: Response_Deleted | undefined;
 }
 export const Response_Find: MessageType<Response_Find> = messageType('mesoctl.api.v1.Response.Find', () => [
   { no: 1, name: "total", label: 'required', kind: 'scalar', scalar: 'uint32' },
   { no: 2, name: "matches", label: 'repeated', kind: 'message', message: Response_Match },
   { no: 3, name: "awaited_agents", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 4, name: "refused_launch", label: 'optional', kind: 'message', message: Task },
+  { no: 5, name: "deleted", label: 'optional', kind: 'message', message: Response_Deleted },
+]);
+
+export interface Response_Deleted {
+  id: string;
+  name?: string | undefined;
+  /** when it was removed, in Unix seconds */
+  time: number;
+}
+export const Response_Deleted: MessageType<Response_Deleted> = messageType('mesoctl.api.v1.Response.Deleted', () => [
+  { no: 1, name: "id", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "name", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 3, name: "time", label: 'required', kind: 'scalar', scalar: 'double' },
 ]);
 
 /**

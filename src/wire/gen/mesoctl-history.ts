@@ -55,7 +55,10 @@ export const ProblemPeriod: MessageType<ProblemPeriod> = messageType('mesoctl.hi
 
 export interface ClusterChange {
   time: number;
-  /** deployment, scaling, secret, quota, team, drain, maintenance, membership, upgrade or election. Later releases add kinds. */
+  /**
+   * deployment, scaling, secret, quota, team, drain, kill, teardown, maintenance, membership, upgrade or election.
+   * Later releases add kinds.
+   */
   kind: string;
   subject: mesoctl_problems.ProblemSubject;
   /** "app /shop/web: scaled from 2 to 4" */

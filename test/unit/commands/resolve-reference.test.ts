@@ -28,7 +28,7 @@ const unreachable = { state: 'TASK_UNREACHABLE', place: 'UNREACHABLE' } as const
 const ended = (id: string, launched_at: number) =>
   taskOf(id, { state: 'TASK_KILLED', place: 'COMPLETED', launched_at });
 const find = (of: ReferenceKind, reference: string, frameworkId?: string) =>
-  resolveReference(cluster, of, reference, { signal, frameworkId });
+  resolveReference(cluster, of, reference, { signal, frameworkId, isDestructive: false });
 
 describe('resolveReference', () => {
   it.each(['web.7f3a', 'web.7', '7f3a'])('finds a task by %s', async (reference) => {
@@ -46,7 +46,7 @@ describe('resolveReference', () => {
   ])("suggests the app's command only if all matches belong to it: %s", async (_, second, value, suggestions) => {
     const ids = ['web.instance-1._app.1', `${second}.instance-2._app.1`];
     const tasks = ids.map((id) => taskOf(id, { name: 'web', framework_id: { value } }));
-    const options = { signal, suggestForApp: (app: string) => `app logs ${app}` };
+    const options = { signal, isDestructive: false, suggestForApp: (app: string) => `app logs ${app}` };
     await expect(
       resolveReference(new FakeCluster({ tasks }), TASK_REFERENCE_KIND, 'web', options),
     ).rejects.toMatchObject({ code: 'AMBIGUOUS', suggestions });
@@ -75,7 +75,10 @@ describe('resolveReference', () => {
     ['the reachable task', [taskOf('web.1'), taskOf('web.2', unreachable)], 'web.1'],
     ['the newest when none is alive', [ended('web.1', 10), ended('web.3', 30), ended('web.2', 20)], 'web.3'],
   ])('resolves a name that several tasks share to %s', async (_what, tasks, expected) => {
-    const found = await resolveReference(new FakeCluster({ tasks }), TASK_REFERENCE_KIND, 'web', { signal });
+    const found = await resolveReference(new FakeCluster({ tasks }), TASK_REFERENCE_KIND, 'web', {
+      signal,
+      isDestructive: false,
+    });
     expect(found.task?.task_id.value).toBe(expected);
   });
 
@@ -85,7 +88,11 @@ describe('resolveReference', () => {
     ['a partial id', [taskOf('web.1'), ended('web.2', 20)], 'web.'],
   ])('fails with AMBIGUOUS for a destructive command: %s', async (_what, tasks, reference) => {
     await expect(
-      resolveReference(new FakeCluster({ tasks }), TASK_REFERENCE_KIND, reference, { signal, isDestructive: true }),
+      resolveReference(new FakeCluster({ tasks }), TASK_REFERENCE_KIND, reference, {
+        signal,
+        isDestructive: true,
+        isStrict: true,
+      }),
     ).rejects.toMatchObject({
       code: 'AMBIGUOUS',
     });
@@ -96,12 +103,15 @@ describe('resolveReference', () => {
       agents: [agentOf(1, { hostname: 'node' }), agentOf(2, { hostname: 'node', state: 'UNREACHABLE' })],
       frameworks: [frameworkOf(1, { name: 'shop', state: 'COMPLETED' }), frameworkOf(2, { name: 'shop' })],
     });
-    const agent = await resolveReference(changed, AGENT_REFERENCE_KIND, 'node', { signal });
+    const agent = await resolveReference(changed, AGENT_REFERENCE_KIND, 'node', { signal, isDestructive: false });
     expect(agent.agent?.agent_id.value).toBe(`${PREFIX}-S1`);
-    const framework = await resolveReference(changed, FRAMEWORK_REFERENCE_KIND, 'shop', { signal });
+    const framework = await resolveReference(changed, FRAMEWORK_REFERENCE_KIND, 'shop', {
+      signal,
+      isDestructive: false,
+    });
     expect(framework.framework?.framework_id.value).toBe(`${PREFIX}-0002`);
     await expect(
-      resolveReference(changed, AGENT_REFERENCE_KIND, 'node', { signal, isDestructive: true }),
+      resolveReference(changed, AGENT_REFERENCE_KIND, 'node', { signal, isDestructive: true, isStrict: true }),
     ).rejects.toMatchObject({
       code: 'AMBIGUOUS',
     });
@@ -129,7 +139,7 @@ describe('resolveReference', () => {
   it('says that the task may be on an agent that has not returned to a new leader', async () => {
     const client = { find: () => Promise.resolve({ total: 0, matches: [], awaited_agents: 3 }) };
     await expect(
-      resolveReference(client, TASK_REFERENCE_KIND, 'web', { signal: new AbortController().signal }),
+      resolveReference(client, TASK_REFERENCE_KIND, 'web', { signal, isDestructive: false }),
     ).rejects.toMatchObject({
       code: 'NOT_FOUND',
       message:
@@ -143,5 +153,25 @@ describe('resolveReference', () => {
     expect(closestName('nod-17', ['node-71', 'node-17', undefined])).toBe('node-17');
     expect(closestName('ab', ['ac', 'cd'])).toBe('ac');
     expect(closestName('abcdefghijkl', ['abcdefghixyz'])).toBeUndefined();
+  });
+});
+
+describe('a destructive command', () => {
+  it('does not take the full ID of a removed agent for a prefix', async () => {
+    const rest = new FakeCluster({ agents: [agentOf(17)] });
+    const select = (reference: string, isDestructive: boolean) =>
+      resolveReference(rest, AGENT_REFERENCE_KIND, reference, { signal, isDestructive });
+    await expect(select(`${PREFIX}-S1`, true)).rejects.toMatchObject({ details: { did_you_mean: `${PREFIX}-S17` } });
+    for (const match of [await select(`${PREFIX}-S1`, false), await select(`${PREFIX}-S`, true)])
+      expect(match.agent?.hostname).toBe('node-17');
+  });
+
+  it("accepts a removed Marathon's name for the built-in scheduler only as a filter", async () => {
+    const matches = [{ framework: frameworkOf(1, { framework_id: { value: BUILT_IN }, name: 'marathon' }) }];
+    const client = { find: async () => ({ total: 1, matches, deleted: { id: 'old', name: 'marathon', time: 1 } }) };
+    const select = (isStrict: boolean) =>
+      resolveReference(client, FRAMEWORK_REFERENCE_KIND, 'marathon', { signal, isDestructive: true, isStrict });
+    await expect(select(true)).rejects.toMatchObject({ code: 'NOT_FOUND', details: { candidate: BUILT_IN } });
+    expect(await select(false)).toBe(matches[0]);
   });
 });

@@ -180,7 +180,7 @@ async function planImport(reference: string, other: Partial<VolumeReport>): Prom
     .spyOn(AgentVolumes, 'find')
     .mockResolvedValue({ agentId: 'S2', list: async () => [] } as unknown as AgentVolumes);
   onTestFinished(() => find.mockRestore());
-  const request = { reference, agent: 'S2', signal: new AbortController().signal };
+  const request = { reference, agent: 'S2', isDestructive: false, signal: new AbortController().signal };
   return withImportTarget(
     request,
     catalog as unknown as VolumeCatalog,

@@ -254,7 +254,7 @@ describe('a shared volume', () => {
     const { catalog, deploy, rows } = await start();
     await deploy(compose({ db: DB }));
     vi.spyOn(AgentVolumes, 'find').mockResolvedValueOnce({ agentId: (await rows())[0]?.agentId } as never);
-    const target = { reference: 'shop/db', agent: 'a1', signal: new AbortController().signal };
+    const target = { reference: 'shop/db', agent: 'a1', isDestructive: false, signal: new AbortController().signal };
     expect(await withImportTarget(target, catalog, async ({ row }) => row.reference)).toBe('shop:pg');
   });
 

@@ -33,6 +33,19 @@ describe('FIND of tasks', () => {
     ...more,
   });
 
+  it.each([
+    ['its name, before a prefix', 'webb', { id: 'x.1', name: 'webb' }, true],
+    ['its id, before a prefix', 'webb', { id: 'webb' }, true],
+    ['a prefix, before a suffix', 'ber', { id: 'berlin' }, true],
+    ['a prefix, like the match', 'webb', { id: 'webbing' }, false],
+    ['its name, after an id', 'db-1', { id: 'x.1', name: 'db-1' }, false],
+    ['its id, which is in use again', 'db-1', { id: 'db-1' }, false],
+  ])('reports a deleted task only if it fits better: %s', (_, reference, task, isReported) => {
+    const deleted = { ...task, time: 1 };
+    const found = findEntities(scene().harness.core.view, tasks(reference), [deleted]);
+    expect([found.total, found.deleted]).toEqual([1, isReported ? deleted : undefined]);
+  });
+
   it.each<[string, string, readonly string[]]>([
     ['a full id that is also a prefix of others', 'db-1', ['db-1']],
     ['a last-segment match before a prefix match', '11', ['db-11']],

@@ -220,7 +220,12 @@ describe('a call', () => {
     ['UPDATE_WEIGHTS', { weight_infos: [{ role: 'a', weight: 2 }] }, 'role a: weight set to 2', ['a']],
   ])('%s with %j is recorded as "%s" for the roles %j', (type, payload, title, roles) => {
     const agents = new Map([['S1', { info: { hostname: 'n1' } } as never]]);
-    const [change] = describeOperatorCall(callOf(type, payload), { agents });
+    const [change] = describeOperatorCall(callOf(type, payload), {
+      agents,
+      frameworks: new Map(),
+      lostAgents: new Map(),
+      recoveredAgents: new Map(),
+    } as never);
     expect([change?.title, change?.roles ?? []]).toEqual([title, roles]);
   });
 });

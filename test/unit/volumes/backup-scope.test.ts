@@ -44,9 +44,13 @@ const services = {
   native: { project: async () => ({ definition, services: members }) },
 };
 const resolve = (reference: string, more = {}) =>
-  resolveBackupScope(reference, {
-    callServices: (call) => call({ ...services, ...more } as never, new AbortController().signal),
-  });
+  resolveBackupScope(
+    reference,
+    {
+      callServices: (call) => call({ ...services, ...more } as never, new AbortController().signal),
+    },
+    { isDestructive: false },
+  );
 
 const FILES = { app: 'shop:files', volumeNames: ['files'], instances: 1, hasOneVolume: true };
 const DB = { app: 'shop/db', volumeNames: ['data', 'wal'], instances: 2, hasOneVolume: false, allRows: [{}, {}] };

@@ -64,7 +64,8 @@ export async function changeAgentState(
   const { agent } = await withinTimeout(timeoutMs, 'the agent', (signal) =>
     resolveReference(client, AGENT_REFERENCE_KIND, options.reference, {
       signal,
-      isDestructive: isIrreversible(change),
+      isDestructive: change.kind === 'gone' || change.kind === 'drain',
+      isStrict: isIrreversible(change),
     }),
   );
   if (agent === undefined) throw new MesoError('PROTOCOL', 'the FIND response contains no agent');

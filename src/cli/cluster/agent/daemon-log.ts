@@ -17,6 +17,7 @@ import { replaceControlChars } from '../../../views/text/width.js';
 import { InterruptSignalListener } from '../../shared/input/interrupts.js';
 import { tailLogFile } from '../../shared/logs/last-lines.js';
 import { createTaskOutputWriter } from '../../shared/logs/task-output.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 
@@ -48,7 +49,7 @@ export async function showAgentLog(
 ): Promise<number> {
   const { client, timeoutMs } = session;
   const { agent } = await withinTimeout(timeoutMs, 'the agent', (signal) =>
-    resolveReference(client, AGENT_REFERENCE_KIND, reference, { signal }),
+    resolveReference(client, AGENT_REFERENCE_KIND, reference, { ...NON_DESTRUCTIVE, signal }),
   );
   const id = agent?.agent_id.value ?? '';
   const hostname = replaceControlChars(agent?.hostname ?? id);

@@ -11,6 +11,7 @@ import type { ServicesClient } from '../../../services/api/services-client.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
 import { InterruptSignalListener } from '../../shared/input/interrupts.js';
 import { Progress } from '../../shared/output/progress.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../../shared/sessions/resolve-reference.js';
 import { sendChange } from '../../shared/sessions/send-change.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
@@ -187,7 +188,9 @@ class Evacuation {
     const { client, nowMs, timeoutMs } = this.session;
     const attempt = async (timeout: AbortSignal): Promise<boolean> => {
       const signal = AbortSignal.any([timeout, interrupt]);
-      this.agent = (await resolveReference(client, AGENT_REFERENCE_KIND, this.#id, { signal })).agent ?? this.agent;
+      this.agent =
+        (await resolveReference(client, AGENT_REFERENCE_KIND, this.#id, { ...NON_DESTRUCTIVE, signal })).agent ??
+        this.agent;
       return this.agent.state === 'ACTIVE' || NOTHING_TO_MOVE.has(this.agent.state) || step(signal);
     };
     for (const endAt = nowMs() + limitMs; ; ) {

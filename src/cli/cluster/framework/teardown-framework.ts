@@ -41,6 +41,7 @@ export async function teardownFramework(options: TeardownOptions, session: Clust
     const match = await resolveReference(client, FRAMEWORK_REFERENCE_KIND, options.reference, {
       signal,
       isDestructive: true,
+      isStrict: true,
     });
     return {
       framework: match.framework,

@@ -46,7 +46,7 @@ export async function changeMaintenance(options: ChangeMaintenanceOptions, sessi
   const snapshot = await readMaintenance(session);
   const machines = all
     ? snapshot.windows.flatMap((window) => window.machines)
-    : await findMachines(references, snapshot, session);
+    : await findMachines(references, snapshot, session, { isDestructive: change.kind === 'start' });
   for (const machine of machines) refuseWrongState(machine, change);
   if (machines.length === 0) console.printMessage('No maintenance is scheduled.');
   else {

@@ -15,6 +15,7 @@ import type * as maintenance from '../../../wire/gen/maintenance.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { machineKey } from '../../../wire/machine-key.js';
+import type { NameUse } from '../../shared/sessions/deleted-names.js';
 import { loadModel } from '../../shared/sessions/load-model.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
@@ -57,10 +58,11 @@ export async function findMachines(
   references: readonly string[],
   snapshot: MaintenanceSnapshot,
   session: ClusterSession,
+  use: NameUse,
 ): Promise<readonly MaintenanceMachine[]> {
   const found = new Map<string, MaintenanceMachine>();
   for (const reference of references) {
-    const machine = await findMachine(reference, snapshot, session);
+    const machine = await findMachine(reference, snapshot, session, use);
     found.set(machineKey(machine.id), machine);
   }
   return [...found.values()];
@@ -71,6 +73,7 @@ async function findMachine(
   reference: string,
   snapshot: MaintenanceSnapshot,
   session: ClusterSession,
+  use: NameUse,
 ): Promise<MaintenanceMachine> {
   const scheduled = snapshot.windows.flatMap(({ machines }) => machines);
   const named = scheduled.filter(({ id }) => isNamed(id, reference));
@@ -88,7 +91,7 @@ async function findMachine(
   if (machines.length > 1) throw ambiguous(reference, machines);
   if (machines[0] !== undefined) return machines[0];
   const { agent } = await withinTimeout(session.timeoutMs, 'the machine', (signal) =>
-    resolveReference(session.client, AGENT_REFERENCE_KIND, reference, { signal }),
+    resolveReference(session.client, AGENT_REFERENCE_KIND, reference, { ...use, signal }),
   );
   if (agent === undefined) throw new MesoError('PROTOCOL', 'the FIND response contains no agent');
   return machineOf(agent);

@@ -4,6 +4,7 @@ import { AgentVersionGroups } from '../../../base/release-groups.js';
 import type { OperatorClient } from '../../../client/operator-client.js';
 import { findServicesClient, type ServicesLookupOptions } from '../../../services/api/connection/find-client.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../../shared/sessions/resolve-reference.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 import { fetchMemberRowsWithVersions } from '../master/member-releases.js';
@@ -98,7 +99,7 @@ export async function findMasterOrAgent(
   if (masters.includes(name)) return { kind: 'master', name };
   if (cluster.agents === undefined) return undefined;
   try {
-    const { agent } = await resolveReference(client, AGENT_REFERENCE_KIND, name, { signal });
+    const { agent } = await resolveReference(client, AGENT_REFERENCE_KIND, name, { ...NON_DESTRUCTIVE, signal });
     const isDisconnected = agent === undefined || UNAVAILABLE_STATES.has(agent.state);
     return { kind: 'agent', name: agent?.hostname ?? name, version: agent?.mesoctl_version, isDisconnected };
   } catch (error) {

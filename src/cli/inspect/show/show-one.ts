@@ -1,6 +1,7 @@
 /** Shared implementation of `NOUN show ID`: resolves one object and prints it in the requested format. */
 import type { Response_Match } from '../../../wire/gen/mesoctl-api.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../../shared/output/output-format.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { findTask } from '../../shared/sessions/find-task.js';
 import { type ReferenceKind, resolveFrameworkId, resolveReference } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../../shared/sessions/session.js';
@@ -37,11 +38,11 @@ export function showEntity(
   const format = resolveOutputFormat(flags);
   return withSession(flags, async (session) => {
     const shown = await withinTimeout(session.timeoutMs, `the ${of.one}`, async (signal) => {
-      const frameworkId = await resolveFrameworkId(session, flags.framework, signal);
+      const frameworkId = await resolveFrameworkId(session, flags.framework, { ...NON_DESTRUCTIVE, signal });
       const options = { signal, frameworkId };
       const match = await (of.kind === 'TASKS'
         ? findTask(session, reference, options)
-        : resolveReference(session.client, of, reference, options));
+        : resolveReference(session.client, of, reference, { ...options, ...NON_DESTRUCTIVE }));
       return describe(match, { session, signal, now: session.nowMs() / 1000 });
     });
     await printShowOutput(shown, format, session);

@@ -8,6 +8,7 @@ import { validateRole } from '../../../wire/validation/roles.js';
 import { printExplanation } from '../../shared/logs/print-explanation.js';
 import { type OutputFormat, resolveOutputFormat } from '../../shared/output/output-format.js';
 import type { WhySubject } from '../../shared/output/why-output.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { findTask } from '../../shared/sessions/find-task.js';
 import {
   AGENT_REFERENCE_KIND,
@@ -95,11 +96,17 @@ export async function requestExplanation(
 ): Promise<WhyResult> {
   const idOf = async (kind: WhySubjectKind, reference: string | undefined) => {
     if (reference === undefined) return undefined;
-    return REFERENCES[kind].idOf(await resolveReference(client, REFERENCES[kind], reference, { signal }));
+    return REFERENCES[kind].idOf(
+      await resolveReference(client, REFERENCES[kind], reference, { ...NON_DESTRUCTIVE, signal }),
+    );
   };
   const frameworkId = await idOf('framework', flags.framework);
   if (subject?.kind === 'task')
-    return requestTaskExplanation({ access, client, nowMs }, subject.reference, { signal, frameworkId });
+    return requestTaskExplanation({ access, client, nowMs }, subject.reference, {
+      ...NON_DESTRUCTIVE,
+      signal,
+      frameworkId,
+    });
   const agentId = await idOf('agent', flags.on);
   const match = subject === undefined ? undefined : await findSubject(client, subject, signal);
   const ids = {
@@ -168,7 +175,7 @@ async function findSubject(
   signal: AbortSignal,
 ): Promise<extension.Response_Match> {
   try {
-    return await resolveReference(client, REFERENCES[kind], reference, { signal });
+    return await resolveReference(client, REFERENCES[kind], reference, { ...NON_DESTRUCTIVE, signal });
   } catch (error) {
     const isUnknown = error instanceof MesoError && error.code === 'NOT_FOUND' && !('did_you_mean' in error.details);
     if (kind !== 'role' || !isUnknown || validateRole(reference) !== undefined) throw error;

@@ -9,6 +9,7 @@ import { findServicesClient } from '../../../services/api/connection/find-client
 import { fetchEvictedTask, type ServicesRecords } from '../../../views/control/evicted-task.js';
 import { isServicesTaskId } from '../../../views/fields/entities/task-owner.js';
 import type { Response_Match, Task } from '../../../wire/gen/mesoctl-api.js';
+import { type NameUse, NON_DESTRUCTIVE } from './deleted-names.js';
 import { type ResolveReferenceOptions, resolveReference, TASK_REFERENCE_KIND } from './resolve-reference.js';
 import { searchAgentsForTask } from './search-agents.js';
 import type { ClusterSession } from './session.js';
@@ -19,14 +20,16 @@ export interface TaskLookupClients extends Pick<ClusterSession, 'access'> {
   readonly services?: ServicesRecords | undefined;
 }
 
+type TaskLookupOptions = Omit<ResolveReferenceOptions, keyof NameUse>;
+
 /** Rejects as `resolveReference` does. */
 export async function findTask(
   source: TaskLookupClients,
   reference: string,
-  options: ResolveReferenceOptions,
+  options: TaskLookupOptions,
 ): Promise<Response_Match> {
   try {
-    return await resolveReference(source.client, TASK_REFERENCE_KIND, reference, options);
+    return await resolveReference(source.client, TASK_REFERENCE_KIND, reference, { ...options, ...NON_DESTRUCTIVE });
   } catch (error) {
     if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND' || !isServicesTaskId(reference)) throw error;
     // Keep the master's NOT_FOUND if the scheduler is unavailable or refuses the caller.
@@ -41,7 +44,7 @@ export async function findTask(
 async function findEvictedTask(
   source: TaskLookupClients,
   taskId: string,
-  options: ResolveReferenceOptions,
+  options: TaskLookupOptions,
 ): Promise<Task | undefined> {
   const { signal } = options;
   const services = source.services ?? (await connect(source, signal));

@@ -11,9 +11,10 @@ import { taskStateLabel } from '../../../views/fields/entities/task.js';
 import { taskOwner } from '../../../views/fields/entities/task-owner.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
-import type { Kind, Response_Match } from '../../../wire/gen/mesoctl-api.js';
+import type { Kind, Response_Deleted, Response_Match } from '../../../wire/gen/mesoctl-api.js';
 import { qualifiedMachineName } from '../../../wire/machine-name.js';
 import { isTerminalOrCompleted } from '../../../wire/task-state.js';
+import { deletedNameError, type NameUse } from './deleted-names.js';
 import type { ClusterClient, ClusterSession } from './session.js';
 
 type Liveness = 'alive' | 'unreachable' | 'terminated';
@@ -98,12 +99,12 @@ export const ROLE_REFERENCE_KIND: ReferenceKind = {
   describe: ({ role }) => role?.name ?? '',
 };
 
-export interface ResolveReferenceOptions {
+export interface ResolveReferenceOptions extends NameUse {
   readonly signal: AbortSignal;
   /** Restricts task matches to the framework with this full ID. */
   readonly frameworkId?: string | undefined;
-  /** Set by destructive commands: unreachable objects rank equally with live ones, so a shared name is ambiguous. */
-  readonly isDestructive?: boolean | undefined;
+  /** Set by irreversible commands: unreachable objects rank equally with live ones, so a shared name is ambiguous. */
+  readonly isStrict?: boolean | undefined;
   /** Returns the command to suggest if all matches are tasks of one app. */
   readonly suggestForApp?: ((app: string) => string) | undefined;
 }
@@ -121,7 +122,7 @@ export async function resolveReference(
   client: Pick<ClusterClient, 'find'>,
   of: ReferenceKind,
   reference: string,
-  { signal, frameworkId, isDestructive = false, suggestForApp }: ResolveReferenceOptions,
+  { signal, frameworkId, isDestructive, isStrict = false, suggestForApp }: ResolveReferenceOptions,
 ): Promise<Response_Match> {
   if (reference.trim() === '') throw new MesoError('BAD_INPUT', `the ${of.one} name must not be empty`);
   const scope = frameworkId === undefined ? {} : { framework_id: { value: frameworkId } };
@@ -129,18 +130,40 @@ export async function resolveReference(
     total,
     matches = [],
     awaited_agents: awaited = 0,
-  } = await client.find({ kind: of.kind, reference, limit: MAX_CANDIDATES, ...scope }, { signal });
+    deleted,
+  } = await client.find(
+    { kind: of.kind, reference, limit: MAX_CANDIDATES, ...scope, ...(isDestructive && { with_deleted: true }) },
+    { signal },
+  );
   const [match] = matches;
+  if (isDestructive && match !== undefined) refuseDeletedName(of, reference, { deleted, isStrict, match });
   if (total === 1 && match !== undefined) return match;
   if (total === 0) throw notFound(of, reference, { near: await findNear(client, of, reference, signal), awaited });
   const isWhole = total === matches.length || matches.at(-1)?.task?.place === 'COMPLETED';
   const isNamed = matches.every((match) => of.idOf(match) === reference || of.namesOf(match).includes(reference));
   // A partial ID stays ambiguous even if only one match is alive.
-  const preferred = isWhole && isNamed ? pickPreferredMatch(of, matches, isDestructive) : undefined;
+  const preferred = isWhole && isNamed ? pickPreferredMatch(of, matches, isStrict) : undefined;
   const found = preferred === undefined ? undefined : await fetchDetails(client, of, preferred, signal);
   if (found !== undefined) return found;
   const app = isNamed ? commonAppOf(matches) : undefined;
   throw ambiguous(of, reference, { total, matches, suggestion: app && suggestForApp?.(workloadName(app)) });
+}
+
+/** Applies the rule of `deleted-names.ts`. The master has compared the deleted objects with the match. */
+function refuseDeletedName(
+  of: ReferenceKind,
+  reference: string,
+  { deleted, isStrict, match }: { deleted: Response_Deleted | undefined; isStrict: boolean; match: Response_Match },
+): void {
+  const near = of.idOf(match) ?? '';
+  // As a filter, the name of a removed Marathon may select the built-in scheduler.
+  if (deleted !== undefined && (isStrict || match.framework?.name !== reference || of.kind !== 'FRAMEWORKS')) {
+    const at = deleted.time * 1000;
+    throw deletedNameError({ noun: of.one, reference, deleted: `the ${of.one} ${deleted.id}`, at, near });
+  }
+  // A master numbers its agents in order, so if MASTER-S10 exists, MASTER-S1 was removed, by whatever means.
+  if (of.kind === 'AGENTS' && /.-S\d+$/.test(reference) && near !== reference && near.startsWith(reference))
+    throw notFound(of, reference, { near, awaited: 0 });
 }
 
 /** Returns the id of the app that all matches are tasks of, if there is one. */
@@ -157,15 +180,15 @@ function commonAppOf(matches: readonly Response_Match[]): string | undefined {
 function pickPreferredMatch(
   of: ReferenceKind,
   matches: readonly Response_Match[],
-  isDestructive: boolean,
+  isStrict: boolean,
 ): Response_Match | undefined {
   const those = (...lives: readonly Liveness[]) => matches.filter((match) => lives.includes(of.livenessOf(match)));
-  const living = [isDestructive ? those('alive', 'unreachable') : those('alive'), those('unreachable')].find(
+  const living = [isStrict ? those('alive', 'unreachable') : those('alive'), those('unreachable')].find(
     ({ length }) => length > 0,
   );
   // The name of a removed Marathon must not fall through to the built-in scheduler, which is not its successor.
   const isBuiltIn = (match: Response_Match) => of.kind === 'FRAMEWORKS' && isBuiltInFrameworkId(of.idOf(match) ?? '');
-  if (isDestructive && living?.some(isBuiltIn) && !matches.every(isBuiltIn)) return undefined;
+  if (isStrict && living?.some(isBuiltIn) && !matches.every(isBuiltIn)) return undefined;
   if (living !== undefined) return living.length === 1 ? living[0] : undefined;
   return [...matches].sort((a, b) => (of.sinceOf(b) ?? 0) - (of.sinceOf(a) ?? 0))[0];
 }
@@ -268,9 +291,8 @@ export function closestName(reference: string, names: readonly (string | undefin
 export async function resolveFrameworkId(
   { client }: Pick<ClusterSession, 'client'>,
   reference: string | undefined,
-  signal: AbortSignal,
+  options: NameUse & { readonly signal: AbortSignal },
 ): Promise<string | undefined> {
   if (reference === undefined) return undefined;
-  return (await resolveReference(client, FRAMEWORK_REFERENCE_KIND, reference, { signal })).framework?.framework_id
-    .value;
+  return (await resolveReference(client, FRAMEWORK_REFERENCE_KIND, reference, options)).framework?.framework_id.value;
 }

@@ -17,6 +17,7 @@ import { taskCauseLabel } from '../../../views/fields/health/health.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type { Response_Match, Task } from '../../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../../wire/task-state.js';
+import { NON_DESTRUCTIVE } from '../sessions/deleted-names.js';
 import { findTask, type TaskLookupClients } from '../sessions/find-task.js';
 import { resolveFrameworkId } from '../sessions/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../sessions/session.js';
@@ -57,7 +58,7 @@ export async function openSandbox(
 ): Promise<Sandbox> {
   const found = await withinTimeout(session.timeoutMs, 'the task', async (signal) => {
     if (known !== undefined) return known;
-    const frameworkId = await resolveFrameworkId(session, framework, signal);
+    const frameworkId = await resolveFrameworkId(session, framework, { ...NON_DESTRUCTIVE, signal });
     const suggestForApp = subject === 'logs' ? (app: string) => sh`mesoctl app logs ${app}` : undefined;
     const match = await findTask(session, reference, { signal, frameworkId, suggestForApp });
     if (subject === 'files' && match.task?.name === reference) await rejectOneOfMany(match.task, session, signal);

@@ -13,10 +13,11 @@ import { previousReleaseOf, withInferredHealth, withVersionNumbers } from '../..
 import { uuidOf } from '../../../services/records/instance-id.js';
 import { hasPersistentVolumes } from '../../../services/spec/app-traits.js';
 import type { InstanceCount } from '../../../services/spec/rules/instance-count.js';
-import { findApp, findApps } from '../../../views/fields/services/app-name.js';
 import { unmountedVolumeWarnings } from '../../../views/fields/services/app-volumes.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
-import { type ChangeSession, withChangeSession } from '../../shared/sessions/change-session.js';
+import { withChangeSession } from '../../shared/sessions/change-session.js';
+import { DESTRUCTIVE, type NameUse, NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
+import { resolveApp, resolveApps } from '../../shared/sessions/resolve-app.js';
 import type { ServicesSession, ServicesSessionFlags } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 import { waitForChanges, waitForDeletions } from '../../shared/waiting/wait-for-changes.js';
@@ -51,7 +52,7 @@ function sendAction(toAction: (app: { kind: 'app'; name: string }) => ActionRequ
 export function scaleApp(name: string, instances: InstanceCount, flags: AppChangeFlags): Promise<number> {
   const { force } = flags;
   const send = sendAction((app) => ({ ...app, action: 'scale', instances, force }));
-  return changeAppAndWait(name, flags, async (report, session, signal) => {
+  return changeAppAndWait(name, { isDestructive: instances === 0 }, flags, async (report, session, signal) => {
     const isScaleDown = typeof instances === 'number' && instances > 0 && instances < report.wanted;
     if (isScaleDown && report.project !== undefined) await warnOfLostInstance(report.id, session, signal);
     const result = await send(report, session, signal);
@@ -75,6 +76,7 @@ async function warnOfLostInstance(id: string, { console, services }: ServicesSes
 export function restartApp(name: string, flags: AppChangeFlags): Promise<number> {
   return changeAppAndWait(
     name,
+    NON_DESTRUCTIVE,
     flags,
     sendAction((app) => ({ ...app, action: 'restart', force: flags.force })),
   );
@@ -89,7 +91,7 @@ export function rollBackApp(
   version: string | undefined,
   flags: AppChangeFlags & { readonly 'accept-data-risk'?: boolean },
 ): Promise<number> {
-  return changeAppAndWait(name, flags, async (report, { console, services }, signal) => {
+  return changeAppAndWait(name, NON_DESTRUCTIVE, flags, async (report, { console, services }, signal) => {
     const target =
       version === undefined
         ? previousVersionOf(report, await services.history(report.id, signal))
@@ -119,7 +121,7 @@ export function rollBackApp(
 /** Promotes, pauses, resumes or aborts an app's current rollout. */
 export function controlRollout(name: string, step: RolloutControlAction, flags: RolloutControlFlags): Promise<number> {
   const send = sendAction((app) => ({ ...app, action: step }));
-  return changeAppAndWait(name, flags, send);
+  return changeAppAndWait(name, NON_DESTRUCTIVE, flags, send);
 }
 
 function previousVersionOf({ id, rollout }: AppReport, { versions }: AppHistory): string {
@@ -159,11 +161,18 @@ function versionFrom({ id, version: now, versions }: AppReport, wanted: string):
 }
 
 /** Resolves an app, submits a change and waits for its deployment unless detached. Returns the exit status. */
-export async function changeAppAndWait(name: string, flags: RolloutControlFlags, send: Send): Promise<number> {
+export async function changeAppAndWait(
+  name: string,
+  use: NameUse,
+  flags: RolloutControlFlags,
+  send: Send,
+): Promise<number> {
   return withChangeSession(flags, async (change) => {
     const { session, timeoutMs } = change;
     const { console } = session;
-    const report = findApp(await appsOf(change, name), name);
+    const report = await withinTimeout(timeoutMs, 'the list of apps', (signal) =>
+      resolveApp(session.services, name, { ...use, signal }),
+    );
     const shown = workloadName(report.id);
     const { change: edit, sent } = await withinTimeout(timeoutMs, 'the response', (signal) =>
       send(report, session, signal, change.interrupts.stage(0)),
@@ -195,8 +204,9 @@ export function deleteApps(names: readonly string[], flags: AppDeleteFlags): Pro
   return withChangeSession(flags, async (change) => {
     const { session, timeoutMs } = change;
     const { cluster, console, services } = session;
-    const all = await appsOf(change);
-    const reports = [...new Set(names.flatMap((name) => findApps(all, name)))];
+    const reports = await withinTimeout(timeoutMs, 'the list of apps', (signal) =>
+      resolveApps(services, names, { ...DESTRUCTIVE, signal }),
+    );
     if (!(await confirmDelete(reports, names, flags, { console, context: cluster.context }))) return 1;
     for (const { id } of reports)
       await withinTimeout(timeoutMs, 'the response', (signal) =>
@@ -240,8 +250,4 @@ function confirmDelete(
 export function describeDeletion({ id, spec, wanted }: AppReport): string {
   const data = hasPersistentVolumes(spec) ? ', and all data in its persistent volumes' : '';
   return `${workloadName(id)}, ${formatCountWithNoun(wanted, 'instance')}${data}`;
-}
-
-async function appsOf({ session, timeoutMs }: ChangeSession, name?: string): Promise<readonly AppReport[]> {
-  return withinTimeout(timeoutMs, 'the list of apps', (signal) => session.services.apps(signal, name));
 }

@@ -4,6 +4,7 @@ import { workloadName } from '../../../base/text/format.js';
 import { readDeployRules } from '../../../compose/deploy-rules.js';
 import { withConflictAdvice } from '../../../services/api/services-error.js';
 import type { AppDocument, PodDocument } from '../../../services/formats/native/document-schema.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type AppEditInput, parseAppEdit } from './app-edit.js';
 import { applyDocuments, applyOptionsOf, documentOfFlags, planDocuments, printChanges } from './apply-documents.js';
 import { type AppChangeFlags, changeAppAndWait } from './change-apps.js';
@@ -18,7 +19,7 @@ export interface AppSetFlags extends AppChangeFlags {
 export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): Promise<number> {
   const edit = parseAppEdit(input, process.env);
   const rules = readDeployRules(process.env);
-  return changeAppAndWait(name, flags, async ({ id, project, state }, session, signal, interrupt) => {
+  return changeAppAndWait(name, NON_DESTRUCTIVE, flags, async ({ id, project, state }, session, signal, interrupt) => {
     const shown = workloadName(id);
     if (state === 'deleting') throw new MesoError('NOT_FOUND', `${shown} is being deleted`);
     const app = await session.services.native.app({ name: shown }, signal);

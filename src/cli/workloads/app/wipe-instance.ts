@@ -7,9 +7,11 @@ import { MesoError } from '../../../base/error.js';
 import { workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import { findApp, instanceUuid } from '../../../views/fields/services/app-name.js';
+import { instanceUuid } from '../../../views/fields/services/app-name.js';
 import { formatVolumeSizes, shortInstanceId } from '../../../views/fields/services/app-volumes.js';
 import { confirmByName } from '../../shared/input/confirm.js';
+import { DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
+import { resolveApp } from '../../shared/sessions/resolve-app.js';
 import { type ServicesSessionFlags, withServicesSession } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 
@@ -28,7 +30,7 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
     });
   return withServicesSession(flags, async ({ cluster, console, services }) => {
     const report = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
-      const found = findApp(await services.apps(signal, app), app);
+      const found = await resolveApp(services, app, { ...DESTRUCTIVE, signal });
       return (await services.app(found.id, signal)) ?? found;
     });
     const { instanceId, place } = findVolumes(report, beginning);

@@ -4,6 +4,7 @@ import { createAgentClient } from '../../../client/agent-endpoint.js';
 import { DEFAULT_AGENT_PORT } from '../../../net/address.js';
 import type * as extension from '../../../wire/gen/mesoctl-agent.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
+import { type NameUse, NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { loadModel } from '../../shared/sessions/load-model.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
@@ -18,7 +19,11 @@ const MAX_CONCURRENT_CALLS = 32;
 const UNAVAILABLE_STATES: readonly Agent['state'][] = ['UNREACHABLE', 'DISCONNECTED', 'RECOVERED'];
 
 /** Resolves agent references, or returns all reachable agents for an empty list. Throws NOT_FOUND or AMBIGUOUS. */
-export async function findAgents(references: readonly string[], session: ClusterSession): Promise<readonly Agent[]> {
+export async function findAgents(
+  references: readonly string[],
+  session: ClusterSession,
+  use: NameUse,
+): Promise<readonly Agent[]> {
   if (references.length === 0) {
     const model = await loadModel(session, ['AGENTS'], 'the list of agents');
     const rows = model.tables.agents.open({ filter: '' }).window(0, Number.POSITIVE_INFINITY);
@@ -29,7 +34,7 @@ export async function findAgents(references: readonly string[], session: Cluster
   const found = new Map<string, Agent>();
   for (const reference of references) {
     const { agent } = await withinTimeout(timeoutMs, 'the agent', (signal) =>
-      resolveReference(client, AGENT_REFERENCE_KIND, reference, { signal }),
+      resolveReference(client, AGENT_REFERENCE_KIND, reference, { ...use, signal }),
     );
     if (agent !== undefined) found.set(agent.agent_id.value, agent);
   }
@@ -37,7 +42,7 @@ export async function findAgents(references: readonly string[], session: Cluster
 }
 
 export async function listPlatforms(session: ClusterSession): Promise<readonly string[]> {
-  return [...new Set((await findAgents([], session)).flatMap(({ platform }) => platform ?? []))];
+  return [...new Set((await findAgents([], session, NON_DESTRUCTIVE)).flatMap(({ platform }) => platform ?? []))];
 }
 
 /**

@@ -3,6 +3,7 @@ import { type Column, plainCellFormatContext } from '../../../views/fields/field
 import { chooseColumns, type ListFlags } from '../../shared/list/list-options.js';
 import { ListTable } from '../../shared/list/list-table.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../../shared/output/output-format.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 import { callAgents, findAgents } from './call-agents.js';
 import { IMAGE_COLUMNS, type ImageRow, imageRows, imagesToJson } from './image-rows.js';
@@ -13,7 +14,7 @@ export type ImageListFlags = Pick<ListFlags, 'json' | 'columns' | 'no-header'> &
 };
 
 export async function listImages(flags: ImageListFlags, session: ClusterSession): Promise<void> {
-  const agents = await findAgents(flags.agent ?? [], session);
+  const agents = await findAgents(flags.agent ?? [], session, NON_DESTRUCTIVE);
   const results = await withinTimeout(session.timeoutMs, 'the list of images', (signal) =>
     callAgents(agents, { type: 'LIST_IMAGES' }, session, signal),
   );

@@ -1,5 +1,6 @@
 /** Implements `image prune`: deletes images that no container uses. */
 import { formatCountWithNoun } from '../../../base/text/format.js';
+import { DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 import { callAgents, findAgents } from './call-agents.js';
 import { imageRows } from './image-rows.js';
@@ -10,7 +11,7 @@ export interface PruneFlags extends ImageListFlags {
 }
 
 export async function pruneImages(flags: PruneFlags, session: ClusterSession): Promise<void> {
-  const agents = await findAgents(flags.agent ?? [], session);
+  const agents = await findAgents(flags.agent ?? [], session, DESTRUCTIVE);
   const excluded_names = [...(flags.keep ?? [])];
   const results = await withinTimeout(session.timeoutMs, 'pruning to finish', (signal) =>
     callAgents(agents, { type: 'PRUNE_IMAGES', prune_images: { excluded_names } }, session, signal),

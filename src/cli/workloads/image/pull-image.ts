@@ -5,6 +5,7 @@ import { parseImageReference } from '../../../runtime/provision/reference.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
 import { readFlagFile } from '../../shared/input/flag-file.js';
 import { Progress } from '../../shared/output/progress.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 import { callAgent, callAgents, findAgents } from './call-agents.js';
 import { imageRows } from './image-rows.js';
@@ -20,7 +21,7 @@ export async function pullImage(name: string, flags: PullFlags, session: Cluster
   checkName(name);
   const secretFile = flags['secret-file'];
   const docker_config = secretFile === undefined ? undefined : Buffer.from(readFlagFile('--secret-file', secretFile));
-  const agents = await findAgents(flags.agent ?? [], session);
+  const agents = await findAgents(flags.agent ?? [], session, NON_DESTRUCTIVE);
   if (agents.length === 0) throw new MesoError('NO_FIT', 'no agent is available to pull the image');
   const progress = new Progress(
     session.console,

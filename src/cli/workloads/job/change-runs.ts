@@ -40,7 +40,9 @@ export function setRuns(target: string, flags: JobSetFlags): Promise<number> {
 export function changeActiveRuns(target: string | undefined, change: Change, flags: JobDeleteFlags): Promise<number> {
   if (target === undefined) throw new MesoError('BAD_INPUT', 'JOB is missing: specify JOB or JOB/RUN');
   return withServicesSession(flags, async (session) => {
-    const { ifNone, runs } = await findActiveRuns(target, flags, session);
+    // A time limit can kill a run as well.
+    const isDestructive = change.action === 'requeue' || 'timeout' in change;
+    const { ifNone, runs } = await findActiveRuns(target, flags, session, { isDestructive });
     if (runs.length === 0) throw new MesoError('REFUSED', ifNone, { suggestions: [sh`mesoctl job show ${target}`] });
     // A run without a task is already in the queue, which is an error only if no other run is selected.
     const started = runs.filter(({ members, state }) => state !== 'waiting' && members?.active !== 0);

@@ -5,6 +5,7 @@ import { formatCountWithNoun, workloadName } from '../../../base/text/format.js'
 import type { JobReport } from '../../../services/api/reports.js';
 import { hasChildrenMessage, parentsFirst } from '../../../services/spec/rules/dependency-graph.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
+import { DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type ServicesSessionFlags, withServicesSession } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 import { resolveWholeJobs } from './resolve-job.js';
@@ -23,7 +24,8 @@ export function deleteJobs(names: readonly string[], flags: JobDeleteFlags): Pro
     const request = <T>(send: (signal: AbortSignal) => Promise<T>) =>
       withinTimeout(cluster.timeoutMs, 'the response', send);
     const named = new Set<string>();
-    for (const name of names) for (const { spec } of await resolveWholeJobs(name, session)) named.add(spec.id);
+    for (const name of names)
+      for (const { spec } of await resolveWholeJobs(name, session, DESTRUCTIVE)) named.add(spec.id);
     const ids = childrenFirst(named, await request((signal) => services.jobs(signal)));
     const options: ConfirmOptions = { yes: flags.yes, noInput: flags['no-input'], confirm: flags.confirm };
     const question = {

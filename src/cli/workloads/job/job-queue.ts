@@ -7,6 +7,7 @@ import { isRunActive } from '../../../views/fields/services/job.js';
 import { ALL_RUNS_COLUMNS, QUEUE_COLUMNS } from '../../../views/fields/services/service-fields.js';
 import { confirm } from '../../shared/input/confirm.js';
 import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { send, withServicesSession } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
@@ -58,7 +59,7 @@ export function listQueue(
 export function setJobPriority(name: string, priority: number, flags: JobDeleteFlags): Promise<number> {
   return withServicesSession(flags, async (session) => {
     const { cluster, console, services } = session;
-    const jobs = await resolveWholeJobs(name, session);
+    const jobs = await resolveWholeJobs(name, session, NON_DESTRUCTIVE);
     const busy = jobs.filter(({ runs }) => runs.some(isRunActive));
     const ids = (busy.length > 0 ? busy : [jobs[0]]).map(({ spec }) => spec.id);
     const question = { text: `Set the priority of ${ids.length} jobs?`, items: ids, hasDryRun: false };

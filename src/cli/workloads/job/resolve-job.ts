@@ -6,9 +6,10 @@ import type { JobReport } from '../../../services/api/reports.js';
 import { jobIdOfName } from '../../../services/spec/app-id.js';
 import { isRunActive } from '../../../views/fields/services/job.js';
 import { labelOfJob } from '../../../wire/job-label.js';
-import type { ServicesSession } from '../../shared/sessions/services-session.js';
+import { deletedNameError, firstSegmentOf, type NameUse } from '../../shared/sessions/deleted-names.js';
+import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
-import { findJob, matchRuns, parseJobRunReference } from './job-name.js';
+import { findJob, findRun, matchRuns, parseJobRunReference } from './job-name.js';
 
 const MAX_NAMED_JOBS = 3;
 
@@ -19,13 +20,46 @@ interface ResolvedJobs {
   readonly run: string | undefined;
 }
 
-/** Resolves JOB, LABEL, JOB/RUN, LABEL/RUN or a run's id. Throws NOT_FOUND, AMBIGUOUS or BAD_INPUT. */
-export async function resolveJobs(target: string, session: ServicesSession): Promise<ResolvedJobs> {
+/**
+ * Resolves JOB, LABEL, JOB/RUN, LABEL/RUN or a run's id. A leading slash marks a job's name, so no label applies.
+ * Throws NOT_FOUND, AMBIGUOUS or BAD_INPUT.
+ */
+export async function resolveJobs(reference: string, session: ServicesSession, use: NameUse): Promise<ResolvedJobs> {
+  const found = await matchJobs(reference, session);
+  if (use.isDestructive) await refuseDeletedName(reference, found, session);
+  return found;
+}
+
+/** Applies the rule of `deleted-names.ts`, in the order of precedence: a label, a job's name, a run's id, a part of that id. */
+async function refuseDeletedName(reference: string, { jobs: [job], run }: ResolvedJobs, session: ServicesSession) {
+  const target = reference.replace(/^\//, '');
+  // The part that names the job: all of the reference, or JOB of JOB/RUN.
+  const owner = run === undefined || run === target ? reference : reference.slice(0, -run.length - 1);
+  const isByLabel = selectByLabel([job], owner).length > 0;
+  if (isByLabel && run === undefined) return;
+  const { id } = job.spec;
+  const text = firstSegmentOf(run === target ? id : target);
+  const deleted = (await send(session, (signal) => session.services.deletions(text, signal))).find(({ kind, name }) => {
+    if (kind === 'label') return !isByLabel && name === owner;
+    if (kind === 'job') return !isByLabel && run !== undefined && name === jobIdOfName(target);
+    return kind === 'run' && run !== undefined && (name === run || name === `${id}.${run}`);
+  });
+  if (deleted === undefined) return;
+  const { at, kind, name } = deleted;
+  const near = run === undefined ? `/${workloadName(id)}` : findRun(await fetchJob(id, session), run).id;
+  if (near === run || near === `${id}.${run}`) return;
+  const what = kind === 'label' ? `your job with the label ${name}` : `the ${kind} ${name}`;
+  throw deletedNameError({ noun: 'job', reference, deleted: what, at, near });
+}
+
+async function matchJobs(reference: string, session: ServicesSession): Promise<ResolvedJobs> {
+  const target = reference.replace(/^\//, '');
   const parent = target.split('/').slice(0, -1).join('/');
   const known = await fetchJobsNamed([parseJobRunReference(target, []).job, parent].filter(Boolean), session);
-  const [newest, ...older] = selectByLabel(known, target);
+  const labelled = target === reference ? known : [];
+  const [newest, ...older] = selectByLabel(labelled, target);
   if (newest !== undefined) return { jobs: [newest, ...older], run: undefined };
-  const ofRun = await findLabelledRun(selectByLabel(known, parent), target.slice(parent.length + 1), session);
+  const ofRun = await findLabelledRun(selectByLabel(labelled, parent), target.slice(parent.length + 1), session);
   if (ofRun !== undefined) return ofRun;
   const ids = known.map(({ spec }) => spec.id);
   const { job, run } = parseJobRunReference(target, ids);
@@ -52,10 +86,15 @@ function rejectOthersLabel(jobs: readonly JobReport[], label: string): void {
 }
 
 /** Like `resolveJobs`, for a command that applies to whole jobs. Throws NOT_FOUND if `name` selects a run. */
-export async function resolveWholeJobs(name: string, session: ServicesSession): Promise<ResolvedJobs['jobs']> {
-  // A job's name may start with a slash, as that of an app does.
-  const { jobs, run } = await resolveJobs(name.replace(/^\//, ''), session);
-  return run === undefined ? jobs : [findJob(await fetchJobsNamed([], session), name)];
+export async function resolveWholeJobs(
+  name: string,
+  session: ServicesSession,
+  use: NameUse,
+): Promise<ResolvedJobs['jobs']> {
+  const found = await matchJobs(name, session);
+  if (found.run !== undefined) return [findJob(await fetchJobsNamed([], session), name)];
+  if (use.isDestructive) await refuseDeletedName(name, found, session);
+  return found.jobs;
 }
 
 /** Returns the newest job of the label, or else the job with this name, if there is one. */

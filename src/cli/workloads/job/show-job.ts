@@ -19,6 +19,7 @@ import {
 } from '../../../views/fields/services/job.js';
 import { formatDetails } from '../../shared/output/format-details.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type ServicesSession, withServicesSession } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 import type { AppShowFlags } from '../app/show-app.js';
@@ -66,7 +67,7 @@ export async function fetchJobOf(
   target: string,
   session: ServicesSession,
 ): Promise<{ readonly report: JobReport; readonly run: string | undefined }> {
-  const { jobs, run } = await resolveJobs(target, session);
+  const { jobs, run } = await resolveJobs(target, session, NON_DESTRUCTIVE);
   return { report: await fetchJob(jobs[0].spec.id, session), run };
 }
 

@@ -12,6 +12,7 @@ import { type ArrayIndexes, memberIndexesOf, parseArrayIndexes } from '../../../
 import { isRunActive, RUN_OUTCOME_PHRASES } from '../../../views/fields/services/job.js';
 import { confirm } from '../../shared/input/confirm.js';
 import { type ChangeSession, withChangeSession } from '../../shared/sessions/change-session.js';
+import { DESTRUCTIVE, type NameUse } from '../../shared/sessions/deleted-names.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 import type { ServicesWatch } from '../../shared/sessions/services-watch.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
@@ -44,7 +45,7 @@ export function stopJob(target: string | undefined, flags: JobStopFlags): Promis
   return withChangeSession(flags, async (change) => {
     const { interrupts, session, timeoutMs } = change;
     const { console, services } = session;
-    const found = await findActiveRuns(target, flags, session);
+    const found = await findActiveRuns(target, flags, session, DESTRUCTIVE);
     if (found.runs.length === 0) console.printMessage(found.ifNone);
     const runs = withIndexes(found.runs, indexes);
     if (runs.length > 0 && !(await confirmStop(target ?? 'yours', runs, flags, change))) return 1;
@@ -76,6 +77,7 @@ export async function findActiveRuns(
   target: string | undefined,
   flags: JobDeleteFlags & Pick<JobStopFlags, 'mine'>,
   session: ServicesSession,
+  use: NameUse,
 ): Promise<{ readonly runs: readonly Run[]; readonly ifNone: string }> {
   const { services } = session;
   const isSelected = await fetchOwnerFilter(flags, session);
@@ -84,7 +86,7 @@ export async function findActiveRuns(
   const { jobs, run } =
     target === undefined
       ? { jobs: await fetchJobsNamed([], session), run: undefined }
-      : await resolveJobs(target, session);
+      : await resolveJobs(target, session, use);
   // A list includes only one run per job, preferring an active run, so jobs with an active run are fetched in full.
   for (const { spec } of jobs.filter((job) => run !== undefined || job.runs.some(isRunActive))) {
     const report = await send(session, (signal) => services.job(spec.id, signal));

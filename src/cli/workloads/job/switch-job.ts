@@ -6,6 +6,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { dueTimeText } from '../../../services/api/messages/due-time.js';
 import type { JobReport } from '../../../services/api/reports.js';
 import { isRunActive, isSuspended, scheduleText } from '../../../views/fields/services/job.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { send, withServicesSession } from '../../shared/sessions/services-session.js';
 import { changeRuns } from './change-runs.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
@@ -17,15 +18,13 @@ import { findActiveRuns } from './stop-job.js';
 export function suspendOrResumeJob(name: string, action: 'pause' | 'resume', flags: JobDeleteFlags): Promise<number> {
   return withServicesSession(flags, async (session) => {
     const { console, services } = session;
-    // A job's name may start with a slash, as that of an app does.
-    const target = name.replace(/^\//, '');
-    const { jobs, run } = await resolveJobs(target, session);
+    const { jobs, run } = await resolveJobs(name, session, NON_DESTRUCTIVE);
     const { dependencies, id, schedules } = jobs[0].spec;
     if (run === undefined && (schedules.length > 0 || dependencies !== undefined)) {
       await send(session, (signal) => services.native.act({ kind: 'job', name: id, action }, signal));
       console.printMessage(describeSwitch(await fetchJob(id, session)));
     } else {
-      const { ifNone, runs } = await findActiveRuns(target, flags, session);
+      const { ifNone, runs } = await findActiveRuns(name, flags, session, NON_DESTRUCTIVE);
       if (runs.length === 0)
         throw new MesoError(
           'REFUSED',

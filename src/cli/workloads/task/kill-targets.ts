@@ -7,6 +7,7 @@ import type * as api from '../../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import type { EntityReferenceArg } from '../../shared/input/references.js';
 import { openListView } from '../../shared/list/rows.js';
+import { DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { TASK_ENTITY_TYPE } from '../../shared/sessions/entity-types.js';
 import { loadModel } from '../../shared/sessions/load-model.js';
 import {
@@ -58,8 +59,8 @@ export function stopAppCommand(app: string): string {
 
 function findNamed({ references, framework }: KillRequest, session: ClusterSession): Promise<readonly KillTarget[]> {
   return withinTimeout(session.timeoutMs, 'the tasks', async (signal) => {
-    const frameworkId = await resolveFrameworkId(session, framework, signal);
-    const options = { signal, frameworkId, isDestructive: true, suggestForApp: stopAppCommand };
+    const frameworkId = await resolveFrameworkId(session, framework, { ...DESTRUCTIVE, signal });
+    const options = { ...DESTRUCTIVE, signal, frameworkId, isStrict: true, suggestForApp: stopAppCommand };
     const results = await Promise.allSettled(references.map((reference) => findNamedTask(reference, session, options)));
     const failures = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []));
     if (failures.length > 0) throw joinFailures(failures);

@@ -10,6 +10,7 @@ import { outcomeUnknownError } from '../../../client/outcome-unknown.js';
 import { formatExactAmounts, parseAmount } from '../../../offers/resources/amount-text.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { resolveFrameworkId, resolveReference, TASK_REFERENCE_KIND } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../../shared/sessions/session.js';
 
@@ -64,11 +65,12 @@ export async function resizeTask(reference: string, options: ResizeOptions, sess
   const { client, console, timeoutMs } = session;
   const { cpus, 'dry-run': dry_run, framework, json, mem_mb } = options;
   const result = await withinTimeout(timeoutMs, 'the resize', async (signal): Promise<ResizeResult> => {
-    const frameworkId = await resolveFrameworkId(session, framework, signal);
+    const frameworkId = await resolveFrameworkId(session, framework, { ...NON_DESTRUCTIVE, signal });
     const found = await resolveReference(client, TASK_REFERENCE_KIND, reference, {
       signal,
       frameworkId,
-      isDestructive: true,
+      ...NON_DESTRUCTIVE,
+      isStrict: true,
     });
     if (found.task === undefined) throw new MesoError('PROTOCOL', 'the FIND response contains no task');
     const { framework_id, task_id } = found.task;

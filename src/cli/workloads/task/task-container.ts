@@ -9,6 +9,7 @@ import { replaceControlChars } from '../../../views/text/width.js';
 import type { Task } from '../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isTerminalOrCompleted } from '../../../wire/task-state.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { resolveFrameworkId, resolveReference, TASK_REFERENCE_KIND } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 import { findTaskAgent } from '../../shared/sessions/task-agent.js';
@@ -34,8 +35,12 @@ export async function findContainer(
   session: ClusterSession,
 ): Promise<TaskContainer> {
   const match = await withinTimeout(session.timeoutMs, 'the task', async (signal) => {
-    const frameworkId = await resolveFrameworkId(session, framework, signal);
-    return resolveReference(session.client, TASK_REFERENCE_KIND, reference, { signal, frameworkId });
+    const frameworkId = await resolveFrameworkId(session, framework, { ...NON_DESTRUCTIVE, signal });
+    return resolveReference(session.client, TASK_REFERENCE_KIND, reference, {
+      ...NON_DESTRUCTIVE,
+      signal,
+      frameworkId,
+    });
   });
   const { task } = match;
   if (task === undefined) throw new MesoError('PROTOCOL', 'the FIND response contains no task');

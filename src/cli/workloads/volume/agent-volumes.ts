@@ -25,6 +25,7 @@ import {
   TRANSFER_IDLE_TIMEOUT_MS,
   type VolumeImportResult,
 } from '../../../wire/volume-transfer.js';
+import { type NameUse, NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { agentHostnameOrId, findAgents } from '../image/call-agents.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 
@@ -45,8 +46,8 @@ export class AgentVolumes {
   ) {}
 
   /** Resolves an agent's hostname or id. Throws NOT_FOUND, AMBIGUOUS or AGENT_UNREACHABLE. */
-  static async find(reference: string, catalog: VolumeCatalog): Promise<AgentVolumes> {
-    const [agent] = await findAgents([reference], catalog.cluster);
+  static async find(reference: string, catalog: VolumeCatalog, use: NameUse): Promise<AgentVolumes> {
+    const [agent] = await findAgents([reference], catalog.cluster, use);
     const host = agent?.ip ?? agent?.hostname;
     if (agent === undefined || host === undefined)
       throw new MesoError('AGENT_UNREACHABLE', `the address of agent ${reference} is unknown`);
@@ -63,7 +64,7 @@ export class AgentVolumes {
 
   /** Finds the agent that has a volume. Throws AGENT_UNREACHABLE if it has left the cluster. */
   static of({ agentId, appId, host, reference }: VolumeRow, catalog: VolumeCatalog): Promise<AgentVolumes> {
-    return AgentVolumes.find(agentId, catalog).catch((error: unknown) => {
+    return AgentVolumes.find(agentId, catalog, NON_DESTRUCTIVE).catch((error: unknown) => {
       if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
       throw new MesoError('AGENT_UNREACHABLE', `${reference} is on ${host}, which is no longer in the cluster`, {
         suggestions: appId === undefined ? [] : [sh`mesoctl volume import ${reference} BACKUP --agent AGENT`],

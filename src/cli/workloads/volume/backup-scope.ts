@@ -1,17 +1,20 @@
 /** Resolves the argument of the backup commands to volumes, and opens their restic repository. */
 import { readFile } from 'node:fs/promises';
 import { MesoError } from '../../../base/error.js';
+import { workloadName } from '../../../base/text/format.js';
 import { describeSystemError } from '../../../runtime/util/system-error.js';
 import { Restic } from '../../../runtime/volumes/backup/restic.js';
 import { readResticSettings } from '../../../runtime/volumes/backup/restic-settings.js';
 import { parseSecretReference, type SecretReference } from '../../../security/secrets/secret-rules.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import type { ProjectDocument } from '../../../services/formats/native/document-schema.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
 import { backupMountsOf, warnOfUncoveredMounts } from '../../../services/spec/backup-coverage.js';
-import { findAppAndInstance } from '../../../views/fields/services/app-name.js';
 import { toVolumeRows, type VolumeRow } from '../../../views/fields/services/volume-rows.js';
 import { callSecretsApi } from '../../../views/operations/secrets.js';
+import { deletedNameError, type NameUse } from '../../shared/sessions/deleted-names.js';
+import { resolveAppAndInstance } from '../../shared/sessions/resolve-app.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 import { hasPath, isCurrent, isOfInstance, splitVolumeReference } from './volume-reference.js';
 
@@ -51,7 +54,7 @@ export interface BackupScope {
 export async function resolveBackupScope(
   reference: string,
   catalog: Pick<VolumeCatalog, 'callServices'>,
-  { includesExcluded = false } = {},
+  { includesExcluded = false, ...use }: NameUse & { readonly includesExcluded?: boolean },
 ): Promise<BackupScope> {
   const { path, target } = splitVolumeReference(reference);
   const apps = await catalog.callServices((services, signal) => services.apps(signal));
@@ -59,7 +62,9 @@ export async function resolveBackupScope(
   const all = toVolumeRows(report.volumes);
   const projects = await catalog.callServices((services, signal) => services.projects(signal));
   const isProject = (name: string) => projects.some((one) => one.name === name);
-  const { app, instance } = isProject(target.replace(/^\//, '')) ? {} : findAppAndInstance(apps, target);
+  const { app, instance } = isProject(target.replace(/^\//, ''))
+    ? {}
+    : await resolveBackedUpApp(target, apps, catalog, use);
   const base = (app?.id ?? target).replace(/^\//, '');
   const [group = ''] = base.split('/');
   const resource = isProject(group)
@@ -123,6 +128,29 @@ export async function resolveBackupScope(
   // A shared volume that was deleted, and that no release declares, cannot be filled.
   const mounted = project && mountsOf(deployed).filter((one) => !one.app.includes(':') || rowsOf(one.app).length > 0);
   return { name, owners, role, secret: settings?.secret, cluster: report.frameworkId, mounted, uncovered };
+}
+
+/** Resolves a target that is no project. A project takes precedence over a partial name, so a deleted one does too. */
+function resolveBackedUpApp(
+  target: string,
+  apps: readonly AppReport[],
+  catalog: Pick<VolumeCatalog, 'callServices'>,
+  use: NameUse,
+) {
+  return catalog.callServices(async (services, signal) => {
+    const found = await resolveAppAndInstance(services, apps, target, { ...use, signal });
+    const near = workloadName(found.app.id);
+    const deletions = use.isDestructive && near !== target ? await services.deletions(target, signal) : [];
+    const project = deletions.find(({ kind, name }) => kind === 'project' && name === target);
+    if (project === undefined) return found;
+    throw deletedNameError({
+      noun: 'volume',
+      reference: target,
+      deleted: `the project ${target}`,
+      at: project.at,
+      near,
+    });
+  });
 }
 
 export function noBackupKeyError({ name }: BackupScope, alternative = ''): MesoError {

@@ -9,6 +9,7 @@ import type { VolumeRow } from '../../../views/fields/services/volume-rows.js';
 import { BACKUP_INIT_VARIABLE, BACKUP_SHRINK_VARIABLE } from '../../../wire/backup-task.js';
 import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
 import { openConsole } from '../../shared/output/console.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { send, withServicesSession } from '../../shared/sessions/services-session.js';
 import type { JobRunFlags } from '../job/run-job.js';
 import { noBackupKeyError, openWithFile, openWithSecret, resolveBackupScope } from './backup-scope.js';
@@ -26,9 +27,13 @@ export function backUpVolumes(
 ): Promise<number> {
   return withServicesSession(flags, async (session) => {
     const { console, services } = session;
-    const scope = await resolveBackupScope(reference, {
-      callServices: (request) => send(session, (signal) => request(services, signal)),
-    });
+    const scope = await resolveBackupScope(
+      reference,
+      {
+        callServices: (request) => send(session, (signal) => request(services, signal)),
+      },
+      NON_DESTRUCTIVE,
+    );
     if (scope.secret === undefined) throw noBackupKeyError(scope);
     const rows = scope.owners.flatMap((owner) => owner.rows.filter(({ name }) => owner.volumeNames.includes(name)));
     for (const warning of scope.uncovered ?? []) console.printMessage(`Warning: ${warning}.`);
@@ -124,7 +129,7 @@ export async function listBackups(
     );
   }
   await withVolumeCatalog(flags, async (catalog) => {
-    const scope = await resolveBackupScope(reference, catalog, { includesExcluded: true });
+    const scope = await resolveBackupScope(reference, catalog, { ...NON_DESTRUCTIVE, includesExcluded: true });
     const all = await (await openWithSecret(scope, catalog)).snapshots();
     // A whole project also has the backups of volumes that its services no longer mount.
     const isWhole = scope.mounted !== undefined && reference.replace(/^\//, '') === projectOf(scope.name);

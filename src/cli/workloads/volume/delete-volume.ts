@@ -11,6 +11,7 @@ import {
   volumeInUseError,
 } from '../../../views/operations/volumes.js';
 import { confirmByName } from '../../shared/input/confirm.js';
+import { DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
 import { requireOne } from './volume-reference.js';
 
@@ -49,7 +50,7 @@ async function findDeletable(
   { agent }: Pick<VolumeFlags, 'agent'>,
   catalog: VolumeCatalog,
 ): Promise<{ readonly first: VolumeRow; readonly rows: readonly VolumeRow[] }> {
-  const rows = await catalog.find(reference, agent);
+  const rows = await catalog.find(reference, { ...DESTRUCTIVE, agent });
   const outermost = rows.filter(
     (row) => !row.isPartial || !rows.some((one) => !one.isPartial && isDeletedWith(one, row)),
   );

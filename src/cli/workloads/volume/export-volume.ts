@@ -8,6 +8,7 @@ import { formatBytes } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { type VolumeRow, volumeToJson } from '../../../views/fields/services/volume-rows.js';
 import { parseMaxPause } from '../../../wire/volume-transfer.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type ChunkWriter, saveFile } from '../sandbox/save-file.js';
 import { AgentVolumes } from './agent-volumes.js';
 import { withVersion } from './archive-version.js';
@@ -35,7 +36,7 @@ export function exportVolume(
   const maxPauseMs = flags.live ? unwrapParsedFlag('--max-pause', parseMaxPause(flags['max-pause'])) : undefined;
   return withVolumeCatalog(flags, async (catalog) => {
     const { cluster } = catalog;
-    const row = chooseVolume(await catalog.find(reference, flags.agent), reference);
+    const row = chooseVolume(await catalog.find(reference, { ...NON_DESTRUCTIVE, agent: flags.agent }), reference);
     const agent = await AgentVolumes.of(row, catalog);
     return runTransfer(`Exporting ${row.reference}`, cluster, async (transfer) => {
       const { appId, data, state } = row;

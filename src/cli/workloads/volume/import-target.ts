@@ -7,9 +7,10 @@ import { sh } from '../../../base/text/shell-word.js';
 import { outlivesApp } from '../../../services/records/reservations.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf, volumeMountPathOf } from '../../../services/spec/app-traits.js';
-import { findAppAndInstance } from '../../../views/fields/services/app-name.js';
 import type { VolumeRow } from '../../../views/fields/services/volume-rows.js';
 import { volumeInUseError } from '../../../views/operations/volumes.js';
+import { type NameUse, NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
+import { resolveAppAndInstance } from '../../shared/sessions/resolve-app.js';
 import { AgentVolumes } from './agent-volumes.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 import {
@@ -38,10 +39,11 @@ const CREATE_TIMEOUT_MS = 210_000;
 export async function withImportTarget<T>(
   {
     agent: agentName,
+    isDestructive,
     isNewInstance,
     reference,
     signal,
-  }: {
+  }: NameUse & {
     readonly reference: string;
     readonly agent: string | undefined;
     /** Adds an instance on `agent`, instead of moving one there. */
@@ -51,14 +53,20 @@ export async function withImportTarget<T>(
   catalog: VolumeCatalog,
   fill: (target: ImportTarget) => Promise<T>,
 ): Promise<T> {
-  const matches = await catalog.find(reference);
+  const use = { isDestructive };
+  // With an agent, the name may mean an app without volumes, so the matches may be irrelevant.
+  const matches = await catalog.find(reference, agentName === undefined ? use : NON_DESTRUCTIVE);
   if (agentName === undefined || matches.some(({ id }) => id === reference)) {
-    const row = chooseExisting(agentName === undefined ? matches : await catalog.find(reference, agentName), reference);
+    const row = chooseExisting(
+      agentName === undefined ? matches : await catalog.find(reference, { ...use, agent: agentName }),
+      reference,
+    );
     return fill({ row, agent: await AgentVolumes.of(row, catalog) });
   }
-  const { appId, instance, volumeName } = await resolveMovedVolume(reference, matches, catalog);
+  const { appId, instance, volumeName } = await resolveMovedVolume(reference, matches, catalog, use);
+  if (isDestructive && matches.some((row) => row.appId === appId)) await catalog.find(reference, use);
   const readRows = async () => (await catalog.ofApp(appId)).filter(({ name }) => name === volumeName);
-  const agent = await AgentVolumes.find(agentName, catalog);
+  const agent = await AgentVolumes.find(agentName, catalog, use);
   const candidates = (await readRows()).filter(({ state }) => !isNewInstance || state === 'importing');
   const { existing, replaced } = planMove(candidates, { agentId: agent.agentId, instance, reference });
   if (replaced?.state === 'in-use') throw volumeInUseError(replaced);
@@ -118,14 +126,21 @@ export async function withNewReservation<T>(
  * Resolves a reference to its app id, instance and volume name. A shared volume need not exist yet, because the import
  * can create its first copy.
  */
-async function resolveMovedVolume(reference: string, matches: readonly VolumeRow[], catalog: VolumeCatalog) {
+async function resolveMovedVolume(
+  reference: string,
+  matches: readonly VolumeRow[],
+  catalog: VolumeCatalog,
+  use: NameUse,
+) {
   const { path, target } = splitVolumeReference(reference);
   const apps = await catalog.callServices((services, timeout) => services.apps(timeout));
   const shared = parseSharedReference(reference);
   const isNew = matches.length === 0 && !apps.some(({ id }) => id === target || id.endsWith(`/${target}`));
   if (shared !== undefined && (isNew || matches.some(({ appId }) => appId === shared.appId)))
     return { ...shared, volumeName: splitVolumeReference(shared.appId).path };
-  const { app, instance } = findAppAndInstance(apps, target);
+  const { app, instance } = await catalog.callServices((services, signal) =>
+    resolveAppAndInstance(services, apps, target, { ...use, signal }),
+  );
   if (matches.some(({ mount }) => mount !== undefined)) {
     const volumes = new Map(preferNamed(matches).map((row) => [row.appId, row]));
     const { appId = '', name } = requireOne([...volumes.values()], reference);

@@ -85,7 +85,7 @@ export async function importArchive(
 ) {
   const { chunks, readVersion } = watchVersion(archive);
   const { result, target } = await withImportTarget(
-    { reference, agent, isNewInstance, signal },
+    { reference, agent, isDestructive: replace, isNewInstance, signal },
     catalog,
     async (target) => ({
       target,

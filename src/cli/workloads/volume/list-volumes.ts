@@ -18,6 +18,7 @@ import type { AgentVolume } from '../../../wire/volume-transfer.js';
 import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
 import { formatDetails } from '../../shared/output/format-details.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { AgentVolumes } from './agent-volumes.js';
 import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
 import { chooseVolume } from './volume-reference.js';
@@ -53,11 +54,13 @@ export function listVolumes(
   };
   const print = createListPrinter(spec, flags);
   return withVolumeCatalog(flags, async (catalog) => {
-    const found = await catalog.find(app, flags.agent);
+    const found = await catalog.find(app, { ...NON_DESTRUCTIVE, agent: flags.agent });
     // To the other commands, the name of a project means its volumes only if one of them is shared.
     const isOfProject = ({ appId }: VolumeRow) => appId?.startsWith(`/${app}/`);
     const all =
-      app === undefined || found.length > 0 ? found : (await catalog.find(undefined, flags.agent)).filter(isOfProject);
+      app === undefined || found.length > 0
+        ? found
+        : (await catalog.find(undefined, { ...NON_DESTRUCTIVE, agent: flags.agent })).filter(isOfProject);
     const rows = sortVolumes(all.filter(({ state }) => !flags.orphaned || state === 'orphaned'));
     // For the same reason, a piped table has USED only on request.
     const format = resolveOutputFormat(flags);
@@ -72,7 +75,7 @@ async function withUsedBytes(rows: readonly VolumeRow[], catalog: VolumeCatalog)
   const permits = new Semaphore(CONCURRENT_AGENTS);
   const used = new Map<string, number | undefined>();
   const query = async (agentId: string) => {
-    const agent = await AgentVolumes.find(agentId, catalog);
+    const agent = await AgentVolumes.find(agentId, catalog, NON_DESTRUCTIVE);
     for (const { id, role, used_bytes } of await agent.list(signal)) used.set(`${agentId} ${role} ${id}`, used_bytes);
   };
   const agentIds = new Set(rows.map(({ agentId }) => agentId));
@@ -84,7 +87,7 @@ export function showVolume(reference: string, flags: VolumeFlags & Pick<Services
   const format = resolveOutputFormat(flags);
   return withVolumeCatalog(flags, async (catalog) => {
     const { console } = catalog.cluster;
-    const row = chooseVolume(await catalog.find(reference, flags.agent), reference);
+    const row = chooseVolume(await catalog.find(reference, { ...NON_DESTRUCTIVE, agent: flags.agent }), reference);
     if (format === 'name') return console.print(`${row.reference}\n`);
     const usage = await readUsage(row, catalog);
     if (format === 'json' || format === 'yaml') {

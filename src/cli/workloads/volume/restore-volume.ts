@@ -5,6 +5,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { differ, type Snapshot } from '../../../runtime/volumes/backup/restic.js';
 import { instanceReference, type VolumeRow, volumeToJson } from '../../../views/fields/services/volume-rows.js';
 import { volumeInUseError } from '../../../views/operations/volumes.js';
+import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 import { AgentVolumes } from './agent-volumes.js';
 import {
@@ -33,7 +34,7 @@ interface RestoreFlags extends VolumeFlags {
 export function restoreVolumes(reference: string, id: string | undefined, flags: RestoreFlags): Promise<number> {
   const { agent, 'env-file': file, replace } = flags;
   return withVolumeCatalog(flags, async (catalog) => {
-    const scope = await resolveBackupScope(reference, catalog);
+    const scope = await resolveBackupScope(reference, catalog, { isDestructive: replace });
     const restic = await (file === undefined
       ? openWithSecret(await findSourceScope(scope, flags, catalog), catalog)
       : openWithFile(file));
@@ -109,7 +110,7 @@ async function findSourceScope(
   catalog: VolumeCatalog,
 ): Promise<BackupScope> {
   if (target.secret !== undefined || from === undefined) return target;
-  return resolveBackupScope(from, catalog, { includesExcluded: true }).catch((error: unknown) => {
+  return resolveBackupScope(from, catalog, { ...NON_DESTRUCTIVE, includesExcluded: true }).catch((error: unknown) => {
     if (error instanceof MesoError && error.code === 'NOT_FOUND') return target;
     throw error;
   });
@@ -184,7 +185,7 @@ async function createInstance(
   let failure = new MesoError('REFUSED', `cannot create the volumes of ${owner.app}: the cluster has no active agent`);
   for (const id of [wanted ?? owner.agentId ?? ids].flat()) {
     try {
-      const request = { appId: `/${owner.app}`, agent: await AgentVolumes.find(id, catalog), signal };
+      const request = { appId: `/${owner.app}`, agent: await AgentVolumes.find(id, catalog, NON_DESTRUCTIVE), signal };
       return await withNewReservation(request, catalog, async (rows) => requireOne(rows.slice(0, 1), owner.app));
     } catch (error) {
       if (!(error instanceof MesoError) || error.code !== 'REFUSED') throw error;

@@ -2,6 +2,7 @@
 
 import { isNotFound, MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
+import type { DeletedName } from '../../../services/records/deletions.js';
 import { sharedVolumeIn } from '../../../services/records/reservations.js';
 import { absoluteId } from '../../../services/spec/app-id.js';
 import { isImpliedVolume } from '../../../services/spec/project-spec.js';
@@ -43,6 +44,35 @@ export function matchVolumes(rows: readonly VolumeRow[], reference: string): rea
   // An app's own volumes take precedence over the shared volumes that it mounts.
   const own = match(rows);
   return own.length > 0 ? own : [...new Map(match(mounted).map((row) => [`${row.agentId} ${row.id}`, row])).values()];
+}
+
+/** Whether the reference gives the volume's own id or the full name of its owner, which nothing outranks. */
+export function isNamedInFull({ appId, id }: VolumeRow, reference: string): boolean {
+  const owners = [absoluteId(splitVolumeReference(reference).target), parseSharedReference(reference)?.appId];
+  return appId !== undefined && (id === reference || owners.includes(appId));
+}
+
+/** Whether the reference would select none of its `matches` if the deleted app or volume still existed. */
+export function outranksVolumes(
+  { kind, name }: DeletedName,
+  matches: readonly VolumeRow[],
+  reference: string,
+): boolean {
+  // An app that has been created again selects the shared volumes that it mounts, unless its own were deleted.
+  const isRelevant = kind === 'volume' || (kind === 'app' && !matches.some((row) => appOf(row) === name));
+  if (!isRelevant) return false;
+  const blank = { agentId: '', host: '', id: '', name: '', path: '', reference: '', role: '' };
+  const deleted: VolumeRow = { ...blank, appId: name, state: 'deleting', severity: 'normal' };
+  // The volumes of apps take precedence over those of other frameworks.
+  if (matches.every(({ appId }) => appId === undefined))
+    return kind === 'volume' && matchVolumes([deleted], reference).length > 0;
+  const rows = matches.map((row) => ({ ...row, mount: undefined }));
+  try {
+    return matchVolumes([...rows, deleted], reference).every(({ id }) => id === deleted.id);
+  } catch (error) {
+    if (error instanceof MesoError && error.code === 'AMBIGUOUS') return false;
+    throw error;
+  }
 }
 
 function appOf({ appId, mount }: VolumeRow): string | undefined {

@@ -7,15 +7,17 @@ import type * as master from '../../../wire/gen/master.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import type { ClusterChange } from '../../../wire/gen/mesoctl-history.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { MasterView } from '../core/model/view.js';
+import type { FrameworkView, MasterView } from '../core/model/view.js';
 import type { SecretReader } from '../secrets/secret-reader.js';
 
 export type CallChange = Omit<ClusterChange, 'author' | 'time'>;
 
-export function describeOperatorCall(call: master.Call, { agents }: Pick<MasterView, 'agents'>): CallChange[] {
+type CallView = Pick<MasterView, 'agents' | 'frameworks' | 'lostAgents' | 'recoveredAgents'>;
+
+export function describeOperatorCall(call: master.Call, view: CallView): CallChange[] {
   const ofAgent = (payload: { agent_id: mesos.AgentID } | undefined, text: string): CallChange[] => {
     const id = payload?.agent_id.value ?? '';
-    const name = agents.get(id)?.info.hostname;
+    const name = ((view.agents.get(id) ?? view.lostAgents.get(id))?.info ?? view.recoveredAgents.get(id))?.hostname;
     return [{ kind: 'drain', subject: { kind: 'agent', id, name }, title: `agent ${name ?? id}: ${text}` }];
   };
   const ofMachines = (payload: { machines?: readonly mesos.MachineID[] | undefined } | undefined, text: string) =>
@@ -29,6 +31,8 @@ export function describeOperatorCall(call: master.Call, { agents }: Pick<MasterV
       return ofAgent(call.reactivate_agent, 'reactivated');
     case 'MARK_AGENT_GONE':
       return ofAgent(call.mark_agent_gone, 'marked as gone');
+    case 'TEARDOWN':
+      return describeTeardown(view.frameworks.get(call.teardown?.framework_id.value ?? ''));
     case 'START_MAINTENANCE':
       return ofMachines(call.start_maintenance, 'maintenance started');
     case 'STOP_MAINTENANCE':
@@ -52,6 +56,32 @@ export function describeOperatorCall(call: master.Call, { agents }: Pick<MasterV
     default:
       return [];
   }
+}
+
+function describeTeardown(framework: FrameworkView | undefined): CallChange[] {
+  if (framework === undefined) return [];
+  const { id, info } = framework;
+  const subject = { kind: 'framework', id, name: info.name };
+  // A change without roles would be visible to every caller.
+  const roles = info.roles?.length ? info.roles : [info.role ?? '*'];
+  const title = `framework ${info.name || id}: torn down`;
+  return [{ kind: 'teardown', subject, title, roles, users: [info.user], framework_id: id }];
+}
+
+/** Describes a kill. Call it before the kill, while the task is still active. */
+export function describeKill(call: api.Call_KillTask, { frameworks }: Pick<MasterView, 'frameworks'>): CallChange[] {
+  const id = call.task_id.value;
+  const candidates = call.framework_id ? [frameworks.get(call.framework_id.value)] : [...frameworks.values()];
+  return candidates.flatMap((framework) => {
+    const task = framework?.tasks.get(id);
+    if (call.dry_run || framework === undefined || task === undefined) return [];
+    const owner = {
+      roles: [task.resources.allocationRole ?? '*'],
+      users: [task.user ?? ''],
+      framework_id: framework.id,
+    };
+    return [{ kind: 'kill', subject: { kind: 'task', id, name: task.name }, title: `task ${id}: killed`, ...owner }];
+  });
 }
 
 export function describeExtensionCall(call: api.Call): CallChange[] {

@@ -251,8 +251,7 @@ export class HistoryLog {
         return problem ? [{ problem, opened_at, resolved_at: Number.isFinite(end) ? end : undefined }] : [];
       })
       .sort((a, b) => b.opened_at - a.opened_at);
-    const changes = [...this.#entries()]
-      .flatMap(({ change, time }) => (change && time >= changes_since && time <= until ? change : []))
+    const changes = this.changes(changes_since, until)
       .filter((change) => isSubject(change) || change.framework_id === undefined)
       .filter((change) => viewer?.seesChange(change) !== false)
       .reverse()
@@ -264,6 +263,11 @@ export class HistoryLog {
       omitted_problems: Math.max(0, problems.length - limit),
       omitted_changes: Math.max(0, changes.length - limit),
     };
+  }
+
+  /** Returns the changes of a period, unfiltered. Only those of the same top-level role are in order. */
+  changes(since: number, until: number): history.ClusterChange[] {
+    return [...this.#entries()].flatMap(({ change, time }) => (change && time >= since && time <= until ? change : []));
   }
 
   #gaps(since: number, end: number, now: number, viewer: HistoryViewer | undefined): history.HistoryGap[] {

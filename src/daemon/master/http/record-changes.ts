@@ -5,6 +5,7 @@ import type * as api from '../../../wire/gen/mesoctl-api.js';
 import {
   type CallChange,
   describeExtensionCall,
+  describeKill,
   describeOperatorCall,
   watchSecret,
 } from '../history/describe-calls.js';
@@ -18,7 +19,8 @@ export function recordOperatorCall(context: MasterHandlerContext, exchange: Exch
 export function recordExtensionCall(context: MasterHandlerContext, exchange: Exchange, call: api.Call): void {
   const secret = call.type === 'SET_SECRET' ? call.set_secret : call.type === 'DELETE_SECRET' && call.delete_secret;
   const describe = secret ? watchSecret(secret.name, context.secrets.reader) : () => describeExtensionCall(call);
-  exchange.onSuccess = () => void record(context, exchange, describe());
+  const kills = call.type === 'KILL_TASK' && call.kill_task ? describeKill(call.kill_task, context.view()) : [];
+  exchange.onSuccess = () => void record(context, exchange, [...kills, ...describe()]);
 }
 
 /** Records a leadership transfer in the history. Call it before the transfer, while this master can still write. */

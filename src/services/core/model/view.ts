@@ -9,6 +9,7 @@ import type { RouteIncident } from '../../diagnosis/route-incident.js';
 import type { UnusedOffer } from '../../placement/placement.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { App, AppEvent, HostPathHomes, Rollout } from '../../records/apps.js';
+import type { Deletion } from '../../records/deletions.js';
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../records/instances.js';
 import type { Project } from '../../records/projects.js';
 import type { LaunchQueueStatus } from '../../records/queues.js';
@@ -49,6 +50,8 @@ export interface ServicesView {
    * if the archive covers all changes.
    */
   readonly archiveStart?: string | undefined;
+  /** The names of recently deleted objects. Some may have expired. */
+  readonly deletions: Iterable<Deletion>;
   readonly deployments: ReadonlyMap<string, Deployment>;
   /** The projects by name, without those that only await adoption (`state/projects.ts`). */
   readonly projects: ReadonlyMap<string, Project>;

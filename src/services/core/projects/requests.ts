@@ -6,12 +6,14 @@ import { isObstacle } from '../../plan/superseding.js';
 import type { ChangeAuthorAndMessage } from '../../records/apps.js';
 import { oneOffProjectOf } from '../../records/jobs.js';
 import { isReleaseActive, type Project, type Release } from '../../records/projects.js';
+import { hostUsersOf } from '../../spec/app-traits.js';
 import { isDeepEqual, withBackupOf } from '../../spec/configuration.js';
 import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { isReplacedBy } from '../../spec/succession.js';
 import { handleChangeRequest } from '../changes/requests.js';
 import { choosesImages, findService, rollbackTargetOf, targetOf } from '../model/releases.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
+import { workloadOf } from '../read/project-definitions.js';
 import { releaseFactsOf } from '../read/project-reports.js';
 import { withSecretsOf } from '../read/release-secrets.js';
 import {
@@ -319,6 +321,9 @@ function deleteProject(
   context.projectChanged(latest.project);
   for (const release of context.state.projects.get(latest.project) ?? []) removeRelease(context, release);
   context.state.setProject(latest.project, undefined);
+  const { role, services } = latest.plan.spec;
+  const users = new Set(Object.values(services).flatMap((service) => hostUsersOf(workloadOf(service))));
+  context.recordDeletion({ kind: 'project', name: latest.project, role, users: [...users] });
   declareProjectVolumes(context);
   return { type: 'done' };
 }

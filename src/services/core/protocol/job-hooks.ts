@@ -11,6 +11,7 @@ import type { Use } from '../../placement/backfill/timeline.js';
 import type { ClusterCapacity, OffersByRole } from '../../placement/capacity.js';
 import type { PlacedTask, PlacementDemand, RoleClaim } from '../../placement/placement.js';
 import type { ResourceProfile } from '../../placement/resource-profile.js';
+import type { Deletion } from '../../records/deletions.js';
 import type { InstancePlacement } from '../../records/instances.js';
 import type { Run } from '../../records/jobs.js';
 import type { OfferRejectionCount, QueuedRun, TaskSize, WaitReason } from '../../records/queues.js';
@@ -45,6 +46,7 @@ export interface JobSchedulerContext {
   isInProject(spec: JobSpec): boolean;
   put(record: JobRecord): void;
   remove(name: JobRecordId): void;
+  recordDeletion(deletion: Omit<Deletion, 'at'>): void;
   /** Queues a KILL, which is retried until the task terminates. */
   kill(kill: KillRequest): void;
   /** Stops retrying the KILL, because the task has terminated or will never launch. */

@@ -17,6 +17,7 @@ import type { ArchivedVersion } from '../../../wire/volume-transfer.js';
 import type { EvacuationAction } from '../../api/reports.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, HostPathHomes, Rollout } from '../../records/apps.js';
+import type { Deletion } from '../../records/deletions.js';
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../records/instances.js';
 import type { FailedRequestCheck } from '../../records/request-checks.js';
 import type { Reservation } from '../../records/reservations.js';
@@ -77,11 +78,12 @@ export type StoredRecord =
   | { readonly kind: 'instance'; readonly instance: Instance }
   | { readonly kind: 'reservation'; readonly reservation: Reservation }
   | { readonly kind: 'deployment'; readonly deployment: Deployment }
+  | { readonly kind: 'deletion'; readonly deletion: Deletion }
   | ProjectRecord
   | JobRecord;
 
 export type StoredRecordId =
-  | { readonly kind: 'app' | 'versions' | 'group' | 'reservation' | 'deployment'; readonly id: string }
+  | { readonly kind: 'app' | 'versions' | 'group' | 'reservation' | 'deployment' | 'deletion'; readonly id: string }
   | { readonly kind: 'instance'; readonly appId: string; readonly id: string }
   | Pick<ProjectRecord, 'id' | 'kind'>
   | JobRecordId;

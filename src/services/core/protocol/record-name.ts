@@ -1,4 +1,6 @@
 /** Derives the identity of a stored record. Writing a record replaces the one with the same name. */
+
+import { deletionIdOf } from '../../records/deletions.js';
 import { outcomePageId } from './job-protocol.js';
 import type { StoredRecord, StoredRecordId } from './protocol.js';
 
@@ -17,6 +19,8 @@ export function storedRecordIdOf(record: NamedRecord): Exclude<StoredRecordId, {
       return { kind: 'reservation', id: record.reservation.instanceId };
     case 'deployment':
       return { kind: 'deployment', id: record.deployment.id };
+    case 'deletion':
+      return { kind: 'deletion', id: deletionIdOf(record.deletion) };
     case 'release':
     case 'release-plan':
       return { kind: record.kind, id: record.id };

@@ -6,6 +6,7 @@
  */
 
 import { getOrInsert } from '../../../base/get-or-insert.js';
+import { hostUsersOf } from '../../spec/app-traits.js';
 import { publishCheckChanges } from '../events/health-check-events.js';
 import { publishDeploymentEvent, publishEvent } from '../events/publish.js';
 import type { Deployment } from '../model/records.js';
@@ -152,10 +153,13 @@ function endDeployment(context: ServicesContext, deployment: Deployment): void {
 /** Removes a deleted app after its last instance has terminated. */
 export function removeApp(context: ServicesContext, appId: string): void {
   const { state, outbox } = context;
-  const dispose = state.apps.get(appId)?.keepsVolumes === true ? keepReservation : releaseReservation;
+  const app = state.apps.get(appId);
+  const dispose = app?.keepsVolumes === true ? keepReservation : releaseReservation;
   for (const reservation of state.reservations.of(appId)) dispose(context, reservation);
   // The event takes its role from the app, so it is created before the app is removed.
   publishEvent(context, 'app_terminated_event', { appId });
+  if (app !== undefined)
+    context.recordDeletion({ kind: 'app', name: appId, role: app.spec.role, users: hostUsersOf(app.spec) });
   state.removeApp(appId);
   outbox.remove({ kind: 'app', id: appId });
   outbox.remove({ kind: 'versions', id: appId });

@@ -37,6 +37,7 @@ import type { BackendWatch, FailingAgent, OrphanedReservation, ServicesView, Wor
 import { AgentSlots } from './agent-slots.js';
 import { AppEntry, type InstanceListener } from './app-entry.js';
 import { BackendChanges } from './backend-changes.js';
+import { DeletionLog } from './deletion-log.js';
 import { FixedHostPorts } from './fixed-host-ports.js';
 import { LaunchFailures, launchKeyOf } from './launch-failures.js';
 import { findOrphans } from './orphans.js';
@@ -78,6 +79,7 @@ export class ServicesState implements ServicesView {
   readonly groups = new Map<string, Group>();
   readonly archive = new Map<string, ArchiveEntry>();
   archiveStart: string | undefined;
+  readonly deletions = new DeletionLog();
   readonly deployments = new Map<string, Deployment>();
   readonly projects = new Map<string, Project>();
   readonly servicePorts = new ServicePorts();

@@ -18,6 +18,7 @@ import { ClusterCapacity, type measureOffers } from '../../placement/capacity.js
 import type { PlacementInput, PlacementResult } from '../../placement/placement.js';
 import { resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { App, Rollout } from '../../records/apps.js';
+import type { Deletion } from '../../records/deletions.js';
 import type { InstancePlacement } from '../../records/instances.js';
 import type { Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -400,6 +401,15 @@ export class ServicesContext {
     return new Date(this.#lastVersionMs).toISOString();
   }
 
+  /** Stores a deleted name in the step that removes its object, so that no reader sees neither. */
+  recordDeletion(deleted: Omit<Deletion, 'at'>): void {
+    const deletion = { ...deleted, at: this.now.unixMs };
+    this.state.deletions.add(deletion);
+    this.outbox.put({ kind: 'deletion', deletion });
+    for (const id of this.state.deletions.trim(deletion.at, this.options.archiveBytes?.()))
+      this.outbox.remove({ kind: 'deletion', id });
+  }
+
   /** Records a version loaded from the store, so that new versions are later. */
   observeVersion(version: string): void {
     const ms = Date.parse(version);
@@ -462,6 +472,7 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
         (job?.spec.run.sharedVolumes !== undefined && (job.isTemporary ?? context.state.backupGaps.has(jobId)));
     },
     remove: (name) => context.outbox.remove(name),
+    recordDeletion: (deletion) => context.recordDeletion(deletion),
     kill: (kill) => context.kills.enqueue(kill),
     killed: (taskId) => context.kills.ended(context, taskId),
     demandChanged: () => context.offerManager.jobsChanged(context),

@@ -51,6 +51,9 @@ export function load(
         state.addDeployment(record.deployment);
         context.checked.add(record.deployment.id);
         break;
+      case 'deletion':
+        state.deletions.add(record.deletion);
+        break;
       case 'release':
       case 'release-plan':
         context.projectRecords.push(record);
@@ -60,6 +63,7 @@ export function load(
     }
   }
   if (hasMore === true) return;
+  state.deletions.sort();
   detectRestore(context, clusterId);
   markArchiveStart(context);
   inferLegacyVersionHealth(context);

@@ -58,6 +58,10 @@ export function deleteReservationRecord(context: ServicesContext, reservation: R
   state.haveBackupInputsChanged = true;
   state.countRole(reservation.role, -1);
   outbox.remove({ kind: 'reservation', id: reservation.instanceId });
+  const { appId: name, hostUsers = [''], role } = reservation;
+  const spec = state.apps.get(name)?.spec;
+  if (reservation.state !== 'failed')
+    context.recordDeletion({ kind: 'volume', name, role, users: spec?.role === role ? hostUsersOf(spec) : hostUsers });
   volumes.invalidateDemand();
   touch(context, reservation);
 }

@@ -22,6 +22,7 @@ import { updateApps } from '../marathon/app-changes.js';
 import { matchRoute, type RouteTable } from '../match-route.js';
 import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
 import { listApps, showApp, showHistory } from './apps.js';
+import { listDeletions } from './deletions.js';
 import { controlEvacuation, showEvacuation } from './evacuations.js';
 import { listUsedFeatures } from './features.js';
 import {
@@ -77,6 +78,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^ingresses\/([^/]+)$/, { delete: forgetIngress }],
   [/^secret-uses$/, { get: listSecretUses }],
   [/^image-uses$/, { get: listImageUses }],
+  [/^deletions$/, { get: listDeletions }],
   [/^needs$/, { get: listNeeds }],
   [/^defaults$/, { get: ({ permissions: { defaults } }) => jsonReply({ role: defaults.role, user: defaults.user }) }],
   [/^features$/, { get: () => jsonReply({ features: supportedDefinitionFeatures() }) }],

@@ -85,6 +85,7 @@ export class FakeServices implements ActiveScheduler {
       groups: this.groups,
       projects: new Map(),
       archive: this.archive,
+      deletions: [],
       deployments: this.deployments,
       secrets: this.secrets,
       instancesOf: (id) => this.instances.get(id) ?? new Map(),

@@ -25,7 +25,7 @@ async function startLab() {
     return { job: json.job as string, run: json.name as string };
   };
   const resolve = async (account: string, target: string) =>
-    (await resolveJobs(target, sessionOf(account))).jobs.map(({ spec }) => spec.id);
+    (await resolveJobs(target, sessionOf(account), { isDestructive: false })).jobs.map(({ spec }) => spec.id);
   return { ...lab, resolve, sessionOf, submit, v1 };
 }
 
@@ -111,7 +111,9 @@ it('resolves LABEL/RUN to the job of that run, also after a retry', async () => 
   expect((await as('ann').act('run', first.run, 'retry')).status).toBe(200);
   expect(await resolve('ann', target)).toEqual([first.job]);
   await expect(resolve('ann', 'train/20')).rejects.toMatchObject({ code: 'AMBIGUOUS' });
-  await expect(resolveWholeJobs(target, sessionOf('ann'))).rejects.toMatchObject({ code: 'NOT_FOUND' });
+  await expect(resolveWholeJobs(target, sessionOf('ann'), { isDestructive: false })).rejects.toMatchObject({
+    code: 'NOT_FOUND',
+  });
 });
 
 it('keeps the submitter when another account changes the priority, but not in a deployed definition', async () => {

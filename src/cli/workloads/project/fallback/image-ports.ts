@@ -9,6 +9,7 @@ import { IMAGE_PORTS_LABEL } from '../../../../services/formats/native/image-por
 import { callSecretsApi, unwrapSecretName } from '../../../../views/operations/secrets.js';
 import type { Call, Image } from '../../../../wire/gen/mesoctl-agent.js';
 import type { Agent } from '../../../../wire/gen/mesoctl-api.js';
+import { NON_DESTRUCTIVE } from '../../../shared/sessions/deleted-names.js';
 import type { ServicesSession } from '../../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../../shared/sessions/session.js';
 import { callAgents, findAgents } from '../../image/call-agents.js';
@@ -82,7 +83,7 @@ class ImageInspector {
   async portsOf(name: string, pullSecret: string | undefined): Promise<readonly string[]> {
     const known = this.#found.get(name);
     if (known !== undefined) return known;
-    this.#agents ??= (await findAgents([], this.#session.cluster))
+    this.#agents ??= (await findAgents([], this.#session.cluster, NON_DESTRUCTIVE))
       .filter(({ state }) => state === 'ACTIVE')
       .slice(0, MAX_AGENTS);
     const image = (await this.#findCached(name, this.#agents)) ?? (await this.#pull(name, pullSecret, this.#agents));

@@ -5,6 +5,7 @@
  */
 
 import { assertPresent } from '../../../../base/assert.js';
+import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { qualifiedMachineName } from '../../../../wire/machine-name.js';
@@ -39,9 +40,16 @@ interface Candidate extends Rank {
   readonly describe: Describe;
 }
 
-/** Returns the entities that match `find`, which has passed validation (wire/validation/extension-call). */
-export function findEntities(view: MasterView, find: api.Call_Find): api.Response_Find {
-  const search = new Search(find);
+/**
+ * Returns the entities that match `find`, which has passed validation (wire/validation/extension-call). `deleted` has
+ * the recently removed entities of the requested kind.
+ */
+export function findEntities(
+  view: MasterView,
+  find: api.Call_Find,
+  deleted: readonly api.Response_Deleted[] = [],
+): api.Response_Find {
+  const search = new Search(find, deleted);
   switch (find.kind) {
     case 'AGENTS':
       searchAgents(view, search);
@@ -81,12 +89,19 @@ class Search {
   readonly #lowerCase: string;
   readonly #limit: number;
   readonly #completes: boolean;
+  readonly #deleted: readonly api.Response_Deleted[];
+  readonly #ignoresCase: boolean;
   #best: MatchQuality = MATCH_QUALITY.none;
   #total = 0;
   #first: Candidate[] = [];
   #wanted: Rank | undefined;
 
-  constructor({ reference, limit = DEFAULT_LIMIT, complete = false }: api.Call_Find) {
+  constructor(
+    { kind, reference, limit = DEFAULT_LIMIT, complete = false }: api.Call_Find,
+    deleted: readonly api.Response_Deleted[] = [],
+  ) {
+    this.#deleted = deleted;
+    this.#ignoresCase = kind === 'AGENTS';
     this.#reference = reference;
     this.#lowerCase = reference.toLowerCase();
     this.#limit = limit;
@@ -149,7 +164,20 @@ class Search {
 
   answer(): api.Response_Find {
     const isOnly = this.#total === 1;
-    return { total: this.#total, matches: this.#first.map(({ describe }) => describe(isOnly)) };
+    const answer = { total: this.#total, matches: this.#first.map(({ describe }) => describe(isOnly)) };
+    const deleted = this.#total === 0 ? undefined : this.#deleted.findLast((one) => this.#outranks(one));
+    return deleted === undefined ? answer : { ...answer, deleted };
+  }
+
+  /**
+   * Whether the deleted entity fits better than the matches. An equal fit is a successor under the same name, except
+   * that the built-in scheduler is not the successor of a removed Marathon.
+   */
+  #outranks({ id, name }: api.Response_Deleted): boolean {
+    const fit = this.#fitOf(id, this.#ignoresCase ? this.asTyped(name) : name);
+    const best = this.#first[0]?.id ?? '';
+    const isBuiltIn = isBuiltInFrameworkId(best) && !isBuiltInFrameworkId(id);
+    return fit < this.#best || (fit === this.#best && isBuiltIn);
   }
 
   #fitOf(id: string, name: string | undefined): MatchQuality {

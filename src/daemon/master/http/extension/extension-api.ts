@@ -20,7 +20,7 @@ import { filterContextForCaller, type MasterHandlerContext } from '../handler-co
 import { requireLeader } from '../leader-only.js';
 import { recordExtensionCall, recordTransfer } from '../record-changes.js';
 import { ownDriverVolumes } from './driver-volumes.js';
-import { handleHistoryCall, isHistoryCall } from './history-calls.js';
+import { handleHistoryCall, isHistoryCall, listDeleted } from './history-calls.js';
 import { handleImageCall, isImageCall } from './image-calls.js';
 import { ListQueries } from './list.js';
 import { changeMembers, isMembershipCall, listMembers } from './members.js';
@@ -33,7 +33,7 @@ import { getUsage, withTaskGpus } from './usage.js';
 import { createWhyHandler, type WhyHandler } from './why.js';
 
 /** Version of the extension API. Increment it with every addition. */
-const API_VERSION = 14;
+const API_VERSION = 15;
 const CORE_CALLS: ReadonlySet<api.Call_Type> = new Set([
   'KILL_TASK',
   'RESIZE_TASK',
@@ -118,6 +118,11 @@ async function answer(
     if (!requireLeader(context, exchange)) return undefined;
     return isRejection(why) ? why : { type: 'WHY', why };
   }
+  if (call.type === 'FIND' && call.find?.with_deleted === true) {
+    const deleted = await listDeleted(context, call.find, caller);
+    if (!requireLeader(context, exchange)) return undefined;
+    return isRejection(deleted) ? deleted : read(context, call, deleted);
+  }
   if (call.type === 'LIST' && call.list !== undefined) {
     const list = await lists.run(context, call.list);
     if (!requireLeader(context, exchange)) return undefined;
@@ -151,14 +156,18 @@ async function requireTeamSupport({ registry }: MasterHandlerContext): Promise<R
 }
 
 /** Handles the read-only calls. */
-function read(context: MasterHandlerContext, call: api.Call): api.Response | Rejection {
+function read(
+  context: MasterHandlerContext,
+  call: api.Call,
+  deleted?: readonly api.Response_Deleted[],
+): api.Response | Rejection {
   switch (call.type) {
     case 'GET_INFO':
       return { type: 'GET_INFO', info: describeCluster(context) };
     case 'FIND':
       return call.find === undefined
         ? reject('invalid', "Expecting 'find' to be present")
-        : { type: 'FIND', find: withTaskGpus(context, findEntities(context.view(), call.find)) };
+        : { type: 'FIND', find: withTaskGpus(context, findEntities(context.view(), call.find, deleted)) };
     case 'FRAMEWORK_CALLS': {
       const id = call.framework_calls?.framework_id.value ?? '';
       const framework_calls = describeFrameworkCallLog(context.view(), id);
