@@ -11,7 +11,7 @@
 import type { Socket } from 'node:net';
 import { clampTimerDelay } from '../base/timer-delay.js';
 import { type Address, formatAddress } from '../net/address.js';
-import { dial } from '../net/dial.js';
+import { dial, isIdleTooLong } from '../net/dial.js';
 import type { NodeAccess } from './access.js';
 import { ConnectionFailure, describeSocketError } from './http-request.js';
 import { type RelayGateway, toRelayedHead } from './master-relay.js';
@@ -65,11 +65,8 @@ export class CallPipeline {
   readonly #options: CallPipelineOptions;
   #socket: Socket | undefined;
   #isConnected = false;
-  /**
-   * True if nothing was received since the connection was last idle, so a write may have raced with the server closing
-   * it.
-   */
-  #wasIdle = false;
+  /** When the connection last became idle, in Unix milliseconds. Undefined while it is in use. */
+  #idleSinceMs: number | undefined;
   /** True if the server accepted the connection but a response timed out. */
   #isSilent = false;
   #waiting: Pending[] = [];
@@ -134,7 +131,8 @@ export class CallPipeline {
 
   #flush(): void {
     if (this.#waiting.length === 0) return;
-    if (this.#socket === undefined) {
+    if (this.#socket === undefined || isIdleTooLong(this.#idleSinceMs)) {
+      this.#socket?.destroy();
       this.#connect();
       return;
     }
@@ -145,6 +143,7 @@ export class CallPipeline {
       if (bytes === undefined) return;
       socket.write(bytes);
       if (!wasIdle) continue;
+      this.#idleSinceMs = undefined;
       socket.ref();
       this.#arm(this.#options.responseTimeoutMs, 'response');
     }
@@ -190,7 +189,7 @@ export class CallPipeline {
     const socket = dial(this.#gateway?.address ?? this.#target, access?.trust);
     this.#socket = socket;
     this.#isConnected = false;
-    this.#wasIdle = false;
+    this.#idleSinceMs = undefined;
     this.#isSilent = false;
     this.#arm(this.#options.connectTimeoutMs, 'connection');
     const responses: ParsedResponse[] = [];
@@ -202,7 +201,6 @@ export class CallPipeline {
       this.#flush();
     });
     socket.on('data', (chunk) => {
-      this.#wasIdle = false;
       const error = reader.push(chunk);
       if (error !== undefined) socket.destroy(error);
       if (responses.length > 0) this.#onResponses(responses.splice(0));
@@ -248,7 +246,7 @@ export class CallPipeline {
   /** Marks the connection as idle, so that it does not keep the process alive. */
   #markIdle(): void {
     this.#disarm();
-    this.#wasIdle = true;
+    this.#idleSinceMs = Date.now();
     this.#socket?.unref();
   }
 
@@ -284,9 +282,8 @@ export class CallPipeline {
     this.#socket = undefined;
     this.#isConnected = false;
     const reason = cause === undefined ? 'connection closed' : describeSocketError(cause);
-    const isUnseen = this.#wasIdle && (cause as NodeJS.ErrnoException | undefined)?.code === 'ECONNRESET';
     const failure = (maybeSeen: boolean) => new ConnectionFailure(this.#options.address, reason, maybeSeen, cause);
-    for (const { reject } of this.#sent.splice(0)) reject(failure(!isUnseen));
+    for (const { reject } of this.#sent.splice(0)) reject(failure(true));
     if (isResponsive) this.#flush();
     else for (const { reject } of this.#waiting.splice(0)) reject(failure(false));
     if (this.#isSilent) this.#options.onSilent?.();

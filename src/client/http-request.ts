@@ -281,7 +281,7 @@ function send(options: HttpRequest, { onConnected, onStarted }: SendObserver = {
     });
     call.on('error', (error) => {
       cleanUp();
-      reject(signal?.aborted === true ? watch.abortedBy(signal.reason) : watch.failureOf(error, call.reusedSocket));
+      reject(signal?.aborted === true ? watch.abortedBy(signal.reason) : watch.failureOf(error));
     });
     if (upload === undefined) call.end(body);
     else sendUpload(call, upload.chunks, watch);
@@ -362,17 +362,10 @@ class RequestTimeouts {
     return new ConnectionFailure(address, reason.message, true, reason);
   }
 
-  failureOf(error: Error, wasReused: boolean): ConnectionFailure {
+  /** A reset proves nothing, even on a reused connection: it also follows a request that the server has applied. */
+  failureOf(error: Error): ConnectionFailure {
     if (error instanceof ConnectionFailure) return error;
-    const { code } = error as NodeJS.ErrnoException;
-    // A server may close an idle connection just as it is reused. In that case it has not read the request.
-    const wasIdle = wasReused && code === 'ECONNRESET';
-    return new ConnectionFailure(
-      this.#options.address,
-      describeSocketError(error),
-      this.#isConnected && !wasIdle,
-      error,
-    );
+    return new ConnectionFailure(this.#options.address, describeSocketError(error), this.#isConnected, error);
   }
 
   #arm(ms: number, maybeSeen: boolean): void {

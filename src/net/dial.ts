@@ -104,6 +104,7 @@ export interface HttpOptions extends Omit<RequestOptions, 'host' | 'port' | 'cre
 
 /** Starts an HTTP request on a dedicated connection or through the pool `agent`. */
 export function startHttpRequest({ host, port }: Address, { trust, ...options }: HttpOptions): ClientRequest {
+  if (options.agent instanceof ConnectionPool) options.agent.closeStaleConnections();
   const pooled: PoolConnectionOptions = { ...options, agent: options.agent ?? false, host, port, trust };
   if (trust === undefined || options.agent) return request(pooled);
   return request({
@@ -248,13 +249,38 @@ export function dialWithServerCertificate(
   return connectTls(options).setNoDelay(true);
 }
 
-/** Creates a pool of keep-alive HTTP connections. */
-export function createConnectionPool(maxSockets: number, trust?: TlsTrustConfig): Agent {
-  const options = { keepAlive: true, maxSockets };
-  return trust === undefined ? new Agent(options) : new TrustingAgent(options, trust);
+/** Daemons close an idle connection after 120 s, and most load balancers after 60 s. */
+const MAX_IDLE_MS = 30_000;
+
+/**
+ * Whether a connection must not be reused, because the server might close it while a request is on its way. The outcome
+ * of that request would be unknown. Call it just before the reuse, because no timer runs in a busy or suspended process.
+ */
+export function isIdleTooLong(idleSinceUnixMs: number | undefined): boolean {
+  return idleSinceUnixMs !== undefined && Date.now() - idleSinceUnixMs > MAX_IDLE_MS;
 }
 
-class TrustingAgent extends Agent {
+/** Creates a pool of keep-alive HTTP connections for `startHttpRequest`. */
+export function createConnectionPool(maxSockets: number, trust?: TlsTrustConfig): Agent {
+  const options = { keepAlive: true, maxSockets };
+  return trust === undefined ? new ConnectionPool(options) : new TrustingAgent(options, trust);
+}
+
+class ConnectionPool extends Agent {
+  readonly #idleSinceMs = new WeakMap<Duplex, number>();
+
+  override keepSocketAlive(socket: Duplex) {
+    this.#idleSinceMs.set(socket, Date.now());
+    return super.keepSocketAlive(socket);
+  }
+
+  closeStaleConnections(): void {
+    for (const socket of Object.values(this.freeSockets).flatMap((sockets) => sockets ?? []))
+      if (isIdleTooLong(this.#idleSinceMs.get(socket))) socket.destroy();
+  }
+}
+
+class TrustingAgent extends ConnectionPool {
   readonly #trust: TlsTrustConfig;
 
   constructor(options: AgentOptions, trust: TlsTrustConfig) {

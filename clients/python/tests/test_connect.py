@@ -2,6 +2,7 @@ import json
 import socket
 import ssl
 import subprocess
+import time
 
 import pytest
 
@@ -84,6 +85,16 @@ def test_rereads_the_token_and_reuses_the_connection(start_secured, tmp_path):
     assert [r.headers["Authorization"] for r in server.requests] == ["Bearer one", "Bearer one", "Bearer two"]
     assert len({request.peer for request in server.requests}) == 1
     assert server.requests[0].headers["Host"] == server.address
+
+
+@pytest.mark.parametrize(("idle_seconds", "connections"), [(29, 1), (31, 2)])
+def test_gives_up_an_idle_connection_before_the_server(start_server, monkeypatch, idle_seconds, connections):
+    server, now = start_server(), time.time()
+    client = mesoctl.connect(server.address)
+    for at in (now, now + idle_seconds):
+        monkeypatch.setattr(time, "time", lambda at=at: at)
+        client.call(READ)
+    assert len({request.peer for request in server.requests}) == connections
 
 
 def test_rereads_the_ca(start_secured):

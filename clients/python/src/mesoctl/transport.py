@@ -28,6 +28,7 @@ _CONNECT_SECONDS = 4
 _DIRECT_SECONDS = 1  # After this time without a connection, a master is asked to relay.
 _CHECK_SECONDS = 0.25
 _MAX_IDLE_CONNECTIONS = 8
+_MAX_IDLE_SECONDS = 30  # Masters close an idle connection after 120 s, and most load balancers after 60 s.
 _MAX_RECORD_BYTES = 256 * 2**20
 
 _ERROR_OF_STATUS: dict[int, type[errors.MesoctlError]] = {
@@ -147,7 +148,7 @@ class Transport:
         self._tls: tuple[str, ssl.SSLContext] | None = None
         self._files: dict[Path, str] = {}
         self._lock = threading.RLock()
-        self._idle: dict[HTTPConnection, object] = {}
+        self._idle: dict[HTTPConnection, tuple[object, float]] = {}
         self._gateway: str | None = None
         self._is_relayed: dict[str, bool] = {}
         weakref.finalize(self, _close_all, self._idle)
@@ -287,18 +288,18 @@ class Transport:
 
     def _take_idle(self, key: object) -> HTTPConnection | None:
         with self._lock:
-            for http in [http for http, other in self._idle.items() if other == key]:
-                del self._idle[http]
+            for http in [http for http, (other, _) in self._idle.items() if other == key]:
+                _, idle_since = self._idle.pop(http)
                 with selectors.DefaultSelector() as selector:
                     selector.register(http.sock, selectors.EVENT_READ)
-                    if not selector.select(0):
+                    if time.time() - idle_since <= _MAX_IDLE_SECONDS and not selector.select(0):
                         return http
                 http.close()  # An idle connection is readable if the server has closed it.
         return None
 
     def _put_idle(self, http: HTTPConnection, key: object) -> None:
         with self._lock:
-            self._idle[http] = key
+            self._idle[http] = (key, time.time())
             if len(self._idle) > _MAX_IDLE_CONNECTIONS:
                 oldest = next(iter(self._idle))
                 del self._idle[oldest]
@@ -351,6 +352,6 @@ def _to_json(value: object) -> object:
     raise TypeError(f"Cannot send a value of type {type(value).__name__} as JSON")
 
 
-def _close_all(connections: dict[HTTPConnection, object]) -> None:
+def _close_all(connections: dict[HTTPConnection, tuple[object, float]]) -> None:
     while connections:
         connections.popitem()[0].close()
