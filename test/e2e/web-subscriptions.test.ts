@@ -105,3 +105,27 @@ test('subscriptions and queries also work without a WebSocket', async () => {
   const lost = await fetch(`http://127.0.0.1:${cluster.port}/ui/stream`, { method: 'POST', body: '{}' });
   expect(lost.status).toBe(404);
 });
+
+test('a POST that the browser resends is executed once', async () => {
+  const send = globalThis.fetch;
+  vi.stubGlobal('fetch', async (url: string, request: RequestInit) => {
+    if (request.method === 'POST') await send(url, request);
+    return send(url, request);
+  });
+  const lines: string[] = [];
+  const transport = openFetchTransport(`http://127.0.0.1:${cluster.port}`, {
+    onOpen: () => transport.send(JSON.stringify({ type: 'ask', id: 1, question: { ask: 'fields', table: 'roles' } })),
+    onText: (line) => lines.push(line),
+    onClose: () => undefined,
+  });
+  const answersTo = (id: number) => lines.filter((line) => JSON.parse(line).id === id).length;
+  try {
+    await vi.waitFor(() => expect(answersTo(1)).toBeGreaterThan(0), soon);
+    transport.send(JSON.stringify({ type: 'ask', id: 2, question: { ask: 'fields', table: 'roles' } }));
+    await vi.waitFor(() => expect(answersTo(2)).toBeGreaterThan(0), soon);
+    expect(answersTo(1)).toBe(1);
+  } finally {
+    transport.close();
+    vi.unstubAllGlobals();
+  }
+});

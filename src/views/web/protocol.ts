@@ -52,6 +52,8 @@ export const WEBSOCKET_PATH = '/ui/socket';
  */
 export const FALLBACK_STREAM_PATH = '/ui/stream';
 export const CLIENT_KEY_HEADER = 'mesoctl-tab';
+/** Numbers a client's POST requests, because a browser resends one if a reused connection closes before the response. */
+export const POST_NUMBER_HEADER = 'mesoctl-post';
 /** Endpoint for downloading a sandbox file: `?task=KEY&path=PATH`, with a path from a `files` response. */
 export const DOWNLOAD_PATH = '/ui/download';
 /** Size limit of a client message, such as a definition or the maintenance schedule of a large cluster. */

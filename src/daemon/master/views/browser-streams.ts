@@ -6,7 +6,7 @@ import { isRejection, reject } from '../../../base/rejection.js';
 import { randomUuid } from '../../../base/system/random.js';
 import type { Exchange } from '../../../http/exchange.js';
 import { OPERATOR_STREAM_LIMITS, type StreamLimits } from '../../../http/stream-writer.js';
-import { CLIENT_KEY_HEADER } from '../../../views/web/protocol.js';
+import { CLIENT_KEY_HEADER, POST_NUMBER_HEADER } from '../../../views/web/protocol.js';
 import { type BrowserConnection, TOO_MANY_TABS_MESSAGE, type ViewsThread } from './views-thread.js';
 
 /** Each message must drain before the next is built, so that the next has current data. */
@@ -15,8 +15,8 @@ const MAX_BODY_BYTES = 1024 * 1024;
 
 export class BrowserStreams {
   readonly #views: ViewsThread;
-  /** Client ids by a secret key that only the client knows. */
-  readonly #tabs = new Map<string, number>();
+  /** The clients by a secret key that only the client knows. */
+  readonly #tabs = new Map<string, { readonly id: number; lastPost?: string | undefined }>();
 
   constructor(views: ViewsThread) {
     this.#views = views;
@@ -43,7 +43,7 @@ export class BrowserStreams {
           if (!high) for (const onSent of unsent.splice(0)) onSent();
         },
         onClosed: () => {
-          this.#views.closeTab(this.#tabs.get(key) ?? 0);
+          this.#views.closeTab(this.#tabs.get(key)?.id ?? 0);
           this.#tabs.delete(key);
         },
       },
@@ -58,8 +58,7 @@ export class BrowserStreams {
       },
       end: () => writer.end(),
     };
-    const tab = this.#views.open(line, exchange.caller);
-    this.#tabs.set(key, tab);
+    this.#tabs.set(key, { id: this.#views.open(line, exchange.caller) });
   }
 
   async #take(exchange: Exchange): Promise<void> {
@@ -69,7 +68,10 @@ export class BrowserStreams {
     if (isRejection(body)) exchange.reject(body);
     else if (tab === undefined) exchange.reject(reject('not-found', 'Unknown web UI stream: reload the page'));
     else {
-      for (const line of body.toString().split('\n')) this.#views.take(tab, line);
+      const post = exchange.header(POST_NUMBER_HEADER);
+      const isResent = post !== undefined && post === tab.lastPost;
+      tab.lastPost = post;
+      if (!isResent) for (const line of body.toString().split('\n')) this.#views.take(tab.id, line);
       exchange.send({ status: 202 });
     }
   }

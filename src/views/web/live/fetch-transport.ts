@@ -1,5 +1,5 @@
 /** Fallback transport without WebSockets: a streaming GET to receive, and POST requests to send (`FALLBACK_STREAM_PATH`). */
-import { CLIENT_KEY_HEADER, FALLBACK_STREAM_PATH } from '../protocol.js';
+import { CLIENT_KEY_HEADER, FALLBACK_STREAM_PATH, POST_NUMBER_HEADER } from '../protocol.js';
 import type { BrowserTransport, BrowserTransportEvents } from './master-connection.js';
 
 /** Opens the fetch transport. `origin` is the master's `http://host:port`, and `headers` authenticate the user. */
@@ -13,6 +13,7 @@ export function openFetchTransport(
   const waiting: string[] = [];
   let key: string | undefined;
   let isPosting = false;
+  let postCount = 0;
   read()
     .catch(() => undefined)
     .finally(onClose);
@@ -50,7 +51,7 @@ export function openFetchTransport(
     while (waiting.length > 0 && key !== undefined && !controller.signal.aborted) {
       const request = {
         method: 'POST',
-        headers: { ...headers, [CLIENT_KEY_HEADER]: key },
+        headers: { ...headers, [CLIENT_KEY_HEADER]: key, [POST_NUMBER_HEADER]: String(++postCount) },
         body: waiting.splice(0).join('\n'),
       };
       const isTaken = await fetch(url, request).then(
