@@ -2,15 +2,16 @@
  * Keeps the CA file of a login current during CA rotation. A new, cross-signed CA is saved as soon as a master presents
  * it. Retired CAs are removed within a day.
  */
+import { readFileSync } from 'node:fs';
 import { stat, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { writeDurably } from '../../base/system/durable-file.js';
 import type { Address } from '../../net/address.js';
 import { isCaListOutdated } from '../../net/trust.js';
 import { extractCertificates } from '../../security/certificates/pem.js';
 import { accessForRole } from '../access.js';
 import { readBody, sendRequest } from '../http-request.js';
 import { configPath, type ResolvedCluster } from './choose-cluster.js';
+import { rewriteFile } from './rewrite-file.js';
 
 const PATH = '/api/mesoctl/v1/ca';
 const REFRESH_INTERVAL_MS = 24 * 3_600_000;
@@ -34,7 +35,11 @@ export async function refreshSavedCas(
     if (!isOurs || (!isCaListOutdated(known) && Date.now() - mtimeMs < REFRESH_INTERVAL_MS)) return;
     const authorities = await fetchVerifiedCas(access?.relay?.gatewayInUse(master)?.address ?? master, known);
     if (authorities.length > 0 && authorities.join('') !== known.join(''))
-      await writeDurably(path, authorities.join(''));
+      await rewriteFile(path, () => {
+        // A login may have replaced the file since this command read it.
+        const current = readFileSync(path, 'latin1');
+        return extractCertificates(current).join('') === known.join('') ? authorities.join('') : current;
+      });
     else await utimes(path, new Date(), new Date());
   } catch {
     // Keep the saved CAs. A master that they do not verify fails the TLS handshake.

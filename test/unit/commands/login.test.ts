@@ -268,6 +268,20 @@ describe('login', () => {
     expect(master.seen.filter((line) => line.startsWith('/api/mesoctl/v1/ca'))).toHaveLength(2);
   });
 
+  it('keeps the CA of a login that happens while another command refreshes the saved CAs', async () => {
+    const master = await startMaster(newAuthority());
+    const console = new FakeConsole({ canPrompt: true, answers: ['y', TOKEN] });
+    await logIn(options({ masters: master.address, context: 'prod' }), env, console);
+    const cluster = await resolveClusterAccess({}, env);
+    const [ca, other] = [join(home, 'mesoctl/prod.pem'), newAuthority().certificate];
+    master.shown.push(newAuthority().certificate);
+    const access = { authorities: cluster.access?.authorities };
+    writeFileSync(ca, other);
+    utimesSync(ca, 1, 1);
+    await refreshSavedCas({ ...cluster, access }, cluster.masters[0], env);
+    expect(readFileSync(ca, 'utf8')).toBe(other);
+  });
+
   it('fails with REFUSED on a cluster without TLS', async () => {
     const server = createHttpServer({}, (_, response) => void response.end());
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
