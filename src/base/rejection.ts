@@ -14,6 +14,7 @@ export type RejectionCode =
   | 'not-acceptable'
   | 'unsupported-media-type'
   | 'conflict'
+  | 'precondition-failed' // the state differs from what the request expects
   | 'too-many' // rate limit exceeded
   | 'unimplemented'
   | 'unavailable'
@@ -47,6 +48,7 @@ export const HTTP_STATUS_OF_REJECTION: Readonly<Record<RejectionCode, number>> =
   'not-acceptable': 406,
   'unsupported-media-type': 415,
   conflict: 409,
+  'precondition-failed': 412,
   'too-many': 429,
   unimplemented: 501,
   unavailable: 503,

@@ -148,7 +148,7 @@ export class OperatorClient {
 
   /** Sends a raw, non-streaming extension API call. */
   callExtension(call: extension.Call, options: ChangeOptions = {}): Promise<extension.Response> {
-    return this.#exchange(EXTENSION_API, call, { what: call.type ?? 'UNKNOWN', ...options });
+    return this.#exchange(EXTENSION_API, call, { what: call.update?.type ?? call.type ?? 'UNKNOWN', ...options });
   }
 
   async getState(options: CallOptions = {}): Promise<master.Response_GetState> {

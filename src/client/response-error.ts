@@ -23,6 +23,7 @@ const CODE_OF_STATUS: Readonly<Record<number, MesoErrorCode>> = {
   403: 'NOT_ALLOWED',
   404: 'NOT_FOUND',
   409: 'REFUSED',
+  412: 'REFUSED',
   413: 'BAD_INPUT',
   429: 'OVERLOADED',
   503: 'NO_LEADER',

@@ -38,3 +38,6 @@ export interface DeviceFlowStart {
 export interface DevicePending {
   readonly pending: 'authorization_pending' | 'slow_down';
 }
+
+/** The value of `Expected.provider` for a cluster without a provider. */
+export const NO_SSO_PROVIDER = { issuer: '', client_id: '' } as const;

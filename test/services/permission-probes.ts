@@ -101,6 +101,10 @@ const extensionCalls: Payloads = ({ agentId, member, role, spareFrameworkId, tas
     ADD_MEMBER: member,
     REMOVE_MEMBER: { name: 'none' },
     TRANSFER_LEADERSHIP: { name: 'none' },
+    UPDATE: {
+      type: 'UPDATE_QUOTA',
+      update_quota: { force: true, quota_configs: [{ role, limits: { cpus: { value: 1000 } } }] },
+    },
     CHECK: { type: 'DRAIN_AGENT', drain_agent: { agent_id: NONE } },
     FRAMEWORK_CALLS: { framework_id: { value: spareFrameworkId } },
     GET_TICKET: { agent_id: agentId },

@@ -6,8 +6,7 @@ export default class MaintenanceSchedule extends BaseCommand {
   static override summary = 'Schedule machine maintenance, or reschedule or cancel it.';
   static override description = [
     'Frameworks are notified in their offers and asked to vacate; no task is killed before "maintenance start".',
-    "Other machines' windows are unchanged. Masters replace the schedule as a whole, so concurrent commands can",
-    'overwrite each other.',
+    "Other machines' windows are unchanged.",
   ].join('\n');
   static override examples = [
     'mesoctl maintenance schedule node-17 --start "sat 02:00" --duration 4h',

@@ -70,6 +70,7 @@ const call = z.record(z.string(), z.unknown());
 
 const kind = z.enum(['app', 'job']);
 const force = z.boolean();
+const amountChanges = z.record(text, z.number().nullable());
 const appChange = z.discriminatedUnion('action', [
   z.object({ action: z.literal('scale'), instances: count, force }),
   z.object({ action: z.literal('restart'), force }),
@@ -121,6 +122,12 @@ const question = z.discriminatedUnion('ask', [
     fromVersion: count.optional(),
     roles: names.optional(),
   }),
+  z.object({
+    ask: z.literal('changeSchedule'),
+    machines: z.array(z.object({ hostname: text.optional(), ip: text.optional() })),
+    window: z.object({ startMs: z.number(), durationMs: z.number().optional() }).optional(),
+  }),
+  z.object({ ask: z.literal('changeQuota'), role: text, guarantees: amountChanges, limits: amountChanges, force }),
   z.object({ ask: z.literal('deleteSecret'), name: text, force }),
   z.object({ ask: z.literal('deleteVolume'), key: text, items: names }),
 ]);

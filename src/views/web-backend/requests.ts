@@ -18,6 +18,7 @@ import { buildRelaunchCommandLine } from '../fields/entities/launch-command.js';
 import { type TaskFindMatch, taskDetailRecord } from '../fields/entities/task-detail.js';
 import type { RelaunchCommandResponse } from '../web/protocol.js';
 import { GroupedTaskView } from './grouped-task-view.js';
+import { changeQuota, changeSchedule } from './operations/cluster-settings.js';
 import { deployDefinition, fetchDefinition } from './operations/definitions.js';
 import { deleteSecret, setSecret } from './operations/secrets.js';
 import { fetchTimeline } from './operations/timeline.js';
@@ -80,6 +81,12 @@ export async function handleBrowserRequest(
       return await deleteSecret(context, request);
     case 'deleteVolume':
       return await deleteVolume(context, request);
+    case 'changeSchedule':
+      await changeSchedule(context, request);
+      return {};
+    case 'changeQuota':
+      await changeQuota(context, request);
+      return {};
     case 'changeProject':
       await changeProject(await findServicesClient(context, signal), request, signal);
       return {};

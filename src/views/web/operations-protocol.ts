@@ -1,5 +1,7 @@
-/** The part of the web UI protocol (`protocol.ts`) for definitions, secrets, volumes and routes. Types only. */
+/** The part of the web UI protocol (`protocol.ts`) for definitions, secrets, volumes, routes, quotas and maintenance. Types only. */
 
+import type { MachineID } from '../../wire/gen/mesos.js';
+import type { QuotaChanges } from '../fields/cluster/quota.js';
 import type { Details } from '../fields/details/details.js';
 import type { Problem, ProblemEntry, Severity } from '../fields/rows.js';
 import type { WithTraffic } from '../fields/services/traffic.js';
@@ -88,6 +90,8 @@ export type OperationRequest =
   | { readonly ask: 'definition'; readonly kind: DefinitionKind; readonly id: string }
   | DeployRequest
   | SetSecretRequest
+  | ChangeScheduleRequest
+  | ChangeQuotaRequest
   | { readonly ask: 'deleteSecret'; readonly name: string; readonly force: boolean }
   /** `items` are the lines of the prompt that the user confirmed. The request fails if they have changed since. */
   | { readonly ask: 'deleteVolume'; readonly key: string; readonly items: readonly string[] };
@@ -99,6 +103,21 @@ export interface OperationResponses {
   readonly setSecret: string;
   readonly deleteSecret: string;
   readonly deleteVolume: string;
+  readonly changeSchedule: Readonly<Record<string, never>>;
+  readonly changeQuota: Readonly<Record<string, never>>;
+}
+
+/** Moves machines to a maintenance window. Without `window`, removes them from the schedule. */
+export interface ChangeScheduleRequest {
+  readonly ask: 'changeSchedule';
+  readonly machines: readonly MachineID[];
+  readonly window?: { readonly startMs: number; readonly durationMs?: number | undefined } | undefined;
+}
+
+export interface ChangeQuotaRequest extends QuotaChanges {
+  readonly ask: 'changeQuota';
+  readonly role: string;
+  readonly force: boolean;
 }
 
 export interface SetSecretRequest {

@@ -65,6 +65,11 @@ export interface SetSecret {
    * ends the tie, and deletes the earlier versions. Masters before 0.4.0 ignore the field.
    */
   job?: string | undefined;
+  /**
+   * If the call would change the secret, it gets status 412 unless this is the newest version. 0 means that the secret
+   * must not exist. Masters before 0.5.0 ignore the field.
+   */
+  if_version?: number | undefined;
 }
 export const SetSecret: MessageType<SetSecret> = messageType('mesoctl.secrets.v1.SetSecret', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -74,6 +79,7 @@ export const SetSecret: MessageType<SetSecret> = messageType('mesoctl.secrets.v1
   { no: 5, name: "if_absent", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
   { no: 6, name: "dry_run", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
   { no: 7, name: "job", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 8, name: "if_version", label: 'optional', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 export interface SetSecretResult {

@@ -105,6 +105,16 @@ const PAYLOADS: PayloadFieldByCallType<api.Call_Type, api.Call> = {
   GET_SSO: null,
   SET_SSO: 'set_sso',
   DELETE_SSO: null,
+  UPDATE: 'update',
+};
+
+/** The fields of `Expected` that each call evaluates. UPDATE is listed under the types of its Mesos calls. */
+const EXPECTED_FIELDS: Readonly<Record<string, readonly string[]>> = {
+  UPDATE_QUOTA: ['quotas'],
+  UPDATE_MAINTENANCE_SCHEDULE: ['schedule'],
+  SET_RUN_LIMITS: ['run_limits'],
+  SET_TEAM: ['team', 'quotas', 'run_limits'],
+  SET_SSO: ['provider'],
 };
 
 /**
@@ -112,7 +122,22 @@ const PAYLOADS: PayloadFieldByCallType<api.Call_Type, api.Call> = {
  * 501.
  */
 export function validateExtensionCall(call: api.Call): Rejection | undefined {
-  return withCallErrorPrefix('mesoctl', validateCallShape(call, PAYLOADS) ?? validatePayload(call));
+  return withCallErrorPrefix(
+    'mesoctl',
+    validateCallShape(call, PAYLOADS) ?? validateExpected(call) ?? validatePayload(call),
+  );
+}
+
+/** Rejects a condition that the call would ignore. */
+function validateExpected({ expected = {}, type, update }: api.Call): Rejection | undefined {
+  const name = type === 'UPDATE' ? (update?.type ?? 'UNKNOWN') : type;
+  if (type === 'UPDATE' && name !== 'UPDATE_QUOTA' && name !== 'UPDATE_MAINTENANCE_SCHEDULE')
+    return reject('invalid', "Expecting 'update.type' to be UPDATE_QUOTA or UPDATE_MAINTENANCE_SCHEDULE");
+  const fields = { ...expected, quotas: expected.quotas?.[0] };
+  const [ignored] = Object.entries(fields).find(([key, value]) => value && !EXPECTED_FIELDS[name]?.includes(key)) ?? [];
+  return ignored === undefined || type === 'UNKNOWN'
+    ? undefined
+    : reject('invalid', `Expecting no 'expected.${ignored}' with ${name}`);
 }
 
 function validatePayload(call: api.Call): Rejection | undefined {
@@ -127,6 +152,7 @@ function validatePayload(call: api.Call): Rejection | undefined {
   if (call.type === 'FIND' && call.find !== undefined) return validateFind(call.find);
   if (call.type === 'LIST' && call.list !== undefined) return validateList(call.list);
   if (call.type === 'CHECK' && call.check !== undefined) return validateMasterCall(call.check);
+  if (call.type === 'UPDATE' && call.update !== undefined) return validateMasterCall(call.update);
   if (call.type === 'FRAMEWORK_CALLS' && call.framework_calls?.framework_id.value === '')
     return missingFieldError('framework_calls.framework_id.value');
   if (call.type === 'ADD_MEMBER' && call.add_member !== undefined) return validateNewMember(call.add_member);

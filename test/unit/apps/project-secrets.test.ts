@@ -1,5 +1,6 @@
 /** The role and the secret versions that `project deploy` chooses before it sends a project. */
 import { expect, test, vi } from 'vitest';
+import { MesoError } from '../../../src/base/error.js';
 import { pendingSecretsOf, planSecrets, setSecrets } from '../../../src/cli/workloads/project/project-secrets.js';
 
 interface Scenario {
@@ -46,12 +47,14 @@ test.each([
   const request = { name: 'shop/db', value: 'x', roles: [] };
   expect(setSecret.mock.calls.map(([sent]) => sent)).toEqual([
     { ...request, dry_run: true },
-    ...(isSet ? [request] : []),
+    ...(isSet ? [{ ...request, if_version: version }] : []),
   ]);
 });
 
 test('a concurrent change of a secret stops the deployment', async () => {
   const { apply, previous, setSecret } = await prepare({ version: 1 });
   setSecret.mockResolvedValue({ previous, secret: { version: 3 } });
+  await expect(apply()).rejects.toThrow('another client changed');
+  setSecret.mockRejectedValue(new MesoError('REFUSED', 'modified', { details: { status: 412 } }));
   await expect(apply()).rejects.toThrow('another client changed');
 });

@@ -2,11 +2,12 @@
 import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from 'jose';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { isRejection, type Rejection, reject } from '../../../src/base/rejection.js';
+import { HTTP_STATUS_OF_REJECTION, isRejection, type Rejection, reject } from '../../../src/base/rejection.js';
+import { setSso } from '../../../src/cli/access/account/sso.js';
 import { TEAM_RECORD_TABLE, USER_RECORD_TABLE } from '../../../src/daemon/master/accounts/account-records.js';
 import { isCallerStillValid } from '../../../src/daemon/master/accounts/caller-validity.js';
 import { commitRecordsWithRetry } from '../../../src/daemon/master/accounts/change-records.js';
-import { PROVIDER_ID, PROVIDER_RECORDS } from '../../../src/daemon/master/accounts/external-rights.js';
+import { findProvider, PROVIDER_ID, PROVIDER_RECORDS } from '../../../src/daemon/master/accounts/external-rights.js';
 import { MAX_USERS, MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import { deleteOutdatedTokens } from '../../../src/daemon/master/accounts/token-cleanup.js';
 import { SecretStore, type SecretStoreOptions } from '../../../src/daemon/master/secrets/secret-store.js';
@@ -17,10 +18,12 @@ import type { Grant, OidcClient } from '../../../src/daemon/master/sso/oidc-clie
 import { SingleSignOn } from '../../../src/daemon/master/sso/single-sign-on.js';
 import type { CertificateAuthority } from '../../../src/security/certificates/certificate.js';
 import { ALLOW_ALL_APPROVER } from '../../../src/security/rules/approver.js';
+import type { Call } from '../../../src/wire/gen/mesoctl-api.js';
 import { validateSetSso } from '../../../src/wire/validation/sso-call.js';
 import { newAuthority } from '../../harness/identities.js';
 import { listLimitTitles } from '../../harness/limit-problems.js';
 import { MemoryRecordStore } from '../../harness/memory-record-store.js';
+import { FakeConsole } from '../commands/support/fake-console.js';
 import { silentLogger as logger } from '../http/fixture.js';
 
 const CA = newAuthority();
@@ -184,6 +187,30 @@ describe('a login', () => {
 });
 
 describe('the provider', () => {
+  it('keeps the changes of concurrent commands, including a new client secret', async () => {
+    const sso = new SingleSignOn(deps);
+    await sso.set({ provider, client_secret: 'old' });
+    const callExtension = async ({ expected, set_sso }: Call) => {
+      const error = set_sso && (await sso.set(set_sso, expected));
+      if (error === undefined) return { sso: { provider: findProvider(records), ci_audience: '' } };
+      throw new MesoError('REFUSED', error.message, { details: { status: HTTP_STATUS_OF_REJECTION[error.code] } });
+    };
+    const console = new FakeConsole({ canPrompt: true, answers: ['new'] });
+    const session = { client: { callExtension }, console, timeoutMs: 60_000 } as never;
+    await Promise.all(
+      [{ admin: ['sso/a'] }, { secret: true }, { view: ['sso/v'] }].map((flags) => setSso(flags, session)),
+    );
+    expect(findProvider(records)).toMatchObject({ ...provider, admin: ['sso/a'], view: ['sso/v'] });
+    expect(deps.sealed.read('sso/client-secret')).toBe('new');
+  });
+
+  it('keeps a client secret that was not yet committed when a call without one arrived', async () => {
+    const sso = new SingleSignOn(deps);
+    await sso.set({ provider, client_secret: 'old' });
+    await Promise.all([sso.set({ provider, client_secret: 'new' }), sso.set({ provider: { ...provider, view: [] } })]);
+    expect(deps.sealed.read('sso/client-secret')).toBe('new');
+  });
+
   it('does not pass its secret to another issuer, and its deletion ends all logins', async () => {
     const sso = new SingleSignOn(deps);
     expect(await sso.set({ provider, client_secret: 's' })).toBeUndefined();

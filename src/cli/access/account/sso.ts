@@ -1,9 +1,11 @@
 /** Implements `sso set`, `show` and `delete`. */
 import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { retryOnConflict } from '../../../client/conditional-write.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type { Call } from '../../../wire/gen/mesoctl-api.js';
 import type { SsoProvider, SsoStatus } from '../../../wire/gen/mesoctl-sso.js';
+import { NO_SSO_PROVIDER } from '../../../wire/sso-protocol.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
 import { promptSecret } from '../../shared/input/prompt-secret.js';
 import { formatJsonOrYaml, type OutputFormat } from '../../shared/output/output-format.js';
@@ -21,12 +23,25 @@ type SsoFlags = Partial<
  */
 export async function setSso(flags: SsoFlags, session: AccountSession): Promise<void> {
   const { client, console } = session;
-  const before: Partial<SsoProvider> = (await callSso({ type: 'GET_SSO' }, session)).provider ?? {};
+  let entered: string | undefined;
+  const status = await retryOnConflict(session.timeoutMs, 'the single sign-on settings', async () => {
+    const { provider: before } = await callSso({ type: 'GET_SSO' }, session);
+    const provider = applySsoFlags(before ?? {}, flags);
+    const needsSecret = flags.secret ?? (provider.issuer !== before?.issuer || provider.client_id !== before.client_id);
+    if (needsSecret) entered ??= await promptSecret('Client secret: ', console);
+    const set_sso = { provider, client_secret: flags.secret === false ? '' : entered };
+    return callSso({ type: 'SET_SSO', set_sso, expected: { provider: before ?? NO_SSO_PROVIDER } }, session);
+  });
+  await console.print(await formatStatus(flags.json ? 'json' : 'table', status));
+  if (!flags.json) console.hint(`Try: ${sh`mesoctl login ${formatMasterAddress(client)} --sso`}`);
+}
+
+function applySsoFlags(before: Partial<SsoProvider>, flags: SsoFlags): SsoProvider {
   const { issuer = before.issuer, 'client-id': client_id = before.client_id } = flags;
   if (issuer === undefined || client_id === undefined)
     throw new MesoError('BAD_INPUT', 'cannot set up single sign-on without --issuer and --client-id');
   const list = (given: string[] | undefined, stored: readonly string[] = []) => (given ?? stored).filter(Boolean);
-  const provider: SsoProvider = {
+  return {
     issuer,
     client_id,
     redirects: list(flags.redirect, before.redirects),
@@ -37,12 +52,6 @@ export async function setSso(flags: SsoFlags, session: AccountSession): Promise<
     operate: list(flags.operate, before.operate),
     view: list(flags.view, before.view),
   };
-  const needsSecret = flags.secret ?? (issuer !== before.issuer || client_id !== before.client_id);
-  const otherwise = flags.secret === false ? '' : undefined;
-  const client_secret = needsSecret ? await promptSecret('Client secret: ', console) : otherwise;
-  const status = await callSso({ type: 'SET_SSO', set_sso: { provider, client_secret } }, session);
-  await console.print(await formatStatus(flags.json ? 'json' : 'table', status));
-  if (!flags.json) console.hint(`Try: ${sh`mesoctl login ${formatMasterAddress(client)} --sso`}`);
 }
 
 export async function showSso(format: OutputFormat, session: AccountSession): Promise<void> {

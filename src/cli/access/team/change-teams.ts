@@ -3,14 +3,16 @@
 import { MesoError } from '../../../base/error.js';
 import { diffLines } from '../../../base/text/line-diff.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { isWriteConflict, retryOnConflict } from '../../../client/conditional-write.js';
 import { isBoundTo } from '../../../security/rules/shares.js';
 import { grantsHostPath } from '../../../security/rules/team-policy.js';
 import { rightsOfMember, rolesOfTeam, type Teams } from '../../../security/rules/teams.js';
-import { scalarsOf, toQuotaAmounts } from '../../../views/fields/cluster/quota.js';
+import { applyAmountChanges, scalarsOf, toQuotaAmounts } from '../../../views/fields/cluster/quota.js';
 import { replaceControlChars } from '../../../views/text/width.js';
+import type { Expected } from '../../../wire/gen/mesoctl-api.js';
 import type { SetTeam, Team } from '../../../wire/gen/mesoctl-teams.js';
 import { validateTeam } from '../../../wire/validation/team-call.js';
-import { applyAmountChanges, parseAmountChanges } from '../../cluster/quota/quota-amounts.js';
+import { parseAmountChanges } from '../../cluster/quota/quota-amounts.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
 import { formatJsonOrYaml } from '../../shared/output/output-format.js';
 import { callAccountApi, printLeftTeams, sendAccountCall } from '../../shared/sessions/account-calls.js';
@@ -41,17 +43,19 @@ export async function createTeam(name: string, flags: CreateFlags): Promise<void
   };
   const error = validateTeam(team);
   if (error !== undefined) throw new MesoError('BAD_INPUT', `cannot create the team: ${error.message}`);
-  await withSession(flags, async (session) => {
-    const before = await fetchTeams(session);
+  await editTeam(name, flags, async (before, session) => {
     if (before.has(name))
       throw new MesoError('REFUSED', `team ${name} already exists`, {
         suggestions: [`${sh`mesoctl team print ${name}`} >team.yaml`, 'mesoctl team apply team.yaml'],
       });
     // As with `quota set`, the role keeps the amounts that the flags omit.
-    const quota = await fetchQuota(name, session);
-    quota.guarantees = scalarsOf(applyAmountChanges(toQuotaAmounts(quota.guarantees), guarantees));
-    quota.limits = scalarsOf(applyAmountChanges(toQuotaAmounts(quota.limits), limits));
-    await storeTeams([{ ...team, quota }], before, flags, session);
+    const { run_limits, ...stored } = await fetchQuota(name, session);
+    const quota = {
+      guarantees: scalarsOf(applyAmountChanges(toQuotaAmounts(stored.guarantees), guarantees)),
+      limits: scalarsOf(applyAmountChanges(toQuotaAmounts(stored.limits), limits)),
+      run_limits,
+    };
+    return { team: { ...team, quota }, expected: { quotas: [{ role: name, ...stored }], run_limits } };
   });
 }
 
@@ -64,8 +68,7 @@ export async function setTeamMembers(
   const named = [...member, ...viewer, ...remove];
   if (named.length === 0 || new Set(named).size < named.length)
     throw new MesoError('BAD_INPUT', 'name each account once, with --member, --viewer or --remove');
-  await withSession(flags, async (session) => {
-    const before = await fetchTeams(session);
+  await editTeam(name, flags, async (before) => {
     const team = before.get(name);
     if (team === undefined)
       throw new MesoError('NOT_FOUND', `team "${name}" not found`, { suggestions: ['mesoctl team list'] });
@@ -77,13 +80,36 @@ export async function setTeamMembers(
       });
     const others = (all: readonly string[]) => all.filter((one) => !named.includes(one));
     const members = { operate: [...others(operate), ...member], view: [...others(view), ...viewer] };
-    await storeTeams([{ ...team, members }], before, flags, session);
+    return { team: { ...team, members } };
+  });
+}
+
+/** A team to store, with the conditions on any documents other than the team itself from which it was computed. */
+interface TeamEdit {
+  readonly team: Team;
+  readonly expected?: Expected;
+}
+
+/** Stores the team that `edit` computes from the current teams, and starts again after a concurrent change. */
+function editTeam(
+  name: string,
+  flags: ChangeFlags,
+  edit: (before: Teams, session: TeamSession) => Promise<TeamEdit>,
+): Promise<void> {
+  return withSession(flags, async (session) => {
+    const change = await retryOnConflict(session.timeoutMs, `team ${name}`, async () => {
+      const before = await fetchTeams(session);
+      const edited = await edit(before, session);
+      await checkWorkloads([edited.team], before, flags, session);
+      return storeTeam(edited, before, flags, session);
+    });
+    if (flags.json) await session.console.print(await formatJsonOrYaml('json', [change]));
   });
 }
 
 export async function applyTeams(paths: readonly string[], flags: ChangeFlags): Promise<void> {
   const teams = await readTeamFiles(paths);
-  await withSession(flags, async (session) => storeTeams(teams, await fetchTeams(session), flags, session));
+  await withSession(flags, async (session) => storeTeams(teams, flags, session));
 }
 
 /** Prints how the team files differ from the cluster's teams, and returns the exit status. */
@@ -111,13 +137,14 @@ async function describeChange(team: Team, before: Teams) {
   return { name, action, diff };
 }
 
-async function storeTeams(
-  teams: readonly Team[],
-  before: Teams,
-  flags: ChangeFlags,
-  session: TeamSession,
-): Promise<void> {
+async function storeTeams(teams: readonly Team[], flags: ChangeFlags, session: TeamSession): Promise<void> {
+  let before = await fetchTeams(session);
   await checkWorkloads(teams, before, flags, session);
+  const store = (team: Team) =>
+    storeTeam({ team }, before, flags, session).catch(async (error: unknown) => {
+      if (isWriteConflict(error)) before = await fetchTeams(session);
+      throw error;
+    });
   const changes = [];
   // Retries refused teams while others still succeed, because a team may need a domain or guarantee that another team
   // in this batch must release first.
@@ -125,7 +152,7 @@ async function storeTeams(
     const refusals = new Map<Team, string>();
     for (const team of pending)
       try {
-        changes.push(await storeTeam(team, before, flags, session));
+        changes.push(await retryOnConflict(session.timeoutMs, `team ${team.name}`, () => store(team)));
       } catch (error) {
         if (!(error instanceof MesoError) || error.code !== 'REFUSED') throw error;
         refusals.set(team, error.message);
@@ -136,7 +163,7 @@ async function storeTeams(
   if (flags.json) await session.console.print(await formatJsonOrYaml('json', changes));
 }
 
-async function storeTeam(team: Team, before: Teams, flags: ChangeFlags, session: TeamSession) {
+async function storeTeam({ expected, team }: TeamEdit, before: Teams, flags: ChangeFlags, session: TeamSession) {
   const { console } = session;
   const { 'dry-run': dry_run, force, json } = flags;
   const change = await describeChange(team, before);
@@ -145,7 +172,7 @@ async function storeTeam(team: Team, before: Teams, flags: ChangeFlags, session:
   const quota = hasSame(team, before.get(name), (document) => document.quota) ? undefined : team.quota;
   const set_team: SetTeam = { team: { ...team, quota }, create: action === 'create', force, dry_run };
   const { teams = [], users = [] } = await sendAccountCall(
-    { type: 'SET_TEAM', set_team },
+    { type: 'SET_TEAM', set_team, expected: { ...expected, team: before.get(name) } },
     `the change to team ${name}`,
     session,
   );

@@ -5,6 +5,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { isBoundTo } from '../../../security/rules/shares.js';
 import { NO_TEAMS, rolesOfTeam, type Teams } from '../../../security/rules/teams.js';
 import { toQuotaAmounts } from '../../../views/fields/cluster/quota.js';
+import { fetchQuotaConfigs, quotaConfigOf } from '../../../views/operations/cluster-settings.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type { Level } from '../../../wire/gen/mesoctl-security.js';
 import type { Quota, Team } from '../../../wire/gen/mesoctl-teams.js';
@@ -15,7 +16,6 @@ import { formatJsonOrYaml, type OutputFormat } from '../../shared/output/output-
 import { formatTable } from '../../shared/output/table.js';
 import { callAccountApi } from '../../shared/sessions/account-calls.js';
 import type { ServicesSessionFlags } from '../../shared/sessions/services-session.js';
-import { withinTimeout } from '../../shared/sessions/session.js';
 import { toTeamDocument } from './team-document.js';
 import { grantsFor, listNewViolations, readWorkloads, type TeamSession } from './team-workloads.js';
 
@@ -26,11 +26,7 @@ export async function fetchTeams(session: TeamSession): Promise<Teams> {
 
 /** Returns the quota and the run limits of a role that is not a team yet. */
 export async function fetchQuota(name: string, session: TeamSession): Promise<Quota> {
-  const { client, timeoutMs } = session;
-  const { get_quota } = await withinTimeout(timeoutMs, 'the quotas', (signal) =>
-    client.call({ type: 'GET_QUOTA' }, { signal }),
-  );
-  const { guarantees, limits } = get_quota?.status.configs?.find(({ role }) => role === name) ?? {};
+  const { guarantees, limits } = quotaConfigOf(name, await fetchQuotaConfigs(session));
   const { runLimits } = await readRoleSettings(session);
   return {
     guarantees,

@@ -1,7 +1,6 @@
 /**
- * Implements `maintenance schedule`, `start` and `stop`. The master replaces the whole schedule
- * (src/wire/proto/DESIGN.md#maintenance), so it is read first and unrelated windows are sent back unchanged. `start`
- * prompts for confirmation, because the tasks on the machines are lost.
+ * Implements `maintenance schedule`, `start` and `stop`. `start` prompts for confirmation, because the tasks on the
+ * machines are lost.
  */
 
 import { MesoError } from '../../../base/error.js';
@@ -15,13 +14,14 @@ import {
 } from '../../../views/fields/cluster/maintenance.js';
 import { withMachinesInWindow, withoutMachines } from '../../../views/fields/cluster/maintenance-schedule.js';
 import { toJsonTimestamp } from '../../../views/fields/json.js';
-import type * as maintenance from '../../../wire/gen/maintenance.js';
+import { editSchedule } from '../../../views/operations/cluster-settings.js';
 import type * as master from '../../../wire/gen/master.js';
+import type { Expected } from '../../../wire/gen/mesoctl-api.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
 import { fetchClusterDisplayName } from '../../shared/sessions/cluster-name.js';
 import { sendChange } from '../../shared/sessions/send-change.js';
 import type { ClusterSession } from '../../shared/sessions/session.js';
-import { findMachines, type MaintenanceSnapshot, readMaintenance } from './maintenance-snapshot.js';
+import { findMachines, readMaintenance } from './maintenance-snapshot.js';
 import { formatWindowTime } from './show-maintenance.js';
 
 export type MaintenanceChange =
@@ -51,7 +51,7 @@ export async function changeMaintenance(options: ChangeMaintenanceOptions, sessi
   if (machines.length === 0) console.printMessage('No maintenance is scheduled.');
   else {
     if (!dryRun && !(await confirmChange(machines, options, session))) return 1;
-    await sendChange(callOf(machines, change, snapshot), { dryRun, verifyCommand: SHOW_COMMAND }, session);
+    await send(machines, options, session);
   }
   await console.print(
     json ? `${JSON.stringify(recordOf(machines, options), null, 2)}\n` : textOf(machines, options, session),
@@ -103,26 +103,24 @@ async function confirmChange(
   return confirm({ text, items }, options, session);
 }
 
-function callOf(
+function send(
   machines: readonly MaintenanceMachine[],
-  change: MaintenanceChange,
-  { schedule }: MaintenanceSnapshot,
-): master.Call {
+  { change, dryRun }: ChangeMaintenanceOptions,
+  session: ClusterSession,
+): Promise<void> {
   const ids = machines.map(({ id }) => id);
+  const sendCall = (call: master.Call, expected?: Expected) =>
+    sendChange(call, { dryRun, expected, verifyCommand: SHOW_COMMAND }, session);
   switch (change.kind) {
     case 'start':
-      return { type: 'START_MAINTENANCE', start_maintenance: { machines: ids } };
+      return sendCall({ type: 'START_MAINTENANCE', start_maintenance: { machines: ids } });
     case 'stop':
-      return { type: 'STOP_MAINTENANCE', stop_maintenance: { machines: ids } };
+      return sendCall({ type: 'STOP_MAINTENANCE', stop_maintenance: { machines: ids } });
     case 'clear':
-      return scheduleCall(withoutMachines(schedule, ids));
+      return editSchedule(session, (schedule) => withoutMachines(schedule, ids), sendCall);
     case 'schedule':
-      return scheduleCall(withMachinesInWindow(schedule, ids, change));
+      return editSchedule(session, (schedule) => withMachinesInWindow(schedule, ids, change), sendCall);
   }
-}
-
-function scheduleCall(schedule: maintenance.Schedule): master.Call {
-  return { type: 'UPDATE_MAINTENANCE_SCHEDULE', update_maintenance_schedule: { schedule } };
 }
 
 /** Returns the result as specified by docs/schemas/maintenance-change.json. */

@@ -11,7 +11,6 @@ import {
   type MaintenanceMachine,
   type MaintenanceWindowInfo,
 } from '../../../views/fields/cluster/maintenance.js';
-import type * as maintenance from '../../../wire/gen/maintenance.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { machineKey } from '../../../wire/machine-key.js';
@@ -21,8 +20,6 @@ import { AGENT_REFERENCE_KIND, resolveReference } from '../../shared/sessions/re
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 
 export interface MaintenanceSnapshot {
-  /** The schedule in wire format. */
-  readonly schedule: maintenance.Schedule;
   /** Maintenance windows, sorted by start time. */
   readonly windows: readonly MaintenanceWindowInfo[];
   readonly agents: readonly api.Agent[];
@@ -46,7 +43,6 @@ export async function readMaintenance(session: ClusterSession): Promise<Maintena
   const schedule = get_maintenance_schedule?.schedule ?? {};
   const status = get_maintenance_status?.status ?? {};
   return {
-    schedule,
     windows: buildMaintenanceWindows(schedule, status, agents),
     agents,
     frameworkName: (id) => names.get(id),

@@ -7,16 +7,24 @@
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import { findNearest } from '../../../base/text/nearest.js';
-import { type Quota, toQuotaAmounts, toQuotaConfigs } from '../../../views/fields/cluster/quota.js';
+import { isWriteConflict, retryOnConflict } from '../../../client/conditional-write.js';
+import {
+  type AmountChanges,
+  applyQuotaChanges,
+  type Quota,
+  toQuota,
+  toQuotaConfigs,
+} from '../../../views/fields/cluster/quota.js';
+import { fetchQuotaConfigs, quotaConfigOf } from '../../../views/operations/cluster-settings.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type * as master from '../../../wire/gen/master.js';
 import type * as quota from '../../../wire/gen/quota.js';
 import { validateQuotaConfigs } from '../../../wire/validation/quota.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
 import { fetchClusterDisplayName } from '../../shared/sessions/cluster-name.js';
-import { sendChange } from '../../shared/sessions/send-change.js';
-import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
-import { type AmountChanges, applyAmountChanges, formatQuotaAmounts } from './quota-amounts.js';
+import { type SendOptions, sendChange } from '../../shared/sessions/send-change.js';
+import type { ClusterSession } from '../../shared/sessions/session.js';
+import { formatQuotaAmounts } from './quota-amounts.js';
 import { explainQuotaRejection } from './quota-refusal.js';
 import { readRoleSettings, sendPreemptible, sendRunLimits } from './role-settings.js';
 import {
@@ -24,6 +32,7 @@ import {
   formatRunLimits,
   type RunLimitFlags,
   type RunLimitsJson,
+  runLimitsOf,
   runLimitsToJson,
 } from './run-limits.js';
 
@@ -63,24 +72,23 @@ const LIST = 'mesoctl quota list';
 
 export async function setQuota(options: SetQuotaOptions, session: ClusterSession): Promise<void> {
   const { role, guarantees, limits, preemptible, force, dryRun, json } = options;
-  const quotas = await readQuotas(session);
-  const before = quotas.get(role) ?? null;
-  const wanted = {
-    guarantees: applyAmountChanges(before?.guarantees ?? {}, guarantees),
-    limits: applyAmountChanges(before?.limits ?? {}, limits),
-  };
-  check(role, wanted);
   const hasAmounts = Object.keys({ ...guarantees, ...limits }).length > 0;
-  const runLimits =
-    options.runLimits && applyRunLimitFlags(role, options.runLimits, (await readRoleSettings(session)).runLimits);
   const sendSettings = async (isDryRun: boolean) => {
     if (preemptible !== undefined) await sendPreemptible(role, preemptible, isDryRun, session);
-    if (runLimits !== undefined) await sendRunLimits(runLimits, isDryRun, session);
+    return options.runLimits && changeRunLimits(role, options.runLimits, isDryRun, session);
   };
   // Sends the settings as a dry run first, so that rejected settings cannot leave the quota partly changed.
-  await sendSettings(true);
-  if (hasAmounts) await send(quotas, new Map([[role, wanted]]), { force, dryRun }, session);
-  if (!dryRun) await sendSettings(false);
+  const checked = await sendSettings(true);
+  const { before, wanted } = await retryOnConflict(session.timeoutMs, `the quota of ${role}`, async () => {
+    const configs = await fetchQuotaConfigs(session);
+    const [quotas, stored] = [byRole(configs), quotaConfigOf(role, configs)];
+    const wanted = applyQuotaChanges(toQuota(stored), options);
+    check(role, wanted);
+    const expected = { quotas: [stored] };
+    if (hasAmounts) await send(quotas, new Map([[role, wanted]]), { force, dryRun, expected }, session);
+    return { before: quotas.get(role) ?? null, wanted };
+  });
+  const runLimits = dryRun ? checked : await sendSettings(false);
   const run_limits = runLimits && [runLimitsToJson(runLimits)];
   const change: QuotaChange = { role, before, after: orNull(wanted), preemptible, run_limits, force, dry_run: dryRun };
   const text = `${hasAmounts ? setText(change) : ''}${preemptibleText(change)}${runLimitsText(change, dryRun ? 'would set' : 'Set')}`;
@@ -92,7 +100,7 @@ export async function setQuota(options: SetQuotaOptions, session: ClusterSession
 export async function removeQuotas(options: RemoveQuotaOptions, session: ClusterSession): Promise<number> {
   const { dryRun, json } = options;
   const roles = [...new Set(options.roles)];
-  const quotas = await readQuotas(session);
+  const quotas = byRole(await fetchQuotaConfigs(session));
   const { marked, runLimits } = await readRoleSettings(session);
   const changes = roles.map((role): QuotaChange => {
     const before = quotas.get(role) ?? null;
@@ -129,16 +137,17 @@ export async function removeQuotas(options: RemoveQuotaOptions, session: Cluster
   return 0;
 }
 
-/** Fetches the committed quotas, by role. */
-async function readQuotas({ client, timeoutMs }: ClusterSession): Promise<ReadonlyMap<string, Quota>> {
-  const { get_quota } = await withinTimeout(timeoutMs, 'the list of quotas', (signal) =>
-    client.call({ type: 'GET_QUOTA' }, { signal }),
-  );
-  return new Map((get_quota?.status.configs ?? []).map((config) => [config.role, quotaOf(config)]));
+function changeRunLimits(role: string, flags: RunLimitFlags, isDryRun: boolean, session: ClusterSession) {
+  return retryOnConflict(session.timeoutMs, `the run limits of ${role}`, async () => {
+    const before = runLimitsOf(role, flags.account, (await readRoleSettings(session)).runLimits);
+    const limits = applyRunLimitFlags(before, flags);
+    await sendRunLimits(limits, isDryRun, session, { run_limits: before });
+    return limits;
+  });
 }
 
-function quotaOf({ guarantees, limits }: quota.QuotaConfig): Quota {
-  return { guarantees: toQuotaAmounts(guarantees), limits: toQuotaAmounts(limits) };
+function byRole(configs: readonly quota.QuotaConfig[]): ReadonlyMap<string, Quota> {
+  return new Map(configs.map((config) => [config.role, toQuota(config)]));
 }
 
 /** Runs the master's quota validation locally, before the change is sent. */
@@ -151,12 +160,12 @@ function check(role: string, wanted: Quota): void {
 async function send(
   quotas: ReadonlyMap<string, Quota>,
   wanted: ReadonlyMap<string, Quota>,
-  { force, dryRun }: { readonly force: boolean; readonly dryRun: boolean },
+  { force, ...options }: { readonly force: boolean } & Pick<SendOptions, 'dryRun' | 'expected'>,
   session: ClusterSession,
 ): Promise<void> {
   const call: master.Call = { type: 'UPDATE_QUOTA', update_quota: { force, quota_configs: toQuotaConfigs(wanted) } };
   try {
-    await sendChange(call, { dryRun, verifyCommand: LIST }, session);
+    await sendChange(call, { ...options, verifyCommand: LIST }, session);
   } catch (error) {
     if (error instanceof MesoError && error.code === 'NOT_ALLOWED')
       throw new MesoError(
@@ -164,7 +173,7 @@ async function send(
         `cannot change the quota of ${[...wanted.keys()].join(', ')}: only an administrator of the whole cluster, or a principal with the ACL update_quotas, may do that`,
         { details: error.details, suggestions: ['mesoctl whoami'] },
       );
-    if (!(error instanceof MesoError) || error.code !== 'REFUSED') throw error;
+    if (!(error instanceof MesoError) || error.code !== 'REFUSED' || isWriteConflict(error)) throw error;
     throw await explainQuotaRejection(error, { quotas, wanted, force }, session);
   }
 }

@@ -3,11 +3,8 @@ import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import { splitList } from '../../../base/text/split-list.js';
 import { formatAmounts, parseAmount, validateResourceSpelling } from '../../../offers/resources/amount-text.js';
-import type { QuotaAmounts } from '../../../views/fields/cluster/quota.js';
+import type { AmountChanges, QuotaAmounts } from '../../../views/fields/cluster/quota.js';
 import { replaceControlChars } from '../../../views/text/width.js';
-
-/** New amounts by resource name. Null removes the amount. */
-export type AmountChanges = Readonly<Record<string, number | null>>;
 
 const NONE = 'none';
 
@@ -42,14 +39,6 @@ function refuse(flag: string, message: string): MesoError {
     details: { flag },
     suggestions: [`${flag} cpus=4,mem=8G`],
   });
-}
-
-export function applyAmountChanges(amounts: QuotaAmounts, changes: AmountChanges): QuotaAmounts {
-  const merged: Record<string, number> = { ...amounts };
-  for (const [name, amount] of Object.entries(changes))
-    if (amount === null) delete merged[name];
-    else merged[name] = amount;
-  return merged;
 }
 
 /** Formats amounts as `cpus 4, mem 8G`, or `none` if there are none. */

@@ -33,9 +33,14 @@ export function sendPreemptible(
   return send({ type: 'SET_PREEMPTIBLE', set_preemptible: { role, preemptible, dry_run } }, unsupported, session);
 }
 
-export function sendRunLimits(limits: RunLimits, dry_run: boolean, session: ClusterSession): Promise<void> {
+export function sendRunLimits(
+  limits: RunLimits,
+  dry_run: boolean,
+  session: ClusterSession,
+  expected?: api.Expected,
+): Promise<void> {
   const unsupported = `cannot limit the runs of role ${limits.role}: the leader runs a release without run limits`;
-  return send({ type: 'SET_RUN_LIMITS', set_run_limits: { limits, dry_run } }, unsupported, session);
+  return send({ type: 'SET_RUN_LIMITS', set_run_limits: { limits, dry_run }, expected }, unsupported, session);
 }
 
 async function send(call: api.Call, unsupported: string, { client, timeoutMs }: ClusterSession): Promise<void> {

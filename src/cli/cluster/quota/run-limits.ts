@@ -1,12 +1,17 @@
 /** Parses the run limits of `quota set`, and formats them. */
 import { MesoError } from '../../../base/error.js';
 import { formatDuration } from '../../../base/text/duration.js';
-import { type QuotaAmounts, scalarsOf, toQuotaAmounts } from '../../../views/fields/cluster/quota.js';
+import {
+  applyAmountChanges,
+  type QuotaAmounts,
+  scalarsOf,
+  toQuotaAmounts,
+} from '../../../views/fields/cluster/quota.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type { RunLimits } from '../../../wire/gen/mesoctl-claims.js';
 import { validateRunLimits } from '../../../wire/run-limits.js';
 import { parseDurationFlag } from '../../shared/args/client-flags.js';
-import { applyAmountChanges, formatQuotaAmounts, parseAmountChanges } from './quota-amounts.js';
+import { formatQuotaAmounts, parseAmountChanges } from './quota-amounts.js';
 
 export const RUN_LIMIT_FLAGS = ['max-priority', 'default-kill-after', 'max-kill-after', 'account-limit'] as const;
 type ValueFlag = Exclude<(typeof RUN_LIMIT_FLAGS)[number], 'account-limit'>;
@@ -17,10 +22,14 @@ export type RunLimitFlags = Readonly<Partial<Record<ValueFlag | 'account', strin
 
 export type RunLimitsJson = Omit<RunLimits, 'account_limit'> & { readonly account_limit: QuotaAmounts };
 
-/** Applies the flags to the stored limits of the role or account, and returns the result. Throws BAD_INPUT. */
-export function applyRunLimitFlags(role: string, flags: RunLimitFlags, stored: readonly RunLimits[]): RunLimits {
-  const { account } = flags;
-  const before = stored.find((one) => one.role === role && one.account === account);
+/** Returns the limits of a role or account in the form of `Expected.run_limits`, which has no limits if there are none. */
+export function runLimitsOf(role: string, account: string | undefined, stored: readonly RunLimits[]): RunLimits {
+  return stored.find((one) => one.role === role && one.account === account) ?? { role, account };
+}
+
+/** Applies the flags to the stored limits, and returns the result. Throws BAD_INPUT. */
+export function applyRunLimitFlags(before: RunLimits, flags: RunLimitFlags): RunLimits {
+  const { account, role } = before;
   const read = (flag: ValueFlag, known: number | undefined) => {
     const text = flags[flag];
     if (text === undefined) return known;
@@ -31,10 +40,10 @@ export function applyRunLimitFlags(role: string, flags: RunLimitFlags, stored: r
   const limits = {
     role,
     account,
-    max_priority: read('max-priority', before?.max_priority),
-    default_timeout: read('default-kill-after', before?.default_timeout),
-    max_timeout: read('max-kill-after', before?.max_timeout),
-    account_limit: scalarsOf(applyAmountChanges(toQuotaAmounts(before?.account_limit), amounts)),
+    max_priority: read('max-priority', before.max_priority),
+    default_timeout: read('default-kill-after', before.default_timeout),
+    max_timeout: read('max-kill-after', before.max_timeout),
+    account_limit: scalarsOf(applyAmountChanges(toQuotaAmounts(before.account_limit), amounts)),
   };
   const error = validateRunLimits(limits);
   if (error === undefined) return limits;

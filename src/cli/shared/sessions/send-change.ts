@@ -4,8 +4,10 @@
  * A dry run succeeds without validation if the master responds with 501.
  */
 import { isUnknownCall, MesoError } from '../../../base/error.js';
+import { updateIfUnchanged } from '../../../client/conditional-write.js';
 import { outcomeUnknownError } from '../../../client/outcome-unknown.js';
 import type * as master from '../../../wire/gen/master.js';
+import type { Expected } from '../../../wire/gen/mesoctl-api.js';
 import { type ClusterSession, withinTimeout } from './session.js';
 
 export interface SendOptions {
@@ -13,17 +15,21 @@ export interface SendOptions {
   readonly dryRun: boolean;
   /** A command that shows the outcome, suggested in errors. */
   readonly verifyCommand: string;
+  /** The documents from which the call was computed. See `retryOnConflict`. */
+  readonly expected?: Expected | undefined;
 }
 
 /** Rejects with REFUSED and the master's message in `details.reason`, or with OUTCOME_UNKNOWN. */
 export async function sendChange(
   call: master.Call,
-  { dryRun, verifyCommand }: SendOptions,
+  { dryRun, expected, verifyCommand }: SendOptions,
   { client, timeoutMs }: Pick<ClusterSession, 'client' | 'timeoutMs'>,
 ): Promise<void> {
   try {
     await withinTimeout(timeoutMs, `the response to ${call.type}`, async (signal) => {
-      await (dryRun ? client.check(call, { signal }) : client.call(call, { signal }));
+      if (dryRun) await client.check(call, { signal });
+      else if (expected === undefined) await client.call(call, { signal });
+      else await updateIfUnchanged(client, call, expected, { signal });
     });
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;

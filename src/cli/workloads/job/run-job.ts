@@ -119,7 +119,11 @@ export function runJob(
       if (input.label !== undefined) job.labels = { [JOB_LABEL_KEY]: input.label };
       const overrides = { keep_job: stored && true, env: flags.tty ? env : undefined };
       const response = await submitDocuments([documentOfFlags(job)], ([document]) =>
-        submit({ document, ...overrides }),
+        // Another client may have created the job since it was read, and a run must not replace it.
+        submit({ document, ...overrides, if_version: stored ? undefined : null }).catch((error: unknown) => {
+          if (stored || !(error instanceof MesoError) || error.details.reason !== 'exists') throw error;
+          return submit({ document, ...overrides, keep_job: true });
+        }),
       );
       printWarnings(response, session);
       return response;

@@ -5,6 +5,7 @@ import { invalidFlagError } from '../../../base/flags/bad-flag.js';
 import { withoutUndefined } from '../../../base/json-object.js';
 import { workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { retryOnConflict } from '../../../client/conditional-write.js';
 import { dueTimeText } from '../../../services/api/messages/due-time.js';
 import type { JobDocument, ScheduleKeys } from '../../../services/formats/native/document-schema.js';
 import type { Schedule } from '../../../services/spec/job-spec.js';
@@ -40,18 +41,32 @@ export function scheduleJob(name: string, input: JobInput, flags: JobScheduleFla
   const settings = parseBatchFlags(flags);
   return withServicesSession(flags, async (session) => {
     const { console, services } = session;
-    const stored = await send(session, (signal) => services.native.job({ name: id }, signal));
-    const known = stored && (await fetchJob(id, session));
-    const hasCommand = input.words.length > 0 || input.image !== undefined;
-    if (known === undefined && !hasCommand)
-      throw new MesoError('NOT_FOUND', `job "${shown}" not found`, {
-        suggestions: [sh`mesoctl job schedule ${shown} ${cron ? '--cron' : '--after'} ${cron ?? 'JOB'} -- COMMAND`],
-      });
-    const before = (stored?.definition as JobDocument | undefined) ?? newJobDocument(id);
-    const where = await resolveMachineNames(input.where, session.cluster.client);
-    const job = { ...withJobFlags(before, { ...input, where }, process.env), ...settings };
-    setTrigger(job, flags, known !== undefined && isSuspended(known));
-    const response = await applyDocuments([documentOfFlags(job)], { if_version: stored?.version }, session);
+    let wasAbsent = false;
+    const readAndWrite = async () => {
+      const stored = await send(session, (signal) => services.native.job({ name: id }, signal));
+      wasAbsent ||= stored === undefined;
+      const known = stored && (await fetchJob(id, session));
+      const hasCommand = input.words.length > 0 || input.image !== undefined;
+      if (known === undefined && !hasCommand)
+        throw new MesoError('NOT_FOUND', `job "${shown}" not found`, {
+          suggestions: [sh`mesoctl job schedule ${shown} ${cron ? '--cron' : '--after'} ${cron ?? 'JOB'} -- COMMAND`],
+        });
+      const before = (stored?.definition as JobDocument | undefined) ?? newJobDocument(id);
+      const where = await resolveMachineNames(input.where, session.cluster.client);
+      const job = { ...withJobFlags(before, { ...input, where }, process.env), ...settings };
+      setTrigger(job, flags, known !== undefined && isSuspended(known));
+      const response = await applyDocuments([documentOfFlags(job)], { if_version: stored?.version ?? null }, session);
+      return { known, response };
+    };
+    // Commands that create the same job all succeed, one after the other. A conflict on an existing job is an error.
+    const isRetried = (error: unknown) =>
+      wasAbsent && error instanceof MesoError && ['exists', 'version-mismatch'].includes(String(error.details.reason));
+    const { known, response } = await retryOnConflict(
+      session.cluster.timeoutMs,
+      `job ${shown}`,
+      readAndWrite,
+      isRetried,
+    );
     printWarnings(response, session);
     printChanges(response.changes, session, { showsSummary: false });
     const report = await fetchJob(id, session);

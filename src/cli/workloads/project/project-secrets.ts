@@ -1,5 +1,6 @@
 /** Sends a project's secret values directly to the masters. Secret values never pass through the scheduler. */
 import { MesoError } from '../../../base/error.js';
+import { isWriteConflict } from '../../../client/conditional-write.js';
 import type { SourceDocument } from '../../../services/formats/parse-definitions.js';
 import { DEFAULT_RESIDENT_ROLE } from '../../../services/spec/rules/resident-rules.js';
 import { describeSetResult, UNSEALED_WARNING } from '../../../views/fields/details/secret.js';
@@ -81,11 +82,14 @@ export function printSecretPlan({ changes }: SecretPlan, { console }: ServicesSe
 
 export async function setSecrets({ changes }: SecretPlan, { cluster }: ServicesSession): Promise<void> {
   for (const { expected, request } of changes) {
-    const { secret } = await callSecretsApi(cluster, (options) => cluster.client.setSecret(request, options));
-    if (secret.version !== expected.secret.version)
+    const guarded = { ...request, if_version: expected.previous?.version ?? 0 };
+    const result = await callSecretsApi(cluster, (options) => cluster.client.setSecret(guarded, options)).catch(
+      (error) => (isWriteConflict(error) ? undefined : Promise.reject(error)),
+    );
+    if (result?.secret.version !== expected.secret.version)
       throw new MesoError(
         'REFUSED',
-        `another client changed the secret ${secret.name}, so no app was deployed: repeat the command`,
+        `another client changed the secret ${request.name}, so no app was deployed: repeat the command`,
       );
   }
 }

@@ -3,6 +3,7 @@
 import { MesoError } from '../../../base/error.js';
 import { invalidFlagError } from '../../../base/flags/bad-flag.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { retryOnConflict } from '../../../client/conditional-write.js';
 import { soleTeamName } from '../../../security/rules/teams.js';
 import { parseSecretName } from '../../../security/secrets/secret-rules.js';
 import type { SecretUse } from '../../../services/api/reports.js';
@@ -13,7 +14,7 @@ import {
   UNSEALED_WARNING,
 } from '../../../views/fields/details/secret.js';
 import { callSecretsApi, requireUnusedSecret, unwrapSecretName } from '../../../views/operations/secrets.js';
-import type { SetSecret } from '../../../wire/gen/mesoctl-secrets.js';
+import type { SetSecret, SetSecretResult } from '../../../wire/gen/mesoctl-secrets.js';
 import { confirm } from '../../shared/input/confirm.js';
 import { formatJsonOrYaml } from '../../shared/output/output-format.js';
 import type { ServicesSessionFlags } from '../../shared/sessions/services-session.js';
@@ -51,7 +52,8 @@ export function setSecret(text: string, flags: SetSecretFlags): Promise<number> 
   if (keepsValue && roles === undefined) throw invalidFlagError('--keep-value', 'requires --role');
   return withSession(flags, async (session) => {
     const value = keepsValue ? undefined : await readSecretValue(name, flags, process.stdin, session.console);
-    return submit({ name, value, roles, if_absent: flags.generate === true && flags.force !== true }, flags, session);
+    const request = { name, value, roles, if_absent: flags.generate === true && flags.force !== true };
+    return followChange(await store(request, flags, session), flags, session);
   });
 }
 
@@ -59,24 +61,40 @@ export function setSecret(text: string, flags: SetSecretFlags): Promise<number> 
 export function rollBackSecret(text: string, version: number | undefined, flags: ChangeSecretFlags): Promise<number> {
   const name = unwrapSecretName(parseSecretName(text));
   return withSession(flags, async (session) => {
-    const { versions = [] } = await fetchSecret(name, session);
-    const target = version === undefined ? versions[1] : versions.find((one) => one.version === version);
-    if (target !== undefined) return submit({ name, from_version: target.version }, flags, session);
-    throw new MesoError(
-      'NOT_FOUND',
-      `secret ${name} has no ${version === undefined ? 'older version' : `version ${version}`}`,
-      {
-        suggestions: [sh`mesoctl secret show ${name}`],
-      },
-    );
+    const change = await retryOnConflict(session.timeoutMs, `secret ${name}`, async () => {
+      const { version: newest, versions = [] } = await fetchSecret(name, session);
+      const target = version === undefined ? versions[1] : versions.find((one) => one.version === version);
+      if (target !== undefined)
+        return store({ name, from_version: target.version, if_version: newest }, flags, session);
+      throw new MesoError(
+        'NOT_FOUND',
+        `secret ${name} has no ${version === undefined ? 'older version' : `version ${version}`}`,
+        { suggestions: [sh`mesoctl secret show ${name}`] },
+      );
+    });
+    return followChange(change, flags, session);
   });
 }
 
-/** Sends the change before it contacts the scheduler, so that a leaked value can be replaced while the scheduler is down. */
-async function submit(request: SetSecret, flags: ChangeSecretFlags, session: SecretSession): Promise<number> {
-  const { client, console } = session;
+interface StoredChange {
+  readonly request: SetSecret;
+  readonly result: SetSecretResult;
+}
+
+/** Needs no scheduler, so that a leaked value can be replaced while the scheduler is down. */
+async function store(request: SetSecret, flags: ChangeSecretFlags, session: SecretSession): Promise<StoredChange> {
+  const call = { ...request, dry_run: flags['dry-run'] };
+  return { request, result: await callSecretsApi(session, (options) => session.client.setSecret(call, options)) };
+}
+
+/** Reports a change, and waits for the apps that it restarts. Returns the exit status. */
+async function followChange(
+  { request, result }: StoredChange,
+  flags: ChangeSecretFlags,
+  session: SecretSession,
+): Promise<number> {
+  const { console } = session;
   const dry_run = flags['dry-run'];
-  const result = await callSecretsApi(session, (options) => client.setSecret({ ...request, dry_run }, options));
   const { name, roles = [], version } = result.secret;
   if (result.unsealed === true) console.printMessage(UNSEALED_WARNING);
   console.printMessage(`${name}: ${describeSetResult(request, result)}`);

@@ -11,6 +11,7 @@ import { isBoundTo } from '../../../security/rules/shares.js';
 import { isVolumeClaimedBy, volumePatternsOf } from '../../../security/rules/team-policy.js';
 import { isAllocatedUser, isInDomain, rolesOfTeam, TEAM_USERS } from '../../../security/rules/teams.js';
 import { createTokenId } from '../../../security/tokens/tokens.js';
+import type { Expected } from '../../../wire/gen/mesoctl-api.js';
 import type { StoredUser, User } from '../../../wire/gen/mesoctl-security.js';
 import type { SetTeam, Team } from '../../../wire/gen/mesoctl-teams.js';
 import { GROUP_PREFIX } from '../../../wire/validation/team-call.js';
@@ -24,6 +25,7 @@ import { asMember, countAccounts, isRestrictedUser, TEAM_RECORD_TABLE, USER_RECO
 import { CI_ISSUER } from './external-rights.js';
 import { MAX_USERS } from './master-accounts.js';
 import { expectUnchanged, planAccountDeletion, planUnlisting } from './name-reuse.js';
+import { checkRecordPreconditions } from './record-preconditions.js';
 
 const MAX_LISTED = 20;
 
@@ -34,11 +36,17 @@ export class TeamRecords implements TeamPlanner {
     this.#records = records;
   }
 
-  planSet({ create, force, team: wanted }: SetTeam, origin: AccountOrigin): TeamChange | Rejection {
+  planSet(
+    { create, force, team: wanted }: SetTeam,
+    origin: AccountOrigin,
+    condition?: Expected,
+  ): TeamChange | Rejection {
     const { name } = wanted;
     const conflict = (cause: string) => reject('conflict', `cannot store team ${name}: ${cause}`);
     const before = TEAM_RECORD_TABLE.find(this.#records, name);
     if (create === true && before !== undefined) return reject('conflict', `team ${name} already exists`);
+    const conditions = checkRecordPreconditions(this.#records, condition);
+    if (isRejection(conditions)) return conditions;
     const others = TEAM_RECORD_TABLE.all(this.#records).filter((other) => other.name !== name);
     if (others.length >= TEAM_USERS.count) return conflict(`the cluster is limited to ${TEAM_USERS.count} teams`);
     const host_user = wanted.policy.host_user ?? before?.policy.host_user ?? this.#findUnusedUser();
@@ -67,7 +75,7 @@ export class TeamRecords implements TeamPlanner {
       ...(isAllocatedUser(host_user) ? [{ kind: 'team-user', id: host_user, value: Buffer.from(name) }] : []),
       ...ofAccounts,
     ];
-    const expected = expectUnchanged(this.#records, ofAccounts);
+    const expected = [...conditions, ...expectUnchanged(this.#records, ofAccounts)];
     return { records: { changes, expected }, response: { type: 'SET_TEAM', teams: [team, ...stale.teams], users } };
   }
 

@@ -98,6 +98,7 @@ export const MASTER_EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> =
     'mark_agents_gone',
     'teardown_frameworks',
   ),
+  UPDATE: authorizedPerObject('update_quotas', 'update_maintenance_schedules'),
   FRAMEWORK_CALLS: authorizedPerObject('view_frameworks'),
   RESIZE_TASK: authorizedPerObject('teardown_frameworks'),
   WHOAMI: 'nothing',

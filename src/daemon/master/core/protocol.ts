@@ -90,6 +90,8 @@ export type MasterEvent =
       readonly requestId: RequestId;
       readonly caller: Caller;
       readonly call: master.Call;
+      /** The condition of a call that arrived in UPDATE of the extension API. */
+      readonly expected?: extension.Expected | undefined;
     }
   /** A subscription to the extension event stream. `info` describes this master in the SUBSCRIBED event. */
   | {
@@ -279,7 +281,7 @@ export type MasterEffect =
 export type HttpOutcome =
   | { readonly status: 200 | 202; readonly response?: master.Response | undefined }
   | { readonly status: 200; readonly extension: extension.Response }
-  | { readonly status: 403 | 400 | 404 | 409 | 501 | 503 | 504; readonly rejection: Rejection };
+  | { readonly status: 403 | 400 | 404 | 409 | 412 | 501 | 503 | 504; readonly rejection: Rejection };
 
 /** A MasterFrame without its envelope: exactly one member is set. */
 export type MasterToAgentMessage = Omit<link.MasterFrame, 'channel' | 'sequence' | 'term'>;

@@ -17,6 +17,6 @@ export interface TeamChange {
 
 /** Computes the record changes for a team without applying them. The core commits one change at a time. */
 export interface TeamPlanner {
-  planSet(call: SetTeam, origin: AccountOrigin): TeamChange | Rejection;
+  planSet(call: SetTeam, origin: AccountOrigin, expected?: api.Expected): TeamChange | Rejection;
   planDelete(name: string): TeamChange | Rejection;
 }

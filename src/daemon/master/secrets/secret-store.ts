@@ -218,6 +218,8 @@ export class SecretStore {
     const record = SECRET_RECORDS.record(name, after);
     if (request.dry_run === true || areBytesEqual(record.value, this.#records.get('secret', name)))
       return { changes: [], result };
+    if (request.if_version !== undefined && request.if_version !== (result.previous?.version ?? 0))
+      return reject('precondition-failed', `cannot set secret ${name}: it was modified concurrently. Read it again`);
     return { changes: [...key.changes, record, TOMBSTONE_RECORDS.record(name, undefined)], result };
   }
 

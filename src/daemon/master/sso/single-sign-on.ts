@@ -1,11 +1,13 @@
 /** The leader's side of single sign-on; see DESIGN.md. The asynchronous methods reject like `RecordStore.change`. */
 import { getErrorMessage } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
+import type { Expected } from '../../../wire/gen/mesoctl-api.js';
 import type { SetSso, SsoProvider } from '../../../wire/gen/mesoctl-sso.js';
 import type { CodeFlowStart, DeviceFlowStart, DevicePending, SsoRequest } from '../../../wire/sso-protocol.js';
 import { TEAM_RECORD_TABLE } from '../accounts/account-records.js';
 import { commitRecordsWithRetry } from '../accounts/change-records.js';
 import { findProvider, PROVIDER_ID, PROVIDER_RECORDS } from '../accounts/external-rights.js';
+import { checkRecordPreconditions } from '../accounts/record-preconditions.js';
 import type { CiTokenVerifier } from './ci-tokens.js';
 import { type IssuedLogin, planCiLogin, planPersonLogin } from './external-accounts.js';
 import { LoginRefresher, type LoginRefresherDeps } from './login-refresher.js';
@@ -25,6 +27,13 @@ const NO_PROVIDER = reject(
 export type SsoLogin = IssuedLogin & { readonly repository?: string | undefined; readonly run?: string | undefined };
 export type SsoResult = CodeFlowStart | DeviceFlowStart | DevicePending | SsoLogin | Rejection;
 
+/** The provider and client secret to store. Without them, the stored ones are deleted. */
+interface ProviderChange {
+  readonly provider?: SsoProvider;
+  readonly secret?: string;
+  readonly keepsLogins: boolean;
+}
+
 export class SingleSignOn {
   readonly refresher: LoginRefresher;
   #timer: NodeJS.Timeout | undefined;
@@ -43,26 +52,19 @@ export class SingleSignOn {
     if (isLeading) this.#timer = setInterval(() => this.#refresh(), TICK_MS).unref();
   }
 
-  async set({ client_secret, provider }: SetSso): Promise<Rejection | undefined> {
-    const before = findProvider(this.deps.records);
-    const isSameClient = before?.issuer === provider.issuer && before.client_id === provider.client_id;
-    // Reuse the stored secret only for the same issuer and client, so that it is never sent to another issuer.
-    const secret = client_secret ?? (isSameClient ? this.deps.sealed.read(CLIENT_SECRET) : undefined);
-    if (secret === undefined)
-      return reject(
-        'invalid',
-        'Cannot set the provider: a new client needs its secret, or an empty one if it is public',
-      );
+  async set(request: SetSso, expected?: Expected): Promise<Rejection | undefined> {
+    const plan = this.#planSet(request, expected);
+    if (isRejection(plan)) return plan;
     // Skip discovery for an unchanged client, so that access levels can be changed while the provider is down.
-    const client = isSameClient ? undefined : await discover(provider, secret);
+    const client = plan.keepsLogins ? undefined : await discover(request.provider, plan.secret);
     if (isRejection(client))
       return reject('conflict', `${client.message}. Check the URL, and that the masters trust its CA`);
-    return this.#store(provider, secret, isSameClient);
+    return this.#store(() => this.#planSet(request, expected));
   }
 
   async delete(): Promise<Rejection | undefined> {
     if (findProvider(this.deps.records) === undefined) return reject('not-found', NO_PROVIDER.message);
-    return this.#store(undefined, undefined, false);
+    return this.#store(() => ({ keepsLogins: false }));
   }
 
   async handle(request: SsoRequest, ciAudience: string): Promise<SsoResult> {
@@ -98,14 +100,33 @@ export class SingleSignOn {
     return isRejection(login) ? login : { ...login, repository: job.repository, run: job.run };
   }
 
-  async #store(provider: SsoProvider | undefined, secret: string | undefined, keepsLogins: boolean) {
-    const failure = await this.deps.sealed.commit((seal) => ({
-      changes: [PROVIDER_RECORDS.record(PROVIDER_ID, provider), seal(CLIENT_SECRET, secret)],
-      expected: [],
-      answer: undefined,
-    }));
-    if (failure === undefined && !keepsLogins) await this.refresher.signOutAll();
-    return failure;
+  #planSet({ client_secret, provider }: SetSso, expected: Expected | undefined): Required<ProviderChange> | Rejection {
+    const stale = checkRecordPreconditions(this.deps.records, expected);
+    if (isRejection(stale)) return stale;
+    const before = findProvider(this.deps.records);
+    const isSameClient = before?.issuer === provider.issuer && before.client_id === provider.client_id;
+    // Reuse the stored secret only for the same issuer and client, so that it is never sent to another issuer.
+    const secret = client_secret ?? (isSameClient ? this.deps.sealed.read(CLIENT_SECRET) : undefined);
+    return secret === undefined
+      ? reject('invalid', 'Cannot set the provider: a new client needs its secret, or an empty one if it is public')
+      : { provider, secret, keepsLogins: isSameClient };
+  }
+
+  /** Calls `plan` within the transaction, so that it sees every earlier change of the provider and its secret. */
+  async #store(plan: () => ProviderChange | Rejection): Promise<Rejection | undefined> {
+    const { records, sealed } = this.deps;
+    const stored = await sealed.commit<ProviderChange>((seal) => {
+      const change = plan();
+      if (isRejection(change)) return change;
+      return {
+        changes: [PROVIDER_RECORDS.record(PROVIDER_ID, change.provider), seal(CLIENT_SECRET, change.secret)],
+        expected: [PROVIDER_RECORDS.now(records, PROVIDER_ID)],
+        answer: change,
+      };
+    });
+    if (isRejection(stored)) return stored;
+    if (!stored.keepsLogins) await this.refresher.signOutAll();
+    return undefined;
   }
 
   async #connect(): Promise<OidcClient | Rejection> {

@@ -22,7 +22,7 @@ export function withoutMachines(
 export function withMachinesInWindow(
   schedule: maintenance.Schedule,
   ids: readonly mesos.MachineID[],
-  { startMs, durationMs }: { readonly startMs: number; readonly durationMs: number | undefined },
+  { startMs, durationMs }: { readonly startMs: number; readonly durationMs?: number | undefined },
 ): maintenance.Schedule {
   const { windows = [] } = withoutMachines(schedule, ids);
   const unavailability: mesos.Unavailability = {

@@ -11,6 +11,29 @@ export interface Quota {
   readonly limits: QuotaAmounts;
 }
 
+/** New amounts by resource name. Null removes the amount. */
+export type AmountChanges = Readonly<Record<string, number | null>>;
+export type QuotaChanges = Readonly<Record<keyof Quota, AmountChanges>>;
+
+export function applyAmountChanges(amounts: QuotaAmounts, changes: AmountChanges): QuotaAmounts {
+  const merged: Record<string, number> = { ...amounts };
+  for (const [name, amount] of Object.entries(changes))
+    if (amount === null) delete merged[name];
+    else merged[name] = amount;
+  return merged;
+}
+
+export function applyQuotaChanges({ guarantees, limits }: Quota, changes: QuotaChanges): Quota {
+  return {
+    guarantees: applyAmountChanges(guarantees, changes.guarantees),
+    limits: applyAmountChanges(limits, changes.limits),
+  };
+}
+
+export function toQuota(config: quota.QuotaConfig | undefined): Quota {
+  return { guarantees: toQuotaAmounts(config?.guarantees), limits: toQuotaAmounts(config?.limits) };
+}
+
 export function toQuotaAmounts(scalars: Readonly<Record<string, mesos.Value_Scalar>> = {}): QuotaAmounts {
   return Object.fromEntries(Object.entries(scalars).map(([name, { value }]) => [name, roundToThousandths(value)]));
 }

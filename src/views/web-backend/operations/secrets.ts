@@ -64,7 +64,14 @@ export async function setSecret(context: BrowserClientContext, request: SetSecre
   const { base64, fromVersion, isNew = false, roles } = request;
   const name = unwrapSecretName(parseSecretName(request.name));
   const value = base64 === undefined ? undefined : Buffer.from(base64, 'base64');
-  const change: SetSecret = { name, value, from_version: fromVersion, roles: roles?.slice(), if_absent: isNew };
+  const change: SetSecret = {
+    name,
+    value,
+    from_version: fromVersion,
+    roles: roles?.slice(),
+    if_absent: isNew,
+    if_version: isNew ? 0 : undefined,
+  };
   const send = async (dry_run: boolean) => {
     const result = await callSecretsApi(masterSessionOf(context), (options) =>
       context.client.setSecret({ ...change, dry_run }, options),
@@ -73,7 +80,7 @@ export async function setSecret(context: BrowserClientContext, request: SetSecre
       throw new MesoError('REFUSED', `secret ${name} already exists: open it to change its value`);
     return result;
   };
-  // `if_absent` protects the value of an existing secret, but not its roles.
+  // `if_absent` protects the value of an existing secret, but not its roles, and masters before 0.5.0 ignore `if_version`.
   if (isNew) await send(true);
   const result = await send(false);
   const { lines } = secretChangeEffects(result, await fetchUses(context, name).catch(() => []));

@@ -5,7 +5,6 @@
 
 import { reject } from '../../../../base/rejection.js';
 import { FORBIDDEN } from '../../../../security/rules/approver.js';
-import type * as master from '../../../../wire/gen/master.js';
 import { removeFramework } from '../frameworks/removal.js';
 import type { MasterEvent, RequestId } from '../protocol.js';
 import { changeMaintenance } from '../registry/maintenance.js';
@@ -26,11 +25,12 @@ import { changeTeam, listTeams } from './team-calls.js';
 type CallEvent = Extract<MasterEvent, { kind: 'operator-call' }>;
 type Handler = () => void;
 
-export function handleOperatorCall(context: Context, { requestId, caller, call }: CallEvent): void {
+export function handleOperatorCall(context: Context, event: CallEvent): void {
+  const { requestId, caller, call } = event;
   const resources = parseResourceCall(call);
   const handle =
     resources === undefined
-      ? handlerOf(context, requestId, call)
+      ? handlerOf(context, event)
       : () => handleResourceCall(context, requestId, resources, caller);
   if (handle !== undefined) {
     if (resources !== undefined || isOperatorCallAllowed(context, caller, call)) handle();
@@ -48,7 +48,8 @@ export function handleOperatorCall(context: Context, { requestId, caller, call }
  * Returns the call's handler, or undefined for an unsupported type. Validation has ensured that the field for the
  * call's type is set.
  */
-function handlerOf(context: Context, requestId: RequestId, call: master.Call): Handler | undefined {
+function handlerOf(context: Context, event: CallEvent): Handler | undefined {
+  const { call, requestId } = event;
   const given = <T>(message: T | undefined, handle: (message: T) => void): Handler | undefined =>
     message === undefined ? undefined : () => handle(message);
   switch (call.type) {
@@ -65,14 +66,14 @@ function handlerOf(context: Context, requestId: RequestId, call: master.Call): H
     case 'UPDATE_WEIGHTS':
       return given(call.update_weights, ({ weight_infos }) => updateWeights(context, requestId, weight_infos ?? []));
     case 'UPDATE_QUOTA':
-      return given(call.update_quota, (update) => updateQuota(context, requestId, update));
+      return given(call.update_quota, (update) => updateQuota(context, requestId, update, event));
     case 'SET_QUOTA':
       return given(call.set_quota, ({ quota_request }) => setQuota(context, requestId, quota_request));
     case 'REMOVE_QUOTA':
       return given(call.remove_quota, ({ role }) => removeQuota(context, requestId, role));
     case 'UPDATE_MAINTENANCE_SCHEDULE':
       return given(call.update_maintenance_schedule, ({ schedule }) =>
-        changeMaintenance(context, requestId, { update_schedule: { schedule } }),
+        changeMaintenance(context, requestId, { update_schedule: { schedule } }, event),
       );
     case 'START_MAINTENANCE':
       return given(call.start_maintenance, ({ machines: machine_ids }) =>

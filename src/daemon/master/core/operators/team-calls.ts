@@ -4,12 +4,14 @@
  */
 
 import { assertPresent } from '../../../../base/assert.js';
-import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
+import { isRejection, type Rejection, type RejectionCode, reject } from '../../../../base/rejection.js';
 import type { Teams } from '../../../../security/rules/teams.js';
 import type { QuotaConfig } from '../../../../wire/gen/quota.js';
 import { publishEvent } from '../events/broadcast.js';
 import { publishChange } from '../events/publish.js';
+import { sameMessage } from '../model/equality.js';
 import type { MasterEvent } from '../protocol.js';
+import { checkPrecondition } from '../registry/preconditions.js';
 import { applyQuotas, QUOTA_QUEUE_KEY, validateQuotaUpdate } from '../registry/quota.js';
 import type { Context } from '../step/context.js';
 import type { TeamChange } from '../teams.js';
@@ -65,27 +67,48 @@ export function changeTeam(context: Context, event: CallEvent): void {
   }
   changeQueue.take(QUOTA_QUEUE_KEY, (done) => {
     const finish = (result: Plan | Rejection) => {
-      if (isRejection(result)) outbox.refuse(requestId, result.code === 'not-found' ? 404 : 409, result);
+      if (isRejection(result)) outbox.refuse(requestId, STATUS_OF_CODE[result.code] ?? 409, result);
       else outbox.respondExtension(requestId, result.response);
       done();
     };
-    const plan = call.type === 'SET_TEAM' ? planSet(context, event) : planDelete(context, event);
-    if (isRejection(plan) || plan.isDryRun) return finish(plan);
-    const { quotas, records } = plan;
-    context.registry.propose({ change_teams: { records, quota: { quota_configs: quotas } } }, (result) => {
-      if (result.ok && quotas.length > 0) applyQuotas(context, quotas);
-      finish(result.ok ? plan : reject('conflict', `the registry rejected the change: ${result.message}`));
-    });
+    const makePlan = () => (call.type === 'SET_TEAM' ? planSet(context, event) : planDelete(context, event));
+    commit(context, makePlan(), makePlan, finish);
   });
 }
 
+/** Commits a plan. Accounts and run limits change outside the queue, so a plan that they overtake is made again. */
+function commit(
+  context: Context,
+  plan: Plan | Rejection,
+  makePlan: () => Plan | Rejection,
+  finish: (result: Plan | Rejection) => void,
+): void {
+  if (isRejection(plan) || plan.isDryRun) {
+    finish(plan);
+    return;
+  }
+  const { quotas, records } = plan;
+  context.registry.propose({ change_teams: { records, quota: { quota_configs: quotas } } }, (result) => {
+    if (result.ok && quotas.length > 0) applyQuotas(context, quotas);
+    if (result.ok) return finish(plan);
+    const next = makePlan();
+    if (isRejection(next) || !sameMessage(next.records.expected, records.expected))
+      commit(context, next, makePlan, finish);
+    else finish(reject('conflict', `the registry rejected the change: ${result.message}`));
+  });
+}
+
+const STATUS_OF_CODE: Partial<Record<RejectionCode, 404 | 412>> = { 'not-found': 404, 'precondition-failed': 412 };
 const NOT_SECURED = reject('conflict', 'teams need a secured cluster: start the masters with --security required');
 
 function planSet(context: Context, { call, caller }: CallEvent): Plan | Rejection {
   const payload = assertPresent(call.set_team, 'a validated call must have its payload');
   const { dry_run = false, force, team } = payload;
   const origin = { created_at: context.now.unixMs / 1000, created_by: caller.principal };
-  const change = context.teamPlanner?.planSet(payload, origin) ?? NOT_SECURED;
+  const change =
+    checkPrecondition(context, { caller, expected: call.expected }) ??
+    context.teamPlanner?.planSet(payload, origin, call.expected) ??
+    NOT_SECURED;
   if (isRejection(change)) return change;
   const quotas =
     team.quota === undefined ? [] : [{ role: team.name, guarantees: team.quota.guarantees, limits: team.quota.limits }];

@@ -13,6 +13,7 @@ import {
 } from '../model/maintenance-plan.js';
 import type { RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
+import type { Precondition } from './preconditions.js';
 import { enqueueRegistryChange } from './queued-change.js';
 
 export type MaintenanceOperation = Pick<
@@ -20,12 +21,18 @@ export type MaintenanceOperation = Pick<
   'update_schedule' | 'start_maintenance' | 'stop_maintenance'
 >;
 
-export function changeMaintenance(context: Context, requestId: RequestId, operation: MaintenanceOperation): void {
+export function changeMaintenance(
+  context: Context,
+  requestId: RequestId,
+  operation: MaintenanceOperation,
+  precondition?: Precondition,
+): void {
   let plan: MaintenancePlan | string;
   enqueueRegistryChange(context, requestId, {
     queueKey: 'maintenance',
     of: 'the maintenance schedule',
     operation,
+    precondition,
     validate: () => {
       plan = planAfter(context, operation);
       return typeof plan === 'string' ? { status: 400, rejection: reject('invalid', plan) } : undefined;

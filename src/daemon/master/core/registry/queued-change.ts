@@ -6,9 +6,10 @@ import { type Rejection, reject } from '../../../../base/rejection.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
 import type { RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
+import { checkPrecondition, type Precondition } from './preconditions.js';
 
 export interface CallError {
-  readonly status: 400 | 404 | 409 | 501;
+  readonly status: 400 | 404 | 409 | 412 | 501;
   readonly rejection: Rejection;
 }
 
@@ -18,6 +19,7 @@ interface RegistryChange {
   /** Names the changed object in error messages. */
   readonly of: string;
   readonly operation: registry.Operation;
+  readonly precondition?: Precondition | undefined;
   /** Validates the change against the current state and returns the error, if any. */
   validate(): CallError | undefined;
   /** Applies the change in memory after the registry has committed it. */
@@ -31,7 +33,8 @@ export function enqueueRegistryChange(context: Context, requestId: RequestId, ch
     return;
   }
   changeQueue.take(change.queueKey, (done) => {
-    const error = change.validate();
+    const stale = checkPrecondition(context, change.precondition);
+    const error: CallError | undefined = stale === undefined ? change.validate() : { status: 412, rejection: stale };
     if (error !== undefined) {
       outbox.refuse(requestId, error.status, error.rejection);
       done();

@@ -18,6 +18,7 @@ import { rescindOffer } from '../offers/outstanding-offers.js';
 import type { RegistryState, RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import { validateRolesListed } from '../validation/listed-roles.js';
+import type { Precondition } from './preconditions.js';
 import { type CallError, enqueueRegistryChange } from './queued-change.js';
 
 export const QUOTA_QUEUE_KEY = 'quota';
@@ -35,8 +36,13 @@ export function recoverQuotas(context: Context, registered: RegistryState['quota
 /**
  * Handles UPDATE_QUOTA, whose role names and amounts are already validated. An empty config removes its role's quota.
  */
-export function updateQuota(context: Context, requestId: RequestId, call: master.Call_UpdateQuota): void {
-  change(context, requestId, quotaUpdate(call));
+export function updateQuota(
+  context: Context,
+  requestId: RequestId,
+  call: master.Call_UpdateQuota,
+  precondition: Precondition,
+): void {
+  change(context, requestId, quotaUpdate(call), precondition);
 }
 
 /** Returns the error with which UPDATE_QUOTA would be rejected now. */
@@ -83,7 +89,7 @@ interface QuotaChange {
   validate(): Rejection | undefined;
 }
 
-function change(context: Context, requestId: RequestId, wanted: QuotaChange): void {
+function change(context: Context, requestId: RequestId, wanted: QuotaChange, precondition?: Precondition): void {
   const { configs } = wanted;
   if (configs.length === 0 && !context.changeQueue.isFull(QUOTA_QUEUE_KEY)) {
     context.outbox.respond(requestId, 200);
@@ -92,6 +98,7 @@ function change(context: Context, requestId: RequestId, wanted: QuotaChange): vo
   enqueueRegistryChange(context, requestId, {
     queueKey: QUOTA_QUEUE_KEY,
     of: 'quota',
+    precondition,
     operation: { update_quota: { quota_configs: [...configs] } },
     validate: () => validateChange(context, wanted),
     apply: () => applyQuotas(context, configs),

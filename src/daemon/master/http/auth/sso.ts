@@ -59,7 +59,7 @@ export function isSsoCall({ type }: api.Call): boolean {
 
 export async function handleSsoCall(
   context: MasterHandlerContext,
-  { set_sso, type }: api.Call,
+  { expected, set_sso, type }: api.Call,
   caller: Caller,
 ): Promise<api.Response | Rejection> {
   const { registry, sso } = context;
@@ -70,9 +70,9 @@ export async function handleSsoCall(
   const change = async () => {
     if (type === 'DELETE_SSO') return sso.delete();
     if (type !== 'SET_SSO' || set_sso === undefined) return undefined;
-    if (findProvider(registry.records) !== undefined) return sso.set(set_sso);
+    if (findProvider(registry.records) !== undefined) return sso.set(set_sso, expected);
     const older = describeOlderMaster(await registry.members(), TEAMS_FEATURE_LEVEL, 'single sign-on');
-    return older === undefined ? sso.set(set_sso) : reject('conflict', `Cannot set the provider: ${older}`);
+    return older === undefined ? sso.set(set_sso, expected) : reject('conflict', `Cannot set the provider: ${older}`);
   };
   const failure = await change().catch(proposalErrorToRejection);
   if (failure !== undefined) return failure;

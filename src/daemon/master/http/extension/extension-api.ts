@@ -5,11 +5,13 @@
  */
 
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
+import { auditLineOfCall } from '../../../../http/audit/auditor.js';
+import type * as master from '../../../../wire/gen/master.js';
 import * as api from '../../../../wire/gen/mesoctl-api.js';
 import { validateExtensionCall } from '../../../../wire/validation/extension-call.js';
 import type { CallApiDefinition, CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
 import { readTeams } from '../../accounts/account-records.js';
-import { MASTER_EXTENSION_CALL_PERMISSIONS } from '../../auth/call-permissions.js';
+import { MASTER_CALL_PERMISSIONS, MASTER_EXTENSION_CALL_PERMISSIONS } from '../../auth/call-permissions.js';
 import { findEntities } from '../../core/read/find.js';
 import { describeFrameworkCallLog } from '../../core/read/framework-calls.js';
 import { describeOlderMaster, TEAMS_FEATURE_LEVEL } from '../../registry/registry-codec.js';
@@ -19,6 +21,7 @@ import { handleSsoCall, isSsoCall } from '../auth/sso.js';
 import { filterContextForCaller, type MasterHandlerContext } from '../handler-context.js';
 import { requireLeader } from '../leader-only.js';
 import { recordExtensionCall, recordTransfer } from '../record-changes.js';
+import { submitOperatorChange } from '../v1/operator-api.js';
 import { ownDriverVolumes } from './driver-volumes.js';
 import { handleHistoryCall, isHistoryCall, listDeleted } from './history-calls.js';
 import { handleImageCall, isImageCall } from './image-calls.js';
@@ -89,6 +92,8 @@ async function answer(
   // Check leadership only now, because it may have changed while the body was read.
   if (!requireLeader(context, exchange)) return undefined;
   if (tooOld !== undefined) return tooOld;
+  if (call.type === 'UPDATE' && call.update !== undefined)
+    return update(context, { exchange, call: call.update, format }, call.expected);
   recordExtensionCall(context, exchange, call);
   if (isHistoryCall(call)) return handleHistoryCall(context, call, caller);
   if (isReceiverCall(call)) return handleReceiverCall(context, call, caller);
@@ -143,6 +148,18 @@ async function answer(
     context.post({ kind: 'extension-call', requestId, caller, call });
   } else return read(context, call);
   return undefined;
+}
+
+/** Handles UPDATE. The audit log and the history record the Mesos call that it carries. */
+function update(
+  context: MasterHandlerContext,
+  received: ReceivedCall<master.Call>,
+  expected?: api.Expected,
+): undefined {
+  const { call, exchange } = received;
+  const { type = 'UNKNOWN' } = call;
+  exchange.setAuditLine(() => auditLineOfCall(type, MASTER_CALL_PERMISSIONS[type], call));
+  submitOperatorChange(context, received, expected);
 }
 
 /**

@@ -4,10 +4,12 @@
  */
 
 import { assertPresent } from '../../../../base/assert.js';
-import { type Rejection, reject } from '../../../../base/rejection.js';
+import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import type { Exchange } from '../../../../http/exchange.js';
 import { FORBIDDEN } from '../../../../security/rules/approver.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import { commitRecordsWithRetry } from '../../accounts/change-records.js';
+import { checkRecordPreconditions } from '../../accounts/record-preconditions.js';
 import { validateRolesListed } from '../../core/validation/listed-roles.js';
 import { areBytesEqual, type RecordValue } from '../../registry/record-store.js';
 import {
@@ -15,7 +17,7 @@ import {
   PREEMPTION_FEATURE_LEVEL,
   RUN_LIMITS_FEATURE_LEVEL,
 } from '../../registry/registry-codec.js';
-import { failedResultToRejection, proposalErrorToRejection } from '../../registry/registry-result.js';
+import { proposalErrorToRejection } from '../../registry/registry-result.js';
 import { toRunLimitsRecord } from '../../registry/run-limit-records.js';
 import type { MasterHandlerContext } from '../handler-context.js';
 
@@ -30,6 +32,7 @@ type SettingExchange = Pick<Exchange, 'caller' | 'extendAuditLine'>;
 interface Change {
   readonly role: string;
   readonly record: RecordValue;
+  readonly expected?: api.Expected | undefined;
   readonly isDryRun: boolean | undefined;
   /** The verb phrase that follows "cannot" in error messages. */
   readonly operation: string;
@@ -66,6 +69,7 @@ export async function setRunLimits(
   const error = await store(context, {
     role: limits.role,
     record,
+    expected: call.expected,
     isDryRun: dry_run,
     operation: `limit the runs of role ${limits.role}`,
     feature: [RUN_LIMITS_FEATURE_LEVEL, 'run limits'],
@@ -81,8 +85,10 @@ async function store(context: SettingContext, change: Change): Promise<Rejection
   try {
     const error = before === undefined ? await validateNew(context, change) : undefined;
     if (error !== undefined || isDryRun === true) return error;
-    const result = await records.change([record]);
-    return result.ok ? undefined : failedResultToRejection(result);
+    return await commitRecordsWithRetry(records, () => {
+      const expected = checkRecordPreconditions(records, change.expected);
+      return isRejection(expected) ? expected : { changes: [record], expected, answer: undefined };
+    });
   } catch (error) {
     return proposalErrorToRejection(error);
   }

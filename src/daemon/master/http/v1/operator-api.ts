@@ -6,6 +6,7 @@ import { type Rejection, reject } from '../../../../base/rejection.js';
 import type { BodyPart } from '../../../../http/body-parts.js';
 import { MAX_OPERATOR_BODY_BYTES } from '../../../../http/http-limits.js';
 import * as master from '../../../../wire/gen/master.js';
+import type { Expected } from '../../../../wire/gen/mesoctl-api.js';
 import { CONTENT_TYPE_OF, type MessageFormat } from '../../../../wire/media-type.js';
 import { validateMasterCall } from '../../../../wire/validation/master-call.js';
 import { withTrimmedRoles } from '../../../../wire/validation/weights.js';
@@ -108,14 +109,22 @@ async function answer(
     const connectionId = context.nextConnectionId();
     const requestId = context.pending.add({ exchange, format, purpose: { kind: 'operator-stream' } });
     context.post({ kind: 'operator-subscribe', requestId, connectionId, caller });
-  } else if (CHANGES.has(type)) {
-    const requestId = context.pending.add({ exchange, format, purpose: { kind: 'call' }, isChange: true });
-    recordOperatorCall(context, exchange, call);
-    context.post({ kind: 'operator-call', requestId, caller, call });
-  } else if (type === 'GET_LOGGING_LEVEL' || type === 'SET_LOGGING_LEVEL')
+  } else if (CHANGES.has(type)) submitOperatorChange(context, received);
+  else if (type === 'GET_LOGGING_LEVEL' || type === 'SET_LOGGING_LEVEL')
     return handleLoggingLevelCall(context.verbosity, received);
   else return handleSharedDaemonCall(context, type) ?? handleFileCall(context.files, call) ?? read(context, call);
   return undefined;
+}
+
+/** Passes a validated change to the core, which sends the response. */
+export function submitOperatorChange(
+  context: MasterHandlerContext,
+  { call, exchange, format }: ReceivedCall<master.Call>,
+  expected?: Expected,
+): void {
+  const requestId = context.pending.add({ exchange, format, purpose: { kind: 'call' }, isChange: true });
+  recordOperatorCall(context, exchange, call);
+  context.post({ kind: 'operator-call', requestId, caller: exchange.caller, call, expected });
 }
 
 function readListed(

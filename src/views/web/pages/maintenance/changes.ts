@@ -1,7 +1,5 @@
-/** Maintenance API calls. The master replaces the schedule as a whole, so edits read, modify and write it back. */
-import type { Schedule } from '../../../../wire/gen/maintenance.js';
+/** Maintenance API calls. */
 import type { MachineID } from '../../../../wire/gen/mesos.js';
-import { withMachinesInWindow, withoutMachines } from '../../../fields/cluster/maintenance-schedule.js';
 import { sendRequest } from '../../live/hooks.js';
 import { RequestError } from '../../live/master-connection.js';
 import type { Machine } from './format.js';
@@ -25,7 +23,7 @@ export async function stopMaintenance(machines: readonly Machine[]): Promise<voi
 }
 
 export async function unscheduleMaintenance(machines: readonly Machine[]): Promise<void> {
-  await write(withoutMachines(await read(), machines.map(idOf)));
+  await sendRequest({ ask: 'changeSchedule', machines: machines.map(idOf) });
 }
 
 /**
@@ -38,7 +36,7 @@ export async function scheduleMaintenance(
 ): Promise<void> {
   const ids: MachineID[] = [];
   for (const name of names) ids.push(await findMachine(name));
-  await write(withMachinesInWindow(await read(), ids, window));
+  await sendRequest({ ask: 'changeSchedule', machines: ids, window });
 }
 
 async function findMachine(reference: string): Promise<MachineID> {
@@ -53,16 +51,4 @@ async function findMachine(reference: string): Promise<MachineID> {
 
 function badInput(message: string): RequestError {
   return new RequestError({ code: 'BAD_INPUT', message, suggestions: [] });
-}
-
-async function read(): Promise<Schedule> {
-  const response = await sendRequest({ ask: 'mesos', call: { type: 'GET_MAINTENANCE_SCHEDULE' } });
-  return response.get_maintenance_schedule?.schedule ?? {};
-}
-
-async function write(changed: Schedule): Promise<void> {
-  // Send nanosecond values as strings, because they exceed the precision of JavaScript numbers.
-  const text = JSON.stringify(changed, (key, value: unknown) => (key === 'nanoseconds' ? String(value) : value));
-  const update_maintenance_schedule = { schedule: JSON.parse(text) as Schedule };
-  await sendRequest({ ask: 'mesos', call: { type: 'UPDATE_MAINTENANCE_SCHEDULE', update_maintenance_schedule } });
 }

@@ -4,7 +4,7 @@ import { roundToThousandths } from '../../../../base/text/format.js';
 import { shellCommand } from '../../../../base/text/shell-word.js';
 import { formatAmount, formatExactAmounts, parseAmount } from '../../../../offers/resources/amount-text.js';
 import type { QuotaConfig } from '../../../../wire/gen/quota.js';
-import { type Quota, type QuotaAmounts, toQuotaAmounts } from '../../../fields/cluster/quota.js';
+import { type Quota, type QuotaAmounts, type QuotaChanges, toQuotaAmounts } from '../../../fields/cluster/quota.js';
 
 /** Input text of the edited fields, by resource name. An empty string removes that guarantee or limit. */
 export type QuotaInput = Readonly<Record<keyof Quota, Readonly<Record<string, string>>>>;
@@ -16,6 +16,13 @@ export function applyQuotaInput(before: Quota, typed: QuotaInput): Quota | Rejec
   const limits = amountsFrom(before.limits, typed.limits);
   if (isRejection(guarantees)) return guarantees;
   return isRejection(limits) ? limits : { guarantees, limits };
+}
+
+/** Returns only the amounts that the user has typed, so that saving keeps a concurrent change of the others. */
+export function typedChanges(typed: QuotaInput, wanted: Quota): QuotaChanges {
+  const changesOf = (bound: keyof Quota) =>
+    Object.fromEntries(Object.keys(typed[bound]).map((name) => [name, wanted[bound][name] ?? null]));
+  return { guarantees: changesOf('guarantees'), limits: changesOf('limits') };
 }
 
 function amountsFrom(before: QuotaAmounts, typed: Readonly<Record<string, string>>): QuotaAmounts | Rejection {

@@ -3,7 +3,7 @@ import { type FormEvent, useEffect, useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import type { QuotaConfig } from '../../../../wire/gen/quota.js';
 import type * as fields from '../../../fields/amounts.js';
-import { type Quota, type QuotaAmounts, toQuotaAmounts, toQuotaConfigs } from '../../../fields/cluster/quota.js';
+import { type Quota, type QuotaAmounts, toQuota, toQuotaConfigs } from '../../../fields/cluster/quota.js';
 import { EmptyState } from '../../components/empty-state.js';
 import { Panel } from '../../components/panel.js';
 import { SeverityGlyph } from '../../components/state.js';
@@ -19,6 +19,7 @@ import {
   type QuotaInput,
   quotaCommandLine,
   resourceLabel,
+  typedChanges,
 } from './quota-draft.js';
 import './quota-editor.css';
 
@@ -59,7 +60,7 @@ function Editor({ role, cluster, has, total, configs, onCommand, onSet }: Editor
   const [typed, setTyped] = useState<QuotaInput>(EMPTY_QUOTA_INPUT);
   const [isBusy, setBusy] = useState(false);
   const [failure, setFailure] = useState('');
-  const before = quotaOf(configs.find((config) => config.role === role));
+  const before = toQuota(configs.find((config) => config.role === role));
   const wanted = applyQuotaInput(before, typed);
   const command = isRejection(wanted) ? '' : quotaCommandLine(role, before, wanted);
   const check = useQuotaCheck(role, isRejection(wanted) || command === '' ? undefined : wanted);
@@ -73,7 +74,7 @@ function Editor({ role, cluster, has, total, configs, onCommand, onSet }: Editor
     if (isRejection(wanted) || check === undefined) return;
     setBusy(true);
     try {
-      await sendRequest({ ask: 'mesos', call: updateOf(role, wanted, check.needsForce) });
+      await sendRequest({ ask: 'changeQuota', role, ...typedChanges(typed, wanted), force: check.needsForce });
       showActionResult(isEmptyQuota(wanted) ? `removed the quota of ${role}` : `set the quota of ${role}`);
       reset();
       onSet();
@@ -123,10 +124,6 @@ function Editor({ role, cluster, has, total, configs, onCommand, onSet }: Editor
       </form>
     </Panel>
   );
-}
-
-function quotaOf(config: QuotaConfig | undefined): Quota {
-  return { guarantees: toQuotaAmounts(config?.guarantees), limits: toQuotaAmounts(config?.limits) };
 }
 
 /** Converts amounts to the resource names that quotas use, such as `mem` for `mem_mb`. */
