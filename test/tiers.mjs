@@ -259,8 +259,11 @@ export const SYSTEM_TIERS = [
   {
     name: 'scripts',
     summary: "scripts that follow each release's manual still have the same outcomes",
-    needs: ['root', 'iproute2', 'nftables', 'busybox-static', 'docker-registry', 'restic', 'curl', 'jq', 'shellcheck'],
-    longNeeds: ['git-history'],
+    needs: [
+      ...['root', 'iproute2', 'nftables', 'busybox-static', 'docker-registry', 'restic', 'curl', 'jq', 'shellcheck'],
+      ...['git-history', 'micromamba', 'python3-venv', 'openmpi-bin', 'libopenmpi-dev', 'default-jdk-headless'],
+    ],
+    installers: ['scripts/install-programs.ts'],
     hasLongForm: true,
     hasPrivateNetwork: true,
   },

@@ -36,6 +36,11 @@ has_columns() {
   [[ "$header " == "$1 "* ]] || fail "the columns are '$header' instead of '$1'"
 }
 
+# has_metric PATTERN: a series of the services port matches the extended regular expression, from its start.
+has_metric() {
+  curl -fsS http://127.0.0.1:8080/metrics/prometheus | grep -E "^$1" || fail "no metric matches $1"
+}
+
 # eventually COMMAND...: repeats the command, with growing pauses, until it succeeds.
 eventually() {
   local pause
@@ -46,23 +51,50 @@ eventually() {
   "$@" || fail "$* never succeeded"
 }
 
-# push_image REPOSITORY VERSION: pushes BusyBox as REPOSITORY:latest, with VERSION in the file /version.
-push_image() (
-  local url=http://$REGISTRY/v2/$1 type=application/vnd.oci.image applet blob upload
-  cd "$(mktemp -d -p .)"
+# background COMMAND...: runs the command until the script ends. Its process ID is in $!.
+background() {
+  "$@" &
+  trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
+}
+
+# write_server: writes the program ./server, which is server.py of this folder, where every user can run it.
+write_server() {
+  install "${LIBRARY%/*}/server.py" server
+}
+
+digest() {
+  echo "sha256:$(sha256sum "$1" | cut -d ' ' -f 1)"
+}
+
+# write_image VERSION: writes the files layer and config of BusyBox, with VERSION in the file /version.
+write_image() {
+  local applet
   mkdir -p root/{bin,etc}
   cp /bin/busybox root/bin
   for applet in cat chmod chown ls sh sleep stat su test touch; do ln -s busybox "root/bin/$applet"; done
   printf '%s\n' root:x:0:0::/:/bin/sh app:x:999:999::/:/bin/sh >root/etc/passwd
   printf '%s\n' root:x:0: app:x:999: >root/etc/group
-  echo "$2" >root/version
+  echo "$1" >root/version
   tar -C root -cf layer .
-
-  digest() { echo "sha256:$(sha256sum "$1" | cut -d ' ' -f 1)"; }
-  descriptor() { echo "{mediaType: \"$type.$2\", digest: \"$(digest "$1")\", size: $(stat -c %s "$1")}"; }
   jq -n --arg architecture "$(dpkg --print-architecture)" --arg layer "$(digest layer)" '{
     os: "linux", $architecture, rootfs: {type: "layers", diff_ids: [$layer]},
     config: {Env: ["PATH=/bin"], Cmd: ["sh", "-c", "trap exit TERM; sleep 3600 & wait"]}}' >config
+}
+
+# save_image VERSION: prints that image as the archive of "docker save".
+save_image() (
+  cd "$(mktemp -d -p .)"
+  write_image "$1"
+  echo '[{"Config": "config", "Layers": ["layer"]}]' >manifest.json
+  tar -c manifest.json config layer
+)
+
+# push_image REPOSITORY VERSION: pushes that image as REPOSITORY:latest.
+push_image() (
+  local url=http://$REGISTRY/v2/$1 type=application/vnd.oci.image blob upload
+  cd "$(mktemp -d -p .)"
+  write_image "$2"
+  descriptor() { echo "{mediaType: \"$type.$2\", digest: \"$(digest "$1")\", size: $(stat -c %s "$1")}"; }
   for blob in layer config; do
     upload=$(curl -fsS -X POST -w '%header{location}' "$url/blobs/uploads/")
     curl -fsS -T "$blob" "$upload&digest=$(digest "$blob")"
