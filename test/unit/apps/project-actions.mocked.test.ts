@@ -140,7 +140,12 @@ describe('job stop', () => {
     const run = { id: 'sum.a', jobId: 'sum', state: 'running', account: 'ann', dueAt: 1, spec: { run: {} } };
     const job = { spec: { id: 'sum' }, runs: [run, { ...run, id: 'sum.b', dueAt: 2, ...fields }] };
     const act = vi.fn().mockResolvedValue({});
-    const services = { native: { act }, jobs: async () => [{ ...job, runs: [run] }], job: async () => job };
+    const services = {
+      native: { act },
+      jobs: async () => [{ ...job, runs: [run] }],
+      job: async () => job,
+      deletions: async () => [],
+    };
     scriptSession(services, { callExtension: async () => ({ whoami }) });
     await stopJob(target, { detach: true, yes: true, ...flags } as never);
     return act.mock.calls.map(([{ indexes, name }]) => (indexes ? `${name}[${indexes}]` : name));
