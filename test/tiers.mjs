@@ -252,7 +252,7 @@ export const SYSTEM_TIERS = [
     name: 'last-release',
     summary: 'a rolling upgrade from the newest release',
     folders: ['upgrade'],
-    files: ['test/upgrade/rolling-84104da84.test.ts'],
+    files: ['test/upgrade/rolling-4290e64ec.test.ts'],
     needs: ['git-history'],
     hasLongForm: true,
   },

@@ -17,7 +17,7 @@ import { type S3Server, startS3Server } from '../harness/s3-server.js';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 import { createSteps } from '../harness/steps.js';
 import { serverImageArchive } from '../images/server-images.js';
-import { RELEASE_0_3 } from '../upgrade/released.js';
+import { RELEASE_0_4, RELEASES, type Release } from '../upgrade/released.js';
 import { copyFixture, resticSettings } from '../upgrade/stored-state.js';
 import { AUDIT, auditCopy, documentedBackupCommand, INITDB, query, underPgbench, WAIT } from './postgres.js';
 
@@ -321,22 +321,35 @@ step('restores what pg_basebackup has copied from a busy database', async () => 
   expect(await inDb('cat /data/pg/backup_label.old')).toContain('pg_basebackup');
 });
 
-step('lists and restores the backups that release 0.3.0 made', async () => {
-  const copy = copyFixture(RELEASE_0_3.commit);
+/** Restores a project of a release's fixture into a new one, which mounts its volume `data` at /shared. Returns the notes. */
+async function restoreReleased({ commit }: Release, source: string, apps: readonly string[]): Promise<string> {
+  const copy = copyFixture(commit);
   onTestFinished(() => rmSync(copy, { recursive: true }));
   const repository = ['--env-file', write('released.env', resticSettings(copy))];
-  const listed: { app: string }[] = await json('volume', 'backups', 'notes', ...repository);
-  expect(listed.map(({ app }) => app).sort()).toEqual(['notes/files', 'notes:data']);
+  const listed: { app: string }[] = await json('volume', 'backups', source, ...repository);
+  expect(listed.map(({ app }) => app).sort()).toEqual(apps);
+  const name = `${source}-${commit}`;
   const service = { image: 'postgres', command: ['sleep', '9999'], init: true };
+  const own = apps.includes(`${source}/files`) ? { 'x-mesoctl': { volumes: { '/data': '16M' } } } : {};
   const compose = {
-    name: 'notes',
+    name,
     'x-mesoctl': { release: { stable_for: '1s' }, volumes: { data: { size: '16M' } } },
     volumes: { data: {} },
-    services: { files: { ...service, volumes: ['data:/shared'], 'x-mesoctl': { volumes: { '/data': '16M' } } } },
+    services: { files: { ...service, volumes: ['data:/shared'], ...own } },
   };
   await run('project', 'deploy', '-f', write('notes.yaml', JSON.stringify(compose)), '--timeout', '5m', '--no-start');
-  await run('volume', 'restore', 'notes', '--from', 'notes', ...repository);
-  await run('project', 'start', 'notes', '--timeout', '5m');
-  const script = 'for file in /shared/note /data/note; do echo $(cat $file; stat -c "%u:%g %a" $file); done';
-  expect(await run('app', 'exec', 'notes/files', '--', 'sh', '-ec', script)).toBe('shared 999:7 640\nown 999:7 640\n');
+  await run('volume', 'restore', name, '--from', source, ...repository);
+  await run('project', 'start', name, '--timeout', '5m');
+  const script = 'for file in $(ls -r /shared/note /data/note); do echo $(cat $file; stat -c "%u:%g %a" $file); done';
+  return run('app', 'exec', `${name}/files`, '--', 'sh', '-ec', script);
+}
+
+for (const release of RELEASES.filter(({ hasTeams }) => hasTeams))
+  step(`lists and restores the backups that release ${release.version} made`, async () => {
+    const notes = await restoreReleased(release, 'notes', ['notes/files', 'notes:data']);
+    expect(notes).toBe('shared 999:7 640\nown 999:7 640\n');
+  });
+
+step('restores what a backup command wrote under release 0.4.0', async () => {
+  expect(await restoreReleased(RELEASE_0_4, 'ledger', ['ledger:data'])).toBe('dumped 0:0 644\n');
 });

@@ -58,7 +58,10 @@ describe.skipIf(process.getuid?.() !== 0)('a running cluster (needs root)', () =
     const pathsOf = (kind: keyof RoutePaths) => [...new Set(releases.flatMap(({ paths }) => paths[kind] ?? []))];
     const paths = { master: pathsOf('master'), agent: pathsOf('agent'), services: pathsOf('services') };
     cluster = await startSurfaceCluster(mesoctlPath, true);
-    today = await readRunningSurface(cluster, paths, releases.at(-1)?.surface);
+    const expected: Record<string, readonly string[]> = {};
+    for (const [owner, entries] of releases.flatMap(({ surface }) => Object.entries(surface)))
+      expected[owner] = [...new Set([...(expected[owner] ?? []), ...entries])];
+    today = await readRunningSurface(cluster, paths, expected);
   }, 300_000);
   afterAll(() => cluster?.stop());
 

@@ -29,7 +29,11 @@ const ADDED = [
     describePlatform(ownPlatform()),
     ...asRoot('teams', 'private-ports'),
   ],
+  ['time-limits', 'file-owners', 'reached-scopes'],
 ];
+
+/** From 0.4.0 on, agents also report these features, which depend on the host. */
+const HOST_FEATURE = /^(cgroups\/|namespaces\/|nftables\/|emulation$)/;
 
 test.each(RELEASES)('an agent of $version', { timeout: BUILD_TIMEOUT_MS }, async (release) => {
   const { binPath } = await checkOutRelease(release);
@@ -43,11 +47,13 @@ test.each(RELEASES)('an agent of $version', { timeout: BUILD_TIMEOUT_MS }, async
   });
   await expect.poll(() => master.frames[0]?.register, { timeout: 60_000 }).toBeDefined();
   const features = featuresOfRegistration(master.frames[0]?.register ?? {});
-  expect(listFeatures(features, true).sort()).toEqual(
+  const ofRelease = listFeatures(features, true).filter((name) => !(release.hasLeases && HOST_FEATURE.test(name)));
+  expect(ofRelease.sort()).toEqual(
     ADDED.slice(0, RELEASES.indexOf(release) + 1)
       .flat()
       .sort(),
   );
   const listed = featuresOfApiAgent({ ...toApiAgentFields(features), agent_id: { value: 'a' }, state: 'ACTIVE' });
-  expect(listed).toMatchObject({ 'shared-volumes': release.hasTeams === true, 'cgroups/mem': undefined });
+  const memoryIsolation = release.hasLeases ? expect.any(Boolean) : undefined;
+  expect(listed).toMatchObject({ 'shared-volumes': release.hasTeams === true, 'cgroups/mem': memoryIsolation });
 });

@@ -18,6 +18,8 @@ const RELEASED = 'released-sdk';
 
 /** It makes a class incompatible with every other declaration, so it is removed on both sides. */
 const PRIVATE_MARKER = /^\s*#private;\n/gm;
+/** These do the same. A private member is removed, and a protected one is compared like a public one, because subclasses use it. */
+const HIDDEN_MEMBER = /^ *private (?!constructor).*;$|(?<=^ *)protected /gm;
 /** The arguments with which generic types are compared. `Api` has the requests and responses of all operations. */
 const TYPE_ARGUMENTS: Readonly<Record<string, string>> = {
   RequestOf: "<'getJob'>",
@@ -67,7 +69,7 @@ export function findNarrowedExports(releases: readonly Declarations[], root: str
   const comparisons = releases.map((declarations, index) => {
     const folder = `${RELEASED}/${index}`;
     for (const [path, text] of Object.entries(declarations))
-      files.set(join(dist, folder, path), withNewErrorCodes(text));
+      files.set(join(dist, folder, path), withNewErrorCodes(text).replace(HIDDEN_MEMBER, ''));
     const comparison = join(dist, `sdk-comparison-${index}.ts`);
     const entries = ENTRIES.filter((entry) => entry in declarations);
     const exports = entries.flatMap((entry) => exportsOf(declarations[entry] ?? ''));
@@ -157,7 +159,10 @@ function hostWith(files: ReadonlyMap<string, string>, dist: string): ts.Compiler
   };
   const { fileExists, readFile, getSourceFile, directoryExists } = host;
   host.fileExists = (path) => textOf(path) !== undefined || fileExists(path);
-  host.readFile = (path) => textOf(path) ?? readFile(path)?.replace(PRIVATE_MARKER, '');
+  host.readFile = (path) => {
+    const text = textOf(path) ?? readFile(path)?.replace(PRIVATE_MARKER, '');
+    return path.startsWith(dist) ? text?.replace(HIDDEN_MEMBER, '') : text;
+  };
   host.directoryExists = (path) => path.startsWith(join(dist, RELEASED)) || directoryExists?.(path) !== false;
   host.getSourceFile = (path, version) => {
     const text = textOf(path);

@@ -38,6 +38,7 @@ interface RequestOptions {
 export interface CommandOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: string;
+  readonly cwd?: string | undefined;
 }
 
 /** The account that `createAdmin` creates. */
@@ -183,19 +184,21 @@ export class ClusterClient {
   }
 
   /** Runs a command of the build at `binPath` against this cluster and returns its stdout. */
-  run(binPath: string, args: readonly string[], { env, stdin }: CommandOptions = {}): Promise<string> {
+  run(binPath: string, args: readonly string[], { cwd, env, stdin }: CommandOptions = {}): Promise<string> {
     const { caFile, tokenFile } = this.credentials ?? {};
-    const login = caFile && tokenFile ? { MESOCTL_CA_FILE: caFile, MESOCTL_TOKEN_FILE: tokenFile } : {};
+    const login: CommandOptions['env'] =
+      caFile && tokenFile ? { MESOCTL_CA_FILE: caFile, MESOCTL_TOKEN_FILE: tokenFile } : {};
     return runCommand(binPath, args, {
       env: { MESOCTL_MASTER: this.addresses, ...login, ...env },
       stdin: stdin ?? '',
+      cwd,
     }).catch((error: Error) => Promise.reject(new Error(`${error.message}\n${this.cluster.logs()}`)));
   }
 }
 
 /** Runs a command of the build at `binPath` and returns its stdout. */
 export function runCommand(binPath: string, args: readonly string[], options: CommandOptions = {}): Promise<string> {
-  const settings = { env: cleanEnvironment(options.env), timeout: HANG_TIMEOUT_MS };
+  const settings = { cwd: options.cwd, env: cleanEnvironment(options.env), timeout: HANG_TIMEOUT_MS };
   return new Promise((resolve, reject) => {
     const child = execFile(process.execPath, [binPath, ...args], settings, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);

@@ -339,6 +339,39 @@ const NATIVE_APP = {
   reaches: ['shop'],
 };
 
+const ownedFiles = { '/etc/site.conf': { content: 'listen 80', uid: 999, gid: 7, writable: true } };
+
+/** Sets the keys of 0.4.0, in each kind that has them. */
+const LEVEL_7_DOCUMENTS = [
+  {
+    kind: 'app',
+    name: 'full/with-writable-files',
+    image: 'shop/web:1',
+    instances: 0,
+    files: ownedFiles,
+    image_check: { cmd: 'true', interval: '11s', timeout: '7s', failures: 5, grace: '41s', start_interval: '3s' },
+    volumes: { '/data': '16M', '/logs': { host: '/var/log/shop' } },
+    backup: { secret: 'shop/db', exclude: ['/var/log/shop'] },
+  },
+  {
+    kind: 'pod',
+    name: 'full/with-writable-files-pod',
+    instances: 0,
+    containers: { web: { image: 'shop/web:1', files: ownedFiles } },
+  },
+  {
+    // It extends SCOPED_JOB, because another job would displace a recorded one from the twelve of the overview.
+    kind: 'job',
+    name: SCOPED_JOB.id,
+    ...{ image: 'shop/migrate:1', scope: 'shop', limits: { cpus: 'unlimited', mem: '512M' } },
+    ...{ ulimits: { nofile: 64 }, cap_add: ['CHOWN'], cap_drop: ['ALL'] },
+    timeout: '2h',
+    requeue: 6,
+    files: ownedFiles,
+    reaches: ['native'],
+  },
+];
+
 const PRIORITY_APP = { ...idle, id: '/full/priority', cmd: './serve', priority: 70 };
 
 const BATCH_JOBS = [
@@ -392,6 +425,10 @@ export async function deployFullDefinitions(client: ClusterClient): Promise<void
   if (features.includes('directories in files')) await client.services('POST', '/v2/apps', READ_ONLY_APP);
   if (features.includes('output')) await client.services('PUT', '/mesoctl/v1/jobs/full-output', OUTPUT_JOB);
   if (features.includes('project releases')) await deployNativeKeys(client);
+  if (features.includes('uid or gid in files')) {
+    const request = { documents: LEVEL_7_DOCUMENTS, skip_images: true, allow_missing_secrets: true };
+    await client.services('POST', '/mesoctl/v2/apply', request);
+  }
   if (features.includes('array')) {
     await client.services('POST', '/v2/apps', PRIORITY_APP);
     for (const job of BATCH_JOBS) await client.services('PUT', `/mesoctl/v1/jobs/${job.id}`, job);

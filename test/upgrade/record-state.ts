@@ -16,6 +16,7 @@ import { tar } from '../unit/fetcher/archives.js';
 import { ADMIN, ClusterClient, runCommand } from './cluster-client.js';
 import { deployFullDefinitions } from './full-definitions.js';
 import { OldFramework } from './old-framework.js';
+import { addLeasesAndIngress } from './record-leases.js';
 import { addProjectsAndBatchWork } from './record-projects.js';
 import { addTeamsAndReleases, causeProblem } from './record-teams.js';
 import { checkOutRelease, releaseOf } from './released.js';
@@ -25,6 +26,7 @@ import {
   copyFixture,
   DOMAIN,
   fixtureDirectory,
+  IMAGE_ROOTS,
   IMAGE_STORE,
   readFiles,
   readMaster,
@@ -51,7 +53,8 @@ if (process.env.MESOCTL_TEST_RECORDING !== '1') {
   );
 }
 
-const { binPath, commit, dir: releaseDir, hasSecrets, hasTeams } = await checkOutRelease(releaseOf(process.argv[2]));
+const release = await checkOutRelease(releaseOf(process.argv[2]));
+const { binPath, commit, dir: releaseDir, hasLeases, hasSecrets, hasTeams } = release;
 if (spawnSync('git', ['diff', '--quiet', commit, '--', 'src', ':!*.md'], { cwd: projectRoot }).status !== 0)
   throw new Error(`src/ differs from ${commit}. The fixture must be read back by the release's own code`);
 
@@ -296,6 +299,7 @@ async function recordFiles(fixture: string): Promise<void> {
     const recording = { binPath, scratchDir: cluster.scratchDir, image: IMAGE };
     if (hasSecrets) await addProjectsAndBatchWork(client, recording);
     if (hasTeams) await addTeamsAndReleases(client, recording);
+    if (hasLeases) await addLeasesAndIngress(client, recording);
     await addBackups(cluster, client);
     // Until it is flushed, an image is valid only in the boot that pulled it.
     const images = join(cluster.scratchDir, IMAGE_STORE, 'images.json');
@@ -306,7 +310,8 @@ async function recordFiles(fixture: string): Promise<void> {
     rmSync(fixture, { recursive: true, force: true });
     const filter = (path: string) =>
       !NOT_STORED.test(path) && (lstatSync(path).isFile() || lstatSync(path).isDirectory());
-    for (const path of STORED) cpSync(join(cluster.scratchDir, path), join(fixture, path), { recursive: true, filter });
+    for (const path of hasLeases ? [...STORED, IMAGE_ROOTS] : STORED)
+      cpSync(join(cluster.scratchDir, path), join(fixture, path), { recursive: true, filter });
   } finally {
     // The network namespaces of the bridged containers are mounted there.
     spawnSync('umount', ['--recursive', '--lazy', join(cluster.scratchDir, 'agent/runtime/networks')]);

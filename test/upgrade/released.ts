@@ -48,7 +48,7 @@ export const RELEASE_0_4: Release = {
   hasTeams: true,
   hasLeases: true,
 };
-export const RELEASES: readonly Release[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_2_SECRETS, RELEASE_0_3];
+export const RELEASES: readonly Release[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_2_SECRETS, RELEASE_0_3, RELEASE_0_4];
 
 export interface ReleasedCheckout extends Release {
   readonly dir: string;

@@ -278,6 +278,7 @@ export class RollingCluster {
     await this.run('old', 'agent', 'deactivate', second ?? '');
     // The project's volume has to be on the active agent.
     if (hasTeams) await Promise.all([this.#addTeamAndImage(), this.deployProject('old')]);
+    if (this.#released.hasLeases) await this.#addLeaseRunAndIngress();
     this.#expected = await this.#read();
     assert.equal(
       Object.keys(this.#expected.tasks).length,
@@ -319,6 +320,27 @@ export class RollingCluster {
     await this.run('old', 'image', 'push', name, '--file', file, '--role', 'wiki');
   }
 
+  /** Neither job has a task. The run's command writes to its own copy of a file. */
+  async #addLeaseRunAndIngress(): Promise<void> {
+    const job = { kind: 'job', cpus: 0.1, mem: '32M', user: userInfo().username };
+    const files = { note: { content: 'first\n', writable: true } };
+    const held = { ...job, name: 'held', cmd: 'echo second >>note; cat note', files, timeout: '1h', requeue: 2 };
+    const leased = { ...job, name: 'leased', cmd: 'true' };
+    await this.#client.services('POST', '/mesoctl/v2/runs', { document: held, paused: true });
+    await this.#client.services('POST', '/mesoctl/v2/apply', { documents: [leased], lease: '24h' });
+    await this.run('old', 'user', 'create', 'edge', '--level', 'ingress', '--renewable');
+  }
+
+  async #readLeaseAndRun(): Promise<Json> {
+    const renewal = { kind: 'job', name: 'leased', action: 'renew' };
+    const [{ hold, spec, state }] = (await this.#client.services('GET', '/mesoctl/v1/jobs/held')).runs;
+    assert(hold !== undefined, 'The run is not suspended');
+    return {
+      leaseSeconds: (await this.#client.services('POST', '/mesoctl/v2/actions', renewal)).lease_seconds,
+      suspendedRun: { hold, state, requeue: spec.run.requeue, files: spec.run.files },
+    };
+  }
+
   async #readTeamImageAndProject(): Promise<Json> {
     const { number, state } = (await this.#client.services('GET', '/mesoctl/v2/projects/notes')).release;
     return {
@@ -345,6 +367,7 @@ export class RollingCluster {
       ...(this.#released.hasServices && { accounts: await this.#readAccounts(leader) }),
       ...(this.#released.hasSecrets && (await this.#readSecretAndRoutes())),
       ...(this.#released.hasTeams && (await this.#readTeamImageAndProject())),
+      ...(this.#released.hasLeases && (await this.#readLeaseAndRun())),
     };
   }
 

@@ -1,5 +1,6 @@
 /** The parts that the rolling upgrade tests of all releases share. */
-import { afterAll, beforeAll, describe } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
+import type { Json } from '../harness/api.mjs';
 import type { Daemon } from '../harness/cluster.mjs';
 import { isLong } from '../harness/long.js';
 import { createSteps, type StepBody } from '../harness/steps.js';
@@ -29,6 +30,36 @@ export function describeRollingUpgrade(released: () => ReleasedCheckout, declare
   for (const shutdown of shutdowns)
     describe(`three masters and two agents, replaced after ${shutdown === 'kill' ? 'SIGKILL' : 'SIGTERM'}`, () =>
       declare({ ...startScenario(released, 3), shutdown }));
+}
+
+/** Declares the steps for a release from 0.3.0 on, whose cluster has a team, a pushed image and a project. */
+export function declareUpgradeWithProject({ cluster, step, shutdown }: Scenario): void {
+  step('one master is upgraded, leads, follows and is downgraded', () => upgradeFirstMaster(cluster(), shutdown));
+
+  step('the other masters are upgraded, each while it leads', () => upgradeOtherMasters(cluster(), shutdown));
+
+  step("the history has the release's changes and the upgrades", async () => {
+    const { changes } = (await cluster().callExtension('GET_HISTORY', { since: 0 })).history;
+    expect(changes.map(({ kind }: Json) => kind)).toEqual(expect.arrayContaining(['team', 'quota', 'upgrade']));
+  });
+
+  step('the agents are upgraded, and their tasks keep running', () => upgradeAgents(cluster(), shutdown));
+
+  step('the leader and an agent can be downgraded afterwards, as `upgrade check` predicts', async () => {
+    for (const daemon of [await cluster().leader(), cluster().agents[0]])
+      expect(await downgradeAndUpgrade(cluster(), daemon, shutdown)).toBe(true);
+  });
+
+  step('the rollout that the release started is promoted, and keeps its canary', () =>
+    cluster().workload.finishRollout(),
+  );
+
+  step("deploying the project's file again restarts nothing, and a new task finds the data in its volume", async () => {
+    const before = await cluster().untilRunning('notes/writer', 1);
+    await cluster().deployProject('new');
+    expect(await cluster().untilRunning('notes/writer', 1)).toEqual(before);
+    expect(await cluster().run('new', 'job', 'run', 'notes.reader')).toBe('started\n');
+  });
 }
 
 export function describeSingleMasterUpgrade(released: () => ReleasedCheckout): void {

@@ -1,5 +1,6 @@
 /** The surface of the services: routes with their methods, the JSON keys of documents and events, and metrics. */
 import { get } from 'node:http';
+import { LATENCY_BOUNDS_MS } from '../../src/services/records/traffic.js';
 import type { Json } from '../harness/api.mjs';
 import type { ClusterClient, Endpoint } from './cluster-client.js';
 import { deployFullDefinitions } from './full-definitions.js';
@@ -98,6 +99,12 @@ export const SERVICES_PATHS: readonly string[] = [
     'image-uses',
     'needs',
     'volumes/pauses/shop/db',
+    'volumes/sizes/shop/db',
+    'volumes/restores',
+    'routes/reports',
+    'ingresses/edge-1',
+    'problems?overview&projects&agents',
+    'queue?all=true',
     'defaults',
     'features',
     'features/used',
@@ -109,7 +116,7 @@ export const SERVICES_PATHS: readonly string[] = [
     'dry-run/jobs/report',
   ].map((path) => `/mesoctl/v1/${path}`),
   // written-surface.ts reads all operations and fields of this API from its OpenAPI document.
-  ...['info', 'projects', 'apps/shop/db', 'jobs/report', 'volumes', 'plan', 'apply', 'actions'].map(
+  ...['info', 'projects', 'apps/shop/db', 'jobs/report', 'runs', 'volumes', 'plan', 'apply', 'actions'].map(
     (path) => `/mesoctl/v2/${path}`,
   ),
 ];
@@ -129,7 +136,7 @@ export async function prepareServices(
   const readNames = await openStream(endpoint, '/mesoctl/v1/names');
   const ids = await readIds(client);
   return async () => {
-    const surface: Record<string, readonly string[]> = { ...responses };
+    const surface: Record<string, readonly string[]> = { ...responses, ...(await reportRequests(client)) };
     for (const path of paths) {
       const example = path.replace(/\b[A-Z_]{3,}\b/, (word) => ids[word] ?? word);
       surface[`${path} of the services`] = await readRoute(client, endpoint, example);
@@ -196,6 +203,17 @@ async function deployFailures(client: ClusterClient): Promise<Surface> {
     );
   });
   return responses;
+}
+
+/** Reports requests as an ingress does, so that the documents and metrics have their counts. Releases before 0.4.0 have none. */
+async function reportRequests(client: ClusterClient): Promise<Surface> {
+  const path = '/mesoctl/v1/routes/reports';
+  if ((await readRoute(client, await client.findServices(), path)).length === 0) return {};
+  const { routes } = await client.services('GET', '/mesoctl/v1/routes');
+  const latency = [10, ...LATENCY_BOUNDS_MS.map(() => 0)];
+  const samples = routes.map(({ app, key }: Json) => ({ app, route: key, requests: 10, failures: 0, latency }));
+  const response = await client.services('POST', path, { ingress: 'edge-1', samples });
+  return { [`response to POST ${path} of the services`]: uniqueKeysOf(response) };
 }
 
 async function readIds(client: ClusterClient): Promise<Readonly<Record<string, string>>> {

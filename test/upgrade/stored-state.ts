@@ -6,9 +6,11 @@
 import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { systemClock } from '../../src/base/system/clock.js';
 import { loadOrCreateExecutorJwtKey } from '../../src/daemon/agent/auth/executor-key.js';
 import { checkpointDirectory } from '../../src/daemon/agent/checkpoint/location.js';
 import { SqliteCheckpointStore } from '../../src/daemon/agent/checkpoint/sqlite-store.js';
+import { ImageRoots } from '../../src/daemon/agent/images/image-roots.js';
 import { readKeys } from '../../src/daemon/auth/nodes/key-files.js';
 import { readSecurityFile } from '../../src/daemon/auth/nodes/security-file.js';
 import { servicesMarkerPath } from '../../src/daemon/master/services-choice.js';
@@ -34,6 +36,8 @@ export const DOMAIN = JSON.stringify({ fault_domain: { region: { name: 'europe' 
 /** Tokens with a shorter lifetime expire during the life of the fixture. */
 const LONG_LIVED_SECONDS = 50 * 365 * 86_400;
 export const IMAGE_STORE = 'agent/images';
+export const IMAGE_ROOTS = 'agent/image-roots.json';
+export const LOST_INGRESS = 'edge-1';
 
 export function fixtureDirectory(commit: string): string {
   return join(projectRoot, `test/fixtures/state-${commit}`);
@@ -47,6 +51,11 @@ export function resticSettings(directory: string): string {
 /** Whether the fixture has what record-teams.ts adds. */
 function hasTeams(copy: string): boolean {
   return existsSync(join(copy, LOGINS_FILE));
+}
+
+/** Whether the fixture has what record-leases.ts adds. The same release began to store the image roots. */
+function hasLeases(copy: string): boolean {
+  return existsSync(join(copy, IMAGE_ROOTS));
 }
 
 /** Returns a temporary copy. Git does not keep file modes, and the daemons reject keys that other users can read. */
@@ -70,6 +79,7 @@ export async function readFiles(copy: string, binPath: string): Promise<Json> {
     containers: readContainers(join(copy, 'agent')),
     scopes: readScopes(join(copy, 'agent')),
     images: await readImages(join(copy, IMAGE_STORE)),
+    imageNeeds: await readImageNeeds(join(copy, IMAGE_ROOTS)),
     contexts: await readContexts(copy, binPath),
     snapshot: await restoreSnapshot(copy, binPath),
     privatePorts: readPrivatePorts(join(copy, 'agent')),
@@ -175,6 +185,13 @@ async function readImages(storeDir: string): Promise<Json> {
   return { images, containers };
 }
 
+async function readImageNeeds(file: string): Promise<Json> {
+  const unknown = () => undefined;
+  const roots = new ImageRoots({ file, clock: systemClock, logger: silentLogger, view: unknown, digestOf: unknown });
+  await roots.load();
+  return roots.findNeeds();
+}
+
 async function readContexts(copy: string, binPath: string): Promise<Json> {
   const env = { XDG_CONFIG_HOME: join(copy, 'client') };
   return JSON.parse((await runCommand(binPath, ['context', 'list', '--json'], { env })).replaceAll(copy, ''));
@@ -218,6 +235,7 @@ export async function readMaster(copy: string, master: Daemon): Promise<Json> {
     secrets: await readSecrets(client, master),
     ...(await readServices(client)),
     ...(hasTeams(copy) && (await readTeamsAndProjects(client, master))),
+    ...(hasLeases(copy) && { ...(await readNativeDocuments(client)), ingresses: await readLostIngress(client) }),
   });
 }
 
@@ -276,6 +294,23 @@ async function readTeamsAndProjects(client: ClusterClient, master: Daemon): Prom
     pushedImages: { ...(await call('LIST_IMAGES', {})), ...(await client.services('GET', '/mesoctl/v1/image-uses')) },
     projects: Object.fromEntries(await Promise.all(paths.map(read))),
   };
+}
+
+/** Reads what only the native API shows: a project's definition and releases, and the leases, which a renewal returns. */
+async function readNativeDocuments(client: ClusterClient): Promise<Json> {
+  const read = (path: string) => client.services('GET', `/mesoctl/v2/${path}`);
+  const renew = (kind: string, name: string) =>
+    client.services('POST', '/mesoctl/v2/actions', { kind, name, action: 'renew' });
+  const [leasedRun] = (await read('runs?job=leased-run')).items;
+  return {
+    ledger: [(await read('projects/ledger')).definition, await read('releases/ledger')],
+    leases: [await renew('job', 'leased'), await renew('run', leasedRun.id)],
+  };
+}
+
+/** The API returns no record of a lost ingress, but counts those that it forgets. */
+function readLostIngress(client: ClusterClient): Promise<Json> {
+  return client.services('DELETE', `/mesoctl/v1/ingresses/${LOST_INGRESS}`);
 }
 
 async function readServices(client: ClusterClient): Promise<Json> {

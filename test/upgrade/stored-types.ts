@@ -14,6 +14,7 @@ import type { ImageUse } from '../../src/runtime/provision/store/image-uses.js';
 import type { LayerMetadata } from '../../src/runtime/provision/store/layer-metadata.js';
 import type { StoredDriverVolume } from '../../src/runtime/volumes/drivers/volume-drivers.js';
 import type { Caller } from '../../src/security/caller.js';
+import type { ActionObject } from '../../src/security/rules/approver.js';
 import type { StoredRecord } from '../../src/services/core/protocol/protocol.js';
 import type { KnownIngress, Route } from '../../src/services/records/routes.js';
 import type { ValuePartsRef } from '../../src/services/store/codec.js';
@@ -42,6 +43,7 @@ export interface StoredTypes {
   'ingress/routes': Route;
   'agent/private-ports': PrivatePortRules;
   'agent/backup-plan': BackupPlan;
+  'agent/sandbox-owner': Pick<ActionObject, 'owner' | 'roles' | 'users' | 'value'>;
   'master/receiver-creator': Caller;
   'client/masters': StoredMasters;
 }

@@ -1,11 +1,12 @@
 /**
- * Reads a checkout's public surface from files: commands, flags, exit statuses, JSON output, protobuf messages and
+ * Reads a checkout's public surface from files: commands, flags, exit statuses, JSON output, protobuf messages, library names and
  * environment variables. It uses published and generated files, because source files move.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import type { Declarations } from './client-surface.js';
+import { readLibraryNames } from './library-surface.js';
 import type { RoutePaths } from './running-surface.js';
 
 /**
@@ -43,6 +44,7 @@ export function readWrittenSurface(root: string): Surface {
     ...readNativeApi(root),
     ...readMessages(root),
     ...readEnvironment(root),
+    ...readLibraryNames(root),
   };
 }
 

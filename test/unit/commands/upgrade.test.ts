@@ -6,13 +6,14 @@ import type {
   SelectedMasterOrAgent,
 } from '../../../src/cli/cluster/upgrade/cluster-releases.js';
 import { evaluateUpgrade, type UpgradeQuery } from '../../../src/cli/cluster/upgrade/evaluate-upgrade.js';
-import { CURRENT_STORAGE_FORMATS } from '../../../src/cli/cluster/upgrade/formats.js';
+import { CURRENT_STORAGE_FORMATS, EARLIER_RELEASES } from '../../../src/cli/cluster/upgrade/formats.js';
 import { formatUpgradeReport, upgradeReportToJson } from '../../../src/cli/cluster/upgrade/upgrade-report.js';
 import { CHECKPOINT_FORMAT } from '../../../src/daemon/agent/checkpoint/checkpoint-file.js';
 import { MIGRATIONS } from '../../../src/daemon/master/registry/sqlite/registry-schema.js';
 import { memberRows } from '../../../src/views/fields/cluster/member-rows.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { schemaErrors } from '../../harness/schemas.js';
+import { RELEASES } from '../../upgrade/released.js';
 import { memberOf } from './support/fake-masters.js';
 
 const OLD = '0.1.0';
@@ -233,6 +234,10 @@ describe('the downgrade check', () => {
   it('needs no scheduler to allow a release that has every feature', () => {
     const seen = cluster([PREVIOUS, NEW], [], { registry: WITH_TEAMS, definitions: 'unknown' });
     expect(check(seen).record).toMatchObject({ back: { masters: { to: PREVIOUS, possible: true, lasting: true } } });
+  });
+
+  it('knows every release', () => {
+    expect(EARLIER_RELEASES).toEqual(RELEASES.map(({ version }) => version).reverse());
   });
 
   it('refuses a downgrade while the store has a journal', () => {

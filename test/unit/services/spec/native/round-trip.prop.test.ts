@@ -31,7 +31,7 @@ function specsIn(value: unknown): Spec[] {
 }
 
 // Release 0.1.0 has no apps and jobs.
-it.each(['30911955', '142d5a1c5', '84104da84'])('the definitions that %s stored', (commit) => {
+it.each(['30911955', '142d5a1c5', '84104da84', '4290e64ec'])('the definitions that %s stored', (commit) => {
   const path = new URL(`../../../../fixtures/state-${commit}/reported.json`, import.meta.url);
   const { apps, jobs, scheduledJob } = JSON.parse(readFileSync(path, 'utf8'));
   const specs = specsIn([apps, jobs, scheduledJob]);
