@@ -263,13 +263,13 @@ test.each<[readonly Run['state'][], boolean, number, string | undefined]>([
   ).toBe(code);
 });
 
-test.each([{ submission: {} }, { isTemporary: true as const }])(
-  'the failure of a job with %j is no problem',
-  (mark) => {
-    const jobs = { queue: {} as JobsView['queue'], runsOf: () => runsOf(['failed'], 0) };
-    expect(findJobProblem({ ...jobOf(false), ...mark }, jobs, new SecretCatalog(), NOW)).toBeUndefined();
-  },
-);
+test.each([
+  ['a named', { submission: {} }, 'run-failed'],
+  ['an unnamed', { submission: {}, isTemporary: true as const }, undefined],
+])('the failure of %s job that job run created (%j) has the problem %s', (_, mark, code) => {
+  const jobs = { queue: {} as JobsView['queue'], runsOf: () => runsOf(['failed'], 0) };
+  expect(findJobProblem({ ...jobOf(false), ...mark }, jobs, new SecretCatalog(), NOW)?.code).toBe(code);
+});
 
 test('a run that waits for its turn or for another run is not a problem', () => {
   const runs = runsOf(['waiting'], 86_400_000);

@@ -239,7 +239,7 @@ const FAILED_RUNS: Readonly<Partial<Record<Run['state'], string>>> = {
 /**
  * Returns the job's problem, if any. Ordinary queueing is not reported. The failure of a scheduled or backup job is
  * reported until a later run has another outcome. Any other job may never run again, so its failure is reported for an
- * hour, unless `job run` created it: that failure concerns only its submitter.
+ * hour, unless it is unnamed: that failure concerns only its submitter.
  */
 export function findJobProblem(
   job: Job,
@@ -260,8 +260,7 @@ export function findJobProblem(
   if (ofBackup !== undefined) return toProblem('job', spec.id, ofBackup);
   if (last !== undefined && summary !== undefined) {
     const since = last.endedAt ?? last.dueAt;
-    const isSubmitted = (job.submission ?? job.isTemporary) !== undefined;
-    if (isScheduled || (!isSubmitted && now - since < GRACE_MS.recentOutcome))
+    if (isScheduled || (job.isTemporary !== true && now - since < GRACE_MS.recentOutcome))
       return toProblem('job', spec.id, { code: 'run-failed', summary, cause: last.message, since });
   }
   const live = runs.filter((run) => !isRunFinished(run));
