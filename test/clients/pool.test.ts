@@ -98,6 +98,7 @@ describe('the Python pool', { timeout: TIMEOUT_MS }, () => {
     ['says why all or some of its workers are waiting', 'unplaced'],
     ['supports map, as_completed, asyncio, cancellation and shutdown', 'executor'],
     ['fails only the call that crashes its worker, and repeats it only if retries allow', 'crashes'],
+    ['starts a new run after its lease has expired, and repeats a running call only if retries allow', 'expired_lease'],
     ['runs in its workdir, and takes arguments and batches of results above 64 MiB from joblib', 'large_data'],
     ['gives GridSearchCV on two agents the same result as locally', 'search'],
     ...(isLong

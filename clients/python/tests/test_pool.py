@@ -32,7 +32,7 @@ class Local(Dispatcher):
 
 future = Future()
 future.add_done_callback(lambda _: print("cancelled" if future.cancelled() else "finished"))
-dispatcher = Local(Mock(), "run", 0, [], b"")
+dispatcher = Local(Mock(), Mock(), 0, [], b"")
 dispatcher.submit(Call(future, int, (), {}, 0))
 """
 

@@ -178,6 +178,10 @@ export const runResource = runSummary
   .extend({
     definition: definitionSchema,
     image_digests: imageDigests,
+    lease_expired: z
+      .boolean()
+      .describe('True if it has stopped because its lease expired, and not on request. Absent before 0.5.0.')
+      .optional(),
     tasks: listOf(
       task,
       'The task of each attempt, oldest first. For an array or gang, one page with the latest task of each index that has had one.',

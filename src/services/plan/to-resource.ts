@@ -177,6 +177,7 @@ export function toRunResource(run: RunReport, { members, next }: RunMembersPage)
     ...toRunSummary(run),
     definition: toNativeDocument(run.spec),
     image_digests: run.imageDigests,
+    lease_expired: run.state === 'stopped' ? run.hasLeaseExpired : undefined,
     tasks: run.members === undefined ? toRunTasks(run) : members.map(toMemberTask),
     next: next?.toString(),
   };

@@ -286,6 +286,20 @@ def lost_tasks():
         assert queued.exception().verdict["code"] == "cancelled"
 
 
+def expired_lease():
+    mesoctl.pool.run._LEASE = "10s"
+    with client.pool(1) as once, client.pool(1, retries=1) as twice:
+        gates, runs = [Gate("once"), Gate("twice")], [once.run, twice.run]
+        lost, repeated, queued = gates[0].occupy(once), gates[1].occupy(twice), once.submit(abs, -1)
+        for pool in (once, twice):
+            pool._run.close()  # The renewals stop, as in a suspended program.
+        check.assertRaises(mesoctl.WorkerLost, lost.result)
+        until(lambda: twice.run.id != runs[1].id)
+        gates[1].open()
+        assert (repeated.result(), queued.result()) == ("passed", 1)
+        assert once.run.report()["job"] == runs[0].report()["job"]
+
+
 def agent_outage():
     with client.pool(1, retries=3) as pool:
         print(pool.submit(task_id).result(), flush=True)

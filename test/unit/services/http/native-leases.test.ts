@@ -30,6 +30,18 @@ it('reports that an expired run and its job have no lease to renew', async () =>
   expect((await ask('GET', `runs/${name}`)).json.verdict.message).toContain('its lease expired');
 });
 
+it.each([
+  ['its lease has expired', true],
+  ['it was stopped on request', undefined],
+])('says whether a run has stopped because %s', async (_, hasExpired) => {
+  const { act, ask, world } = await startNativePort();
+  const { name } = (await ask('POST', 'runs', { document: REPORT, ...LEASED })).json;
+  if (!hasExpired) await act('run', name, 'stop');
+  world.advance(60_000);
+  const { lease_expired, verdict } = (await ask('GET', `runs/${name}`)).json;
+  expect([verdict.code, lease_expired]).toEqual(['cancelled', hasExpired]);
+});
+
 it('stores no receipt for a renewal', async () => {
   const { apply, ask, dispatcher } = await startNativePort();
   await apply([{ ...REPORT, schedule: '0 3 * * *' }], LEASED);

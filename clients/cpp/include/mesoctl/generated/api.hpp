@@ -2018,6 +2018,8 @@ struct Run {
   std::optional<std::string> deadline_at{};
   /// The mean of those tasks' GPUs over ten minutes, from 0 to 1. Absent if none was measured.
   std::optional<double> gpu_utilization{};
+  /// True if it has stopped because its lease expired, and not on request. Absent before 0.5.0.
+  std::optional<bool> lease_expired{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static Run from_json(const Json& json);

@@ -1468,6 +1468,8 @@ class Run(TypedDict):
     definition: NotRequired[Document]
     image_digests: NotRequired[Mapping[str, str]]
     """The digests that tasks run, by the image references of the definition. An image without one is not pinned."""
+    lease_expired: NotRequired[bool]
+    """True if it has stopped because its lease expired, and not on request. Absent before 0.5.0."""
     tasks: list[Task]
     """The task of each attempt, oldest first. For an array or gang, one page with the latest task of each index that has had one."""
     next: NotRequired[str]

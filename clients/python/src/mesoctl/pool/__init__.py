@@ -13,12 +13,12 @@ from ..connection import Connection, unsupported
 from ..errors import InvalidError
 from .dispatcher import Call, Dispatcher
 from .launch import define_job, pack_worker
+from .run import PoolRun
 
 if TYPE_CHECKING:
-    from ..client import Client
+    from ..client import Client, Run
 
 _MAX_WORKERS = 256
-_LEASE = "60s"
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
 
@@ -50,12 +50,14 @@ class Pool(Executor):
         job, command = define_job(connection, workers, python, keys, has_lease=has_lease)
         self.workers = workers
         """The requested number of workers."""
-        self.run = client.run(job, lease=_LEASE) if has_lease else client.run(job)
-        """The run whose tasks hold the workers."""
-        # The dispatcher learns of a lost lease from the run's verdict.
-        lease = client.keep_alive("run", self.run.id, on_lost=lambda _: None) if has_lease else None
-        self._dispatcher = Dispatcher(connection, self.run.id, workers, command, setup, lease=lease)
+        self._run = PoolRun(client, job, has_lease=has_lease)
+        self._dispatcher = Dispatcher(connection, self._run, workers, command, setup)
         weakref.finalize(self, self._dispatcher.close).atexit = False
+
+    @property
+    def run(self) -> "Run":
+        """The run whose tasks hold the workers. If its lease expires, the next call starts another."""
+        return self._run.current
 
     def __repr__(self) -> str:
         return f"<mesoctl.Pool {self.run.id}>"

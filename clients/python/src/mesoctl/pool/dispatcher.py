@@ -18,9 +18,9 @@ from .. import types
 from ..connection import Connection
 from ..errors import ConflictError, DeniedError, MesoctlError, NotFoundError, RemoteError, VerdictError, WorkerLost
 from ..generated.api import Api
-from ..lease import Lease
 from .calls import CallWriter
 from .results import load_result
+from .run import PoolRun
 from .session import SESSION_ERRORS, Session
 from .worker import FAST, LENGTH, READY, RETURNED
 
@@ -87,19 +87,10 @@ class Dispatcher:
     Futures are resolved without the lock, because they run the user's callbacks.
     """
 
-    def __init__(
-        self,
-        connection: Connection,
-        run_id: str,
-        workers: int,
-        command: list[str],
-        setup: bytes,
-        *,
-        lease: Lease | None = None,
-    ) -> None:
+    def __init__(self, connection: Connection, run: PoolRun, workers: int, command: list[str], setup: bytes) -> None:
         self._connection, self._api = connection, Api(connection.request)
-        self._run_id, self._workers, self._command, self._setup = run_id, workers, command, setup
-        self._lease, self._pid = lease, os.getpid()
+        self._run, self._workers, self._command, self._setup = run, workers, command, setup
+        self._pid = os.getpid()
         self._lock = threading.RLock()
         self._has_calls = threading.Condition(self._lock)
         self._has_tasks = threading.Condition(self._lock)
@@ -227,23 +218,24 @@ class Dispatcher:
                 self._wake_all()
                 self._has_tasks.wait_for(lambda: not self._sessions, _ABORT_SECONDS)
             with suppress(ConflictError, NotFoundError):  # The run has already ended.
-                self._api.perform_action({"kind": "run", "name": self._run_id, "action": "stop"})
-                self._api.get_run(self._run_id, limit=1, wait="30s")
+                self._api.perform_action({"kind": "run", "name": self._run.current.id, "action": "stop"})
+                self._api.get_run(self._run.current.id, limit=1, wait="30s")
         except MesoctlError as error:
-            _logger.warning("mesoctl pool: Cannot stop run %s: %s", self._run_id, error)
+            _logger.warning("mesoctl pool: Cannot stop run %s: %s", self._run.current.id, error)
         finally:
-            if self._lease:
-                self._lease.close()
+            self._run.close()
             atexit.unregister(self._at_exit)
             self._finished.set()
 
     def _follow_run(self) -> None:
         pause = 0.05
         while not self._is_over():
+            # A request fails if this process is suspended meanwhile, and the workers may be gone by then.
+            was_connected = bool(self._sessions)
             try:
-                self._on_report(self._api.get_run(self._run_id, limit=self._workers))
+                self._on_report(self._api.get_run(self._run.current.id, limit=self._workers))
             except MesoctlError:
-                if not self._sessions:  # Connected workers need no master.
+                if not (was_connected or self._sessions):  # Connected workers need no master.
                     raise
             pause = min(pause * 1.5, 10 if len(self._sessions) == self._workers else 1)
             if self._needs_check.wait(pause):
@@ -251,6 +243,9 @@ class Dispatcher:
 
     def _on_report(self, report: types.Run) -> None:
         verdict, tasks = report["verdict"], report["tasks"]
+        if report.get("lease_expired"):
+            self._replace_run()
+            return
         if verdict["state"] == "failed":
             raise VerdictError(verdict)
         if verdict["state"] == "ok":
@@ -269,6 +264,24 @@ class Dispatcher:
                     raise BrokenExecutor(f"Cannot start a worker: {task['message']}. Try: {logs}")
                 self._warn(f"Replacing a worker's task: {task['message']}")
         self._explain_waiting(report)
+
+    def _replace_run(self) -> None:
+        """Start a new run as soon as a call needs one. Until then, the pool holds no resources."""
+        self._warn(
+            f"Run {self._run.current.id} has stopped because its lease expired: this program was suspended, held the "
+            "interpreter lock or could not reach the masters. The next call starts new workers."
+        )
+        with self._lock:
+            self._tasks = {}
+            while not self._is_over() and all(call.future.cancelled() for call in self._queue):
+                self._has_calls.wait(1)
+            if self._is_over():
+                return
+        self._run.replace()
+        with self._lock:
+            self._was_ready, self._failing_since = False, None
+            self._failed_indexes.clear()
+            self._started_at = self._placeable_at = time.monotonic()
 
     def _explain_waiting(self, report: types.Run) -> None:
         verdict, now = report["verdict"], time.monotonic()
@@ -354,10 +367,11 @@ class Dispatcher:
 
     def _await_call(self, session: Session) -> None:
         with self._lock:
-            if self._queue or self._is_over():
+            if self._is_over():
                 return
-            self._has_calls.wait(1)
-        session.poll()  # A worker that was lost while idle must not fail a call.
+            if not self._queue:
+                self._has_calls.wait(1)
+        session.poll()  # A worker that was lost since its last reply must not fail a call.
 
     def _take_batch(self, writer: CallWriter, function: object, limit: int) -> deque[Call]:
         """Take one call, or up to `limit` calls of `function`. A round trip costs far more than a fast call."""

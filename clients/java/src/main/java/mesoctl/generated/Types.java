@@ -2937,6 +2937,8 @@ public final class Types {
     public Document definition() { return readField("definition", objectOf(Document::of)); }
     /** The digests that tasks run, by the image references of the definition. An image without one is not pinned. */
     public Map<String, String> imageDigests() { return readField("image_digests", mapOf(STRING)); }
+    /** True if it has stopped because its lease expired, and not on request. Absent before 0.5.0. */
+    public Boolean leaseExpired() { return readField("lease_expired", BOOLEAN); }
     /** The task of each attempt, oldest first. For an array or gang, one page with the latest task of each index that has had one. */
     public List<Task> tasks() { return readField("tasks", listOf(objectOf(Task::new))); }
     /** The <code>after</code> of the next page. Absent on the last page. A page may be short although more follow. */
