@@ -57,6 +57,11 @@ export type AccountRights = Pick<Caller, 'isIngress' | 'roles' | 'runAs' | 'view
   readonly level: AccessLevel;
 };
 
+/** Returns the level as users know it, for messages. Undefined if the caller has no account. */
+export function levelNameOf({ isIngress, level }: Caller): string | undefined {
+  return isIngress ? 'ingress' : level;
+}
+
 export const ALL_ROLES = '%';
 
 /** Returns the roles that the account may view. Undefined means all. */

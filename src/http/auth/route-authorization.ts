@@ -1,6 +1,6 @@
 /** Route-level authorization: the checks that depend only on the caller and run before the handler. Pure. */
 import { type Rejection, reject } from '../../base/rejection.js';
-import type { AccessLevel, Caller } from '../../security/caller.js';
+import { type AccessLevel, type Caller, levelNameOf } from '../../security/caller.js';
 import type { Action } from '../../security/rules/actions.js';
 import { type Approver, FORBIDDEN } from '../../security/rules/approver.js';
 import type { RequiredPermission } from './access.js';
@@ -28,7 +28,8 @@ export function authorizeRoute(
     : FORBIDDEN;
 }
 
-function nameOf({ principal, level, proof }: Caller): string {
+function nameOf(caller: Caller): string {
+  const [{ principal, proof }, level] = [caller, levelNameOf(caller)];
   if (principal === undefined) return proof === 'none' ? 'An anonymous caller' : `A caller authenticated by ${proof}`;
   return level === undefined ? principal : `${principal} (${level})`;
 }

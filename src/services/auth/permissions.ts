@@ -5,7 +5,7 @@
  * Invariant: a caller needs every permission that the scheduler uses on the caller's behalf.
  */
 
-import { type Caller, SERVICES_PRINCIPAL } from '../../security/caller.js';
+import { type Caller, levelNameOf, SERVICES_PRINCIPAL } from '../../security/caller.js';
 import type { Action } from '../../security/rules/actions.js';
 import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { matchesRolePattern } from '../../security/rules/matching.js';
@@ -116,7 +116,7 @@ export class Permissions {
   whyNotEnter(isChange: boolean): string | undefined {
     if (this.#may(isChange ? 'change_apps' : 'view_apps')) return undefined;
     const [verb, needed] = isChange ? ['change', 'operate'] : ['read', 'view or operate'];
-    return `${this.#name} may not ${verb} apps and jobs: level ${needed} is required, but the account has level ${this.caller.level}`;
+    return `${this.#name} may not ${verb} apps and jobs: level ${needed} is required, but the account has level ${levelNameOf(this.caller)}`;
   }
 
   /** Authorizes moving all instances off an agent. A caller who may drain it could kill them anyway. */

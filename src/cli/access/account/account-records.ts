@@ -23,8 +23,8 @@ export function accessLevelName(level: Level | undefined): string | null {
 }
 
 /** Formats the caller's name and access level, such as `ann (operate)`. */
-export function formatCaller({ level, principal = '' }: WhoAmI): string {
-  const word = accessLevelName(level);
+export function formatCaller({ ingress, level, principal = '' }: WhoAmI): string {
+  const word = ingress === true ? 'ingress' : accessLevelName(level);
   return word === null ? principal : `${principal} (${word})`;
 }
 

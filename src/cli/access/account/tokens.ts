@@ -36,6 +36,10 @@ export interface CreateTokenOptions {
 export async function createToken(options: CreateTokenOptions, session: AccountSession): Promise<void> {
   const { client, console, nowMs } = session;
   const { secret, token } = await requestNewToken(requestOf(options), session);
+  if (options.ttl !== undefined && token.user !== undefined && token.expires_at !== undefined && !options.renewable)
+    console.printMessage(
+      `Note: this token can create others for ${replaceControlChars(token.user)} that outlast it. To lend access, create a separate user, and end the loan with: mesoctl user delete NAME`,
+    );
   if (options.json) return console.print(await formatJsonOrYaml('json', { secret, ...tokenToJson(token) }));
   await console.print(`${secret}\n`);
   const end =

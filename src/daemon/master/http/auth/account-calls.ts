@@ -5,7 +5,7 @@
  */
 
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
-import { type Caller, isServicesCaller } from '../../../../security/caller.js';
+import { type Caller, isServicesCaller, levelNameOf } from '../../../../security/caller.js';
 import type { Acls } from '../../../../security/rules/acls.js';
 import { createApprover } from '../../../../security/rules/create-approver.js';
 import { issueTicket } from '../../../../security/tickets/tickets.js';
@@ -196,6 +196,6 @@ function isAdmin({ level }: Caller): boolean {
 
 function requireAdmin(caller: Caller, what: string): Rejection | undefined {
   if (isAdmin(caller)) return undefined;
-  const { level = 'no account', principal } = caller;
-  return reject('forbidden', `${principal} (${level}) may not ${what}: requires level admin`);
+  const level = levelNameOf(caller) ?? 'no account';
+  return reject('forbidden', `${caller.principal} (${level}) may not ${what}: requires level admin`);
 }
