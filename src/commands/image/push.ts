@@ -27,7 +27,8 @@ export default class ImagePush extends BaseCommand {
     }),
     ...builderFlag,
     role: Flags.string({
-      summary: "roles that may run the repository's images (unchanged; if new, your roles, or * and marathon)",
+      summary:
+        "roles that may run the repository's images (unchanged; if new, the role of its project or team, your own, or * and marathon)",
       helpValue: 'ROLE,...',
       multiple: true,
       multipleNonGreedy: true,

@@ -4,7 +4,7 @@
  * ../DESIGN.md.
  */
 import { topLevelRole } from '../../wire/validation/roles.js';
-import { DEFAULT_SECRET_ROLES } from '../secrets/secret-rules.js';
+import { DEFAULT_SECRET_ROLES, secretAllowsRole } from '../secrets/secret-rules.js';
 import { type BoundRoles, isBoundTo } from './shares.js';
 import { type Teams, teamOf, teamsOf } from './teams.js';
 
@@ -47,4 +47,15 @@ export function defaultRolesOfName(
   if (owner !== undefined && (boundRoles ? isBoundTo(boundRoles, owner) : !roles.includes(owner))) return [owner];
   // The project may be deployed later, so subroles get no access now either.
   return roles.filter((role) => !roles.some((parent) => role.startsWith(`${parent}/`)));
+}
+
+/** Returns those of the roles and patterns `wider` that `roles` does not cover, or undefined if it covers all. */
+export function findOmittedRoles(wider: readonly string[], roles: readonly string[]): string[] | undefined {
+  const omitted = wider.filter((role) => !secretAllowsRole(roles, role));
+  return omitted.length > 0 ? omitted : undefined;
+}
+
+/** Returns the value of `--role` that adds `omitted` to `roles`. */
+export function formatRolesWith(roles: readonly string[], omitted: readonly string[]): string {
+  return [...(findOmittedRoles(roles, omitted) ?? []), ...omitted].sort().join(',');
 }

@@ -10,6 +10,7 @@ import {
   secretAllowsRole,
 } from '../../security/secrets/secret-rules.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
+import { topLevelRole } from '../../wire/validation/roles.js';
 import type { PlanRequest } from '../api/changes.js';
 import { invalidFieldsError } from '../api/invalid-fields.js';
 import { secretReferencesOf } from '../spec/secrets/secret-references.js';
@@ -87,7 +88,11 @@ function findProblem(
     const roles = [...new Set([...(secret?.roles ?? []), ...neededRoles])];
     const roleFlag = sh` --role ${roles.join(',')}`;
     const create = `${set}${roles.every((one) => DEFAULT_SECRET_ROLES.includes(one)) ? '' : roleFlag}`;
-    return `no secret ${name} for role ${role}. ${secret === undefined ? `Create it: ${create}` : `To share it with the roles that can read it now: ${set} --keep-value${roleFlag}`}`;
+    const missing = `no secret ${name} for role ${role}.`;
+    if (secret === undefined) return `${missing} ${describeHiddenSecret(name, role)}Create it: ${create}`;
+    const wasAllowed = secretAllowsRole(secret.omitted_roles ?? [], role);
+    const change = wasAllowed ? ' Its default roles omit that one, unlike those of release 0.3.0.' : '';
+    return `${missing}${change} To share it with the roles that can read it now: ${set} --keep-value${roleFlag}`;
   }
   const tie = jobTieOf(secret);
   // The core checks the author of a job.
@@ -97,6 +102,13 @@ function findProblem(
   if (stored !== undefined && stored.lost !== true) return undefined;
   if (version === undefined) return `the value of secret ${name} is lost. Set it again: ${set}`;
   return `version ${version} of secret ${name} ${stored === undefined ? 'does not exist' : 'is lost'}. See: ${sh`mesoctl secret show ${name}`}`;
+}
+
+/** An account of a subrole does not see the secrets of its team's role. The text does not depend on whether one exists. */
+function describeHiddenSecret(name: string, role: string): string {
+  const parent = topLevelRole(role);
+  if (parent === role || !name.startsWith(`${parent}/`)) return '';
+  return `If it exists for role ${parent}, whose subroles get no access by default since release 0.4.0, ask a member to add yours with --keep-value --role. `;
 }
 
 /** Returns the path at which a document of any format names the secret. A use is preferred to a declaration. */

@@ -102,10 +102,13 @@ export const PushImage: MessageType<PushImage> = messageType('mesoctl.images.v1.
 export interface PushImageResult {
   missing_layers?: string[] | undefined;
   image?: ClusterImage | undefined;
+  /** The further roles that 0.3.0 would have given the repository. Set only if this call created it with default roles. */
+  omitted_roles?: string[] | undefined;
 }
 export const PushImageResult: MessageType<PushImageResult> = messageType('mesoctl.images.v1.PushImageResult', () => [
   { no: 1, name: "missing_layers", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 2, name: "image", label: 'optional', kind: 'message', message: ClusterImage },
+  { no: 3, name: "omitted_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface ListImages {

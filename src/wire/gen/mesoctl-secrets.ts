@@ -13,6 +13,8 @@ export interface SecretInfo {
   versions?: SecretVersion[] | undefined;
   /** the job with which it is deleted */
   job?: string | undefined;
+  /** The further roles that 0.3.0 would have given it. Set only while it has the default roles of its creation. */
+  omitted_roles?: string[] | undefined;
 }
 export const SecretInfo: MessageType<SecretInfo> = messageType('mesoctl.secrets.v1.SecretInfo', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -20,6 +22,7 @@ export const SecretInfo: MessageType<SecretInfo> = messageType('mesoctl.secrets.
   { no: 3, name: "version", label: 'required', kind: 'scalar', scalar: 'uint32' },
   { no: 4, name: "versions", label: 'repeated', kind: 'message', message: SecretVersion },
   { no: 5, name: "job", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 6, name: "omitted_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface SecretVersion {
@@ -161,11 +164,14 @@ export interface StoredSecret {
   /** newest first; never empty */
   versions?: StoredVersion[] | undefined;
   job?: string | undefined;
+  /** as in SecretInfo; earlier releases drop it when they change the secret */
+  omitted_roles?: string[] | undefined;
 }
 export const StoredSecret: MessageType<StoredSecret> = messageType('mesoctl.secrets.v1.StoredSecret', () => [
   { no: 1, name: "roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 2, name: "versions", label: 'repeated', kind: 'message', message: StoredVersion },
   { no: 3, name: "job", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "omitted_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface StoredVersion {

@@ -23,8 +23,9 @@ export async function pushLocalImage(
   const push = (archive: ImageArchive) => pushImage(archive, target, session);
   const config = await readConfig(builder, image);
   if (config === undefined) return withExport(builder, image, push);
-  const { image: stored, missing_layers: missing } = await requestPush(config, [], target, session);
-  if (stored !== undefined) return { image: stored, reference: formatClusterImageName(stored), uploadedBytes: 0 };
+  const { image: stored, missing_layers: missing, omitted_roles } = await requestPush(config, [], target, session);
+  if (stored !== undefined)
+    return { image: stored, reference: formatClusterImageName(stored), uploadedBytes: 0, omittedRoles: omitted_roles };
   const omitted = parseDiffIds(config).filter((digest) => !missing.includes(digest));
   return withExport(builder, image, push, config, omitted).catch((error: unknown) => {
     // Retries with a full export: after a prune or a leader change, the masters may need a layer that was omitted.

@@ -10,7 +10,7 @@ import { listPlatforms } from './call-agents.js';
 import { parseImageArgument } from './cluster-images.js';
 import { type ImageArchive, withImageArchive } from './image-archive.js';
 import { pushLocalImage } from './local-image.js';
-import { pushImage } from './push-image.js';
+import { pushImage, warnOfOmittedRoles } from './push-image.js';
 
 interface PushFlags extends BuilderFlags {
   readonly file?: string | undefined;
@@ -25,10 +25,11 @@ export async function runImagePush(given: string, flags: PushFlags, session: Clu
   const roles = flags.role?.flatMap((list) => list.split(','));
   const push = (archive: ImageArchive) => pushImage(archive, { name, roles }, session);
   // A caller that cannot list the agents can still push.
-  const { image, reference, uploadedBytes } =
+  const pushed =
     flags.file === undefined
       ? await withBuilder(flags, (builder) => pushLocalImage(builder, given, { name, roles }, session))
       : await withImageArchive(flags.file, given, push, () => listPlatforms(session).catch(() => []));
+  const { image, reference, uploadedBytes } = pushed;
   const json = {
     name,
     digest: image.digest,
@@ -37,6 +38,7 @@ export async function runImagePush(given: string, flags: PushFlags, session: Clu
     uploaded_bytes: uploadedBytes,
   };
   console.printMessage(`Pushed ${name}: ${formatBytes(json.size_bytes)}, ${formatBytes(uploadedBytes)} uploaded.`);
+  warnOfOmittedRoles(pushed, flags.file === undefined ? sh`${given}` : sh`${given} --file ${flags.file}`, session);
   await console.print(flags.json === true ? await formatJsonOrYaml('json', json) : `${reference}\n`);
   console.hint(sh`Next: mesoctl app run NAME --image ${name}`);
 }

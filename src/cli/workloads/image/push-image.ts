@@ -5,11 +5,13 @@ import { assertPresent } from '../../../base/assert.js';
 import { isTransient, MesoError } from '../../../base/error.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
 import { formatBytes } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import { accessForRole } from '../../../client/access.js';
 import { sendFollowingRedirect } from '../../../client/leader-route.js';
 import { connectionFailureToError, readResponseError } from '../../../client/response-error.js';
 import type { ByteStream } from '../../../runtime/archive/byte-reader.js';
 import { decompress } from '../../../runtime/archive/compression.js';
+import { formatRolesWith } from '../../../security/rules/names.js';
 import { formatClusterImageName, LAYER_UPLOAD_PATH, type SizedBlob } from '../../../wire/cluster-images.js';
 import type { ClusterImage } from '../../../wire/gen/mesoctl-images.js';
 import { Progress } from '../../shared/output/progress.js';
@@ -32,6 +34,8 @@ export interface PushedImage {
   readonly image: ClusterImage;
   /** The compressed size of the uploaded layers. */
   readonly uploadedBytes: number;
+  /** The further roles that 0.3.0 would have given the repository, if the push has created it. */
+  readonly omittedRoles: readonly string[];
 }
 
 const MAX_CONCURRENT_UPLOADS = 3;
@@ -62,13 +66,26 @@ export async function requestPush(
 ) {
   const push_image = { name, config, layer_sizes, roles: [...roles], for_role: forRole };
   for (const deadlineMs = session.nowMs() + COPY_TIMEOUT_MS; session.nowMs() < deadlineMs; ) {
-    const { image, missing_layers = [] } =
-      (await callImageStore({ type: 'PUSH_IMAGE', push_image }, session)).push_image ?? {};
-    if (image !== undefined || missing_layers.length > 0) return { image, missing_layers };
+    const {
+      image,
+      missing_layers = [],
+      omitted_roles = [],
+    } = (await callImageStore({ type: 'PUSH_IMAGE', push_image }, session)).push_image ?? {};
+    if (image !== undefined || missing_layers.length > 0) return { image, missing_layers, omitted_roles };
   }
   throw new MesoError('TIMEOUT', `cannot push ${name}: the other masters did not copy it within 30 minutes`, {
     suggestions: ['mesoctl master list'],
   });
+}
+
+/** Warns if a new repository has fewer roles than in 0.3.0. `source` has the arguments with which `image push` finds the image. */
+export function warnOfOmittedRoles({ image, omittedRoles }: PushedImage, source: string, { console }: ClusterSession) {
+  if (omittedRoles.length === 0) return;
+  const { repository, roles = [] } = image;
+  const flag = sh`--role ${formatRolesWith(roles, omittedRoles)}`;
+  console.printMessage(
+    `warning: only role ${roles.join(',')} may run the images of ${repository}, whereas release 0.3.0 also allowed ${omittedRoles.join(',')}. For that: mesoctl image push ${source} ${flag}`,
+  );
 }
 
 class ImagePush {
@@ -89,9 +106,10 @@ class ImagePush {
     const { archive, session } = this;
     for (;;) {
       const layer_sizes = [...this.#measured.values()].map(({ digest, size }) => ({ digest, size }));
-      const { image, missing_layers } = await requestPush(archive.config, layer_sizes, this.target, session);
+      const result = await requestPush(archive.config, layer_sizes, this.target, session);
+      const { image, missing_layers, omitted_roles: omittedRoles } = result;
       if (image !== undefined)
-        return { image, reference: formatClusterImageName(image), uploadedBytes: this.#uploadedBytes };
+        return { image, reference: formatClusterImageName(image), uploadedBytes: this.#uploadedBytes, omittedRoles };
       const layers = await Promise.all(missing_layers.map((digest) => archive.layer(digest)));
       // Uploads only if the request included the sizes of all missing layers, because the leader must reserve space
       // first. Otherwise the next iteration sends those sizes.

@@ -5,6 +5,7 @@ import { MesoError } from '../../../base/error.js';
 import { invalidFlagError } from '../../../base/flags/bad-flag.js';
 import { groupBy } from '../../../base/group-by.js';
 import { formatBytes } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import { parseImageConfig } from '../../../runtime/provision/image-config.js';
 import type { PlanRequest } from '../../../services/api/changes.js';
 import {
@@ -23,6 +24,7 @@ import { withAbsolutePaths } from '../image/build-arguments.js';
 import { type Builder, type BuilderFlags, withBuilder } from '../image/builder.js';
 import { listPlatforms } from '../image/call-agents.js';
 import { describeLocalImage, pushLocalImage } from '../image/local-image.js';
+import { warnOfOmittedRoles } from '../image/push-image.js';
 import { fetchDefaultRole } from './project-secrets.js';
 
 export interface BuildFlags extends BuilderFlags {
@@ -63,10 +65,12 @@ export async function buildImages(sources: readonly LocalDocument[], flags: Buil
       return name;
     }
     const forRole = await findRole(target, session);
-    const { reference, uploadedBytes } = await pushLocalImage(builder, image, { name: repository, forRole }, cluster);
+    const pushed = await pushLocalImage(builder, image, { name: repository, forRole }, cluster);
+    const { reference, uploadedBytes } = pushed;
     console.printMessage(
       `image ${repository}: ${uploadedBytes === 0 ? 'nothing to upload' : `uploaded ${formatBytes(uploadedBytes)}`}.`,
     );
+    warnOfOmittedRoles(pushed, sh`${repository} --file ARCHIVE`, cluster);
     return reference;
   };
   if (flags.build === false) for (const target of targets) setImage(target, await findDeployedImage(target, session));

@@ -8,6 +8,7 @@ import { soleTeamName } from '../../../security/rules/teams.js';
 import { parseSecretName } from '../../../security/secrets/secret-rules.js';
 import type { SecretUse } from '../../../services/api/reports.js';
 import {
+  describeOmittedRoles,
   describeSetResult,
   formatSecretUsers,
   secretChangeEffects,
@@ -99,6 +100,8 @@ async function followChange(
   if (result.unsealed === true) console.printMessage(UNSEALED_WARNING);
   console.printMessage(`${name}: ${describeSetResult(request, result)}`);
   if (request.roles === undefined) warnIfSubrolesCanRead(name, roles, session);
+  const omitted = describeOmittedRoles(result);
+  if (omitted !== undefined) console.printMessage(omitted);
   const usage = await fetchSecretUsage(name, flags, session);
   let restarts: readonly string[] | null = [];
   if (usage instanceof MesoError) {

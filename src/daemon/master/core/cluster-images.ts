@@ -1,10 +1,13 @@
 /** The master core's read-only access to the masters' image store, and the rules for launching its images. */
 
+import { sh } from '../../../base/text/shell-word.js';
+import { rolesOfTeam } from '../../../security/rules/teams.js';
 import type { AgentFeatures } from '../../../wire/agent-features.js';
-import { isClusterImage } from '../../../wire/cluster-images.js';
+import { CLUSTER_REGISTRY, isClusterImage } from '../../../wire/cluster-images.js';
 import type { StoredImage } from '../../../wire/gen/mesoctl-images.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isDockerEngineContainer } from '../../../wire/system-container.js';
+import { topLevelRole } from '../../../wire/validation/roles.js';
 
 export interface ClusterImages {
   /** Returns the image, or undefined if it is missing or the role may not use it. */
@@ -17,8 +20,14 @@ interface Launch {
   readonly role: string;
 }
 
+/** The text is the same whether or not the image exists, because the caller may not be allowed to know that. */
 export function describeMissingImage(name: string, role: string): string {
-  return `image ${name} not found on the masters for role ${role}. Try: mesoctl image list --cluster`;
+  const team = topLevelRole(role);
+  const remedy =
+    team !== role && name.startsWith(`${CLUSTER_REGISTRY}/${team}/`)
+      ? `If it exists: a team's new repository allows one role, whereas release 0.3.0 allowed all. For that, push it again with ${sh`--role ${rolesOfTeam({ name: team }).join(',')}`}`
+      : 'If it exists for other roles, push it again with --role';
+  return `image ${name} not found on the masters for role ${role}. ${remedy}. Try: mesoctl image list --cluster`;
 }
 
 export function listClusterImages(container: mesos.ContainerInfo | undefined): readonly string[] {

@@ -26,6 +26,7 @@ import { blobsOf, IMAGE_RECORDS, ImageCatalog, imageIdOf, REPOSITORY_RECORDS, to
 import {
   chooseRoles,
   findExceededImageLimit,
+  findOmittedImageRoles,
   MAX_IMAGE_BYTES,
   type ParsedPush,
   parsePush,
@@ -63,7 +64,7 @@ interface Reservation extends SizedBlob {
 
 type PushPlan =
   | { readonly missing_layers: string[] }
-  | { readonly image: images.StoredImage; readonly roles: string[] };
+  | { readonly image: images.StoredImage; readonly roles: string[]; readonly omitted_roles: string[] | undefined };
 
 export class ImageStore {
   readonly blobs: BlobStore;
@@ -141,7 +142,9 @@ export class ImageStore {
     if (isCopied !== true) return isCopied || {};
     return this.#decisions.run(async () => {
       const final = await this.#plan(push, caller);
-      return 'image' in final ? this.#commit(final.image, final.roles, push.tag) : final;
+      if (!('image' in final)) return final;
+      const result = await this.#commit(final.image, final.roles, push.tag);
+      return isRejection(result) ? result : { ...result, omitted_roles: final.omitted_roles };
     });
   }
 
@@ -280,7 +283,8 @@ export class ImageStore {
     const { configBlob, exposed_ports, layers, platform, repository, tag } = push;
     const stored = await this.blobs.list();
     const pusher = await this.#describePusher(repository, caller);
-    const roles = chooseRoles(push, this.catalog.repository(repository).roles, pusher);
+    const before = this.catalog.repository(repository).roles;
+    const roles = chooseRoles(push, before, pusher);
     if (isRejection(roles)) return roles;
     const declared = new Map(
       [...(push.layer_sizes ?? []), configBlob].map(({ digest, size }) => [digest, Number(size)]),
@@ -306,7 +310,12 @@ export class ImageStore {
     if (exceeded !== undefined) return reject('conflict', `${exceeded}. ${LIMIT_ADVICE}`);
     const failure = await this.#reserve([...missing.values()], push, roles, caller).catch(getErrorMessage);
     if (failure !== undefined) return reject('conflict', failure);
-    return missing_layers.length > 0 ? { missing_layers } : { image, roles };
+    if (missing_layers.length > 0) return { missing_layers };
+    return {
+      image,
+      roles,
+      omitted_roles: before.length === 0 ? findOmittedImageRoles(push, roles, pusher) : undefined,
+    };
   }
 
   /**

@@ -5,7 +5,7 @@ import { formatBytes } from '../../../base/text/format.js';
 import { computeSha256Digest } from '../../../runtime/provision/digest.js';
 import { parseImageConfig } from '../../../runtime/provision/image-config.js';
 import { parseDiffIds } from '../../../runtime/provision/manifest.js';
-import { defaultRolesOfName, ownerOfName, whyNameIsReserved } from '../../../security/rules/names.js';
+import { defaultRolesOfName, findOmittedRoles, ownerOfName, whyNameIsReserved } from '../../../security/rules/names.js';
 import {
   type BoundRoles,
   countLimit,
@@ -16,7 +16,7 @@ import {
   type SharedLimit,
 } from '../../../security/rules/shares.js';
 import { rolesOfTeam, soleTeamOf, type Teams, teamOf, teamsOf } from '../../../security/rules/teams.js';
-import { SECRET_LIMITS, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
+import { DEFAULT_SECRET_ROLES, SECRET_LIMITS, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
 import { type ClusterImageName, parseClusterImageName, type SizedBlob } from '../../../wire/cluster-images.js';
 import type { PushImage, StoredImage } from '../../../wire/gen/mesoctl-images.js';
 import type { Reading } from '../../../wire/monitored-limits.js';
@@ -90,6 +90,20 @@ export function chooseRoles(push: ParsedPush, before: readonly string[], pusher:
   if (denied !== undefined)
     return reject('forbidden', `you may not use role ${denied}. Choose other roles with --role`);
   return roles.map(validateRolePattern).find(isRejection) ?? roles;
+}
+
+/** Returns the further roles that 0.3.0 would have given a new repository, which gets `roles`. */
+export function findOmittedImageRoles(
+  { for_role, repository, roles: given = [] }: ParsedPush,
+  roles: readonly string[],
+  { boundRoles, mayChange, teams }: Pusher,
+): string[] | undefined {
+  if (given.length > 0) return undefined;
+  const team = teamOf(teams, for_role ?? repository);
+  const usual = team === undefined ? (boundRoles ?? DEFAULT_SECRET_ROLES) : rolesOfTeam(team);
+  const isUsable = mayChange(usual) && (for_role === undefined || secretAllowsRole(usual, for_role));
+  const wider = isUsable ? usual : for_role === undefined ? (boundRoles ?? []) : [];
+  return teamsOf(teams, wider).length > 1 ? undefined : findOmittedRoles(wider, roles);
 }
 
 function isSquatted({ for_role, repository }: ParsedPush, before: readonly string[], pusher: Pusher): boolean {

@@ -59,7 +59,8 @@ export class SecretReader implements Secrets {
       const usesNewKey = newKey !== undefined && one.key_id === newKey.id;
       return { version, created_at, created_by, from_version, lost: !usesNewKey && this.#keys.isLost(one) };
     });
-    return { name, roles: stored.roles, version: newestVersion(stored).version, versions, job: stored.job };
+    const { job, omitted_roles, roles } = stored;
+    return { name, roles, version: newestVersion(stored).version, versions, job, omitted_roles };
   }
 
   /** Decrypts one version, by default the newest. The caller must have authorized the access. */

@@ -8,7 +8,7 @@ import { isRejection, type Rejection, reject } from '../../../base/rejection.js'
 import type { Logger } from '../../../base/system/logger.js';
 import { type Caller, mayRunServices } from '../../../security/caller.js';
 import type { Approver } from '../../../security/rules/approver.js';
-import { defaultRolesOfName, ownerOfName, whyNameIsReserved } from '../../../security/rules/names.js';
+import { defaultRolesOfName, findOmittedRoles, ownerOfName, whyNameIsReserved } from '../../../security/rules/names.js';
 import {
   countLimit,
   findExceededLimit,
@@ -20,7 +20,12 @@ import {
 import { soleTeamOf, teamOf, teamsOf } from '../../../security/rules/teams.js';
 import { jobTieOf, tieAllowsAccount } from '../../../security/secrets/job-tie.js';
 import type { SecretClaim } from '../../../security/secrets/project-claims.js';
-import { formatSecretReference, SECRET_LIMITS, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
+import {
+  DEFAULT_SECRET_ROLES,
+  formatSecretReference,
+  SECRET_LIMITS,
+  secretAllowsRole,
+} from '../../../security/secrets/secret-rules.js';
 import type * as secrets from '../../../wire/gen/mesoctl-secrets.js';
 import type { Reading } from '../../../wire/monitored-limits.js';
 import { readTeams } from '../accounts/account-records.js';
@@ -209,7 +214,8 @@ export class SecretStore {
     const pins = claims.flatMap(({ references, role }) => (secretAllowsRole(roles, role) ? references : []));
     const fitted = this.#fitIntoLimits(name, before, { roles, versions: rankVersions(name, versions, pins) }, caller);
     if (isRejection(fitted)) return fitted;
-    const after = { job, roles, versions: versions.filter((one) => fitted.versions?.includes(one)) };
+    const omitted_roles = this.#findOmittedRoles(request, before, roles, caller);
+    const after = { job, omitted_roles, roles, versions: versions.filter((one) => fitted.versions?.includes(one)) };
     const result = {
       secret: this.reader.describe(name, after, key),
       previous: before && this.reader.describe(name, before),
@@ -244,6 +250,21 @@ export class SecretStore {
           'forbidden',
           `cannot set secret ${name}: you may not use role ${denied}. Choose other roles with --role`,
         );
+  }
+
+  /** Returns the further roles that 0.3.0 would have given the secret, unless a request has chosen its roles. */
+  #findOmittedRoles(
+    request: secrets.SetSecret,
+    before: secrets.StoredSecret | undefined,
+    roles: readonly string[],
+    caller: Caller,
+  ): string[] | undefined {
+    if (request.roles?.length) return undefined;
+    if (before !== undefined) return before.omitted_roles;
+    const wider = caller.roles ?? DEFAULT_SECRET_ROLES;
+    // That release had no default for a member of several teams.
+    const hadDefault = teamsOf(readTeams(this.#records), wider).length <= 1 && this.#mayChange(caller, wider);
+    return hadDefault ? findOmittedRoles(wider, roles) : undefined;
   }
 
   /** Returns the value of the version that the request adds to an existing secret, or undefined if it adds none. */

@@ -2,6 +2,7 @@
 
 import { formatCountWithNoun, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { formatRolesWith } from '../../../security/rules/names.js';
 import { secretAllowsRole } from '../../../security/secrets/secret-rules.js';
 import type { SecretUse } from '../../../services/api/reports.js';
 import type { SecretInfo, SetSecret, SetSecretResult } from '../../../wire/gen/mesoctl-secrets.js';
@@ -65,6 +66,14 @@ export function describeSetResult(
   if (previous.version !== secret.version)
     return `version ${previous.version} -> ${secret.version}${origin}${roleChange || `, roles ${roles}`}.`;
   return `value unchanged, version ${secret.version}${roleChange}.${if_absent === true ? ' To generate a new value, add --force.' : ''}`;
+}
+
+/** Returns a warning if the call has created a secret with fewer roles than 0.3.0 gave by default. */
+export function describeOmittedRoles({ previous, secret }: SetSecretResult): string | undefined {
+  const { name, omitted_roles = [], roles = [] } = secret;
+  if (previous !== undefined || omitted_roles.length === 0) return undefined;
+  const command = sh`mesoctl secret set ${name} --keep-value --role ${formatRolesWith(roles, omitted_roles)}`;
+  return `warning: only role ${roles.join(',')} can read ${name}, whereas release 0.3.0 also allowed ${omitted_roles.join(',')}. To share it with them: ${command}`;
 }
 
 /** Describes what the change means for apps and jobs, and returns the ids of the apps that it starts or restarts. */

@@ -6,6 +6,7 @@ import { findServicesClient } from '../../../services/api/connection/find-client
 import type { SecretUse } from '../../../services/api/reports.js';
 import type { ListSecrets, SetSecret } from '../../../wire/gen/mesoctl-secrets.js';
 import {
+  describeOmittedRoles,
   describeSetResult,
   formatSecretUsers,
   secretChangeEffects,
@@ -86,6 +87,7 @@ export async function setSecret(context: BrowserClientContext, request: SetSecre
   const { lines } = secretChangeEffects(result, await fetchUses(context, name).catch(() => []));
   return [
     `${name}: ${describeSetResult(change, result)}`,
+    ...[describeOmittedRoles(result) ?? []].flat(),
     ...lines,
     ...(result.unsealed === true ? [UNSEALED_WARNING] : []),
   ].join(' ');
