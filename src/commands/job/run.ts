@@ -39,6 +39,7 @@ export default class JobRun extends BaseCommand {
     ...newRunFlags,
     name: Flags.string({ summary: 'label an unnamed job, and give it your home directory', helpValue: 'LABEL' }),
     export: Flags.boolean({ summary: 'pass your variables and umask, through a private file in your shared home' }),
+    sandbox: Flags.boolean({ summary: 'start in the sandbox, not in the current directory', exclusive: ['workdir'] }),
     suspend: Flags.boolean({ summary: 'hold the run in the queue until job resume' }),
     interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command; the run stops when you disconnect' }),
     tty: Flags.boolean({ char: 't', summary: 'allocate a terminal' }),
@@ -56,11 +57,11 @@ export default class JobRun extends BaseCommand {
       (name) => (flags as Record<string, unknown>)[name] !== undefined && metadata.flags[name]?.setFromDefault !== true,
     );
     const { runJob } = await import('../../cli/workloads/job/run-job.js');
-    const { error, export: exports, name: label, output, retries, role, scope } = flags;
+    const { error, export: exports, name: label, output, retries, role, sandbox, scope } = flags;
     const waitsWithoutLimit = metadata.flags.timeout?.setFromDefault === true;
     process.exitCode = await runJob(
       args.job,
-      { ...input, error, exports, label, output, retries, role, scope },
+      { ...input, error, exports, label, output, retries, role, sandbox, scope },
       given,
       {
         ...flags,

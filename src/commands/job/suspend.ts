@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { Args } from '../../cli/oclif.js';
+import { Args, Flags } from '../../cli/oclif.js';
 import { confirmationFlags } from '../../cli/shared/args/client-flags.js';
 import { servicesFlags } from '../../cli/shared/args/services-flags.js';
 
@@ -17,7 +17,10 @@ export default class JobSuspend extends BaseCommand {
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override args = { job: Args.string({ description: 'JOB, or JOB/RUN', required: true }) };
-  static override flags = confirmationFlags;
+  static override flags = {
+    ...confirmationFlags,
+    'schedule-only': Flags.boolean({ summary: 'change no run, and exit with 6 without a schedule or parents' }),
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobSuspend);

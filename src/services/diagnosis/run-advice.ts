@@ -11,6 +11,8 @@ import type { Advice } from '../records/verdict.js';
 
 const MAX_SUGGESTED_PARENTS = 3;
 const MAY_BORROW = 'A run with --preemptible may borrow them.';
+const CLAIM_REMEDY =
+  'until that has started, add agents, or ask its owner to hold it with "mesoctl job suspend JOB/RUN".';
 const NOT_LENT = 'They are not lent to runs with volumes, or while another framework in their role wants offers.';
 
 /** Returns how commands select a run: by its job's name, unless that would select a newer run of another command. */
@@ -47,6 +49,7 @@ export function adviseOnEarlierFailure(run: Run): { text: string; commands: stri
 function adviseOnQueue({ jobId, reason, role, runId }: QueuedRun, isPreemptible: boolean): Advice {
   const step = (text: string, ...commands: string[]) => ({ text, commands });
   const queue = sh`mesoctl job queue --role ${role}`;
+  const claims = 'mesoctl offer claims';
   switch (reason.type) {
     case 'held':
       return step('Resume it.', sh`mesoctl job resume ${runId}`);
@@ -91,6 +94,14 @@ function adviseOnQueue({ jobId, reason, role, runId }: QueuedRun, isPreemptible:
         const advice = adviseOnQuota(role, reason.state === 'holding' ? 'headroom-used' : 'exceeds-headroom');
         return { ...advice, text: `${advice.text} ${isPreemptible ? NOT_LENT : MAY_BORROW}` };
       }
+      if (reason.cause === 'AGENTS_CLAIMED')
+        return step(`Idle resources are held for other work, such as a gang. Wait ${CLAIM_REMEDY}`, claims, queue);
+      if (reason.state === 'over-share')
+        return step(
+          `Wait. If idle resources are held for other work, such as a gang, wait ${CLAIM_REMEDY}`,
+          queue,
+          claims,
+        );
       return step(
         reason.state === 'no-agents' || reason.cause === 'LONG_RUNNING'
           ? 'Wait, add agents, or request less.'

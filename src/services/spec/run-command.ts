@@ -34,9 +34,9 @@ export function commandOfRun(run: RunSpec, label?: string): Command {
   const { container, env, error, output, workdir } = run;
   const hasImage = container?.docker !== undefined;
   const lines: string[] = [];
-  if (workdir !== undefined) lines.push(changeDirectoryLine(workdir));
-  else if (env[SUBMIT_DIR_VARIABLE] && !hasImage) lines.push(submitDirectoryLine(run));
   const isPersonal = !hasImage && (label !== undefined || Boolean(env[ENV_FILE_VARIABLE]));
+  if (workdir !== undefined) lines.push(changeDirectoryLine(workdir));
+  else if (env[SUBMIT_DIR_VARIABLE] && !hasImage) lines.push(submitDirectoryLine(run, isPersonal));
   if (isPersonal) lines.push(...userLines(run));
   const symbols = { ...SYMBOLS, ...(label && { x: label }) };
   const first = error === undefined ? 'output' : 'stdout';
@@ -47,11 +47,15 @@ export function commandOfRun(run: RunSpec, label?: string): Command {
   return withShellPrelude(run, lines);
 }
 
-/** A run whose output files are relative to the directory fails without it, because its results would be lost. */
-function submitDirectoryLine({ error, output }: RunSpec): string {
+/**
+ * A run whose output files are relative to the directory fails without it, because its results would be lost.
+ * `isPersonal` is true with `--name` or `--export`, which 0.3.0 did not have.
+ */
+function submitDirectoryLine({ error, output }: RunSpec, isPersonal: boolean): string {
+  const remedy = `Submit it from a shared directory, set --workdir, or add --sandbox to run it in its sandbox${isPersonal ? '' : ', as release 0.3.0 did'}`;
   const cause = `mesoctl: $(id -un 2>/dev/null) cannot enter $${SUBMIT_DIR_VARIABLE} on ${SYMBOLS.N}`;
   const otherwise = [output, error].some((path) => path?.startsWith('/') === false)
-    ? `{ echo "${cause}, where its output belongs. Submit it from a shared directory, or set --workdir" >&2; exit ${NOT_STARTED}; }`
+    ? `{ echo "${cause}, where its output belongs. ${remedy}" >&2; exit ${NOT_STARTED}; }`
     : `echo "${cause}, so the command runs in its sandbox" >&2`;
   return `cd -- "$${SUBMIT_DIR_VARIABLE}" 2>/dev/null || ${otherwise}`;
 }

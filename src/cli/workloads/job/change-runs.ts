@@ -57,16 +57,18 @@ export function changeActiveRuns(target: string | undefined, change: Change, fla
   });
 }
 
-/** Applies the change to each run. Returns false if the user does not confirm it. */
+/** Prints `warning`, and applies the change to each run. Returns false if the user does not confirm it. */
 export async function changeRuns(
   runs: readonly Run[],
   change: Change,
   flags: JobDeleteFlags,
   session: ServicesSession,
+  warning?: string,
 ): Promise<boolean> {
   const { cluster, console, services } = session;
   if (!(await send(session, (signal) => services.native.info(signal))).features.includes('run-changes'))
     throw new MesoError('REFUSED', 'cannot change a run: the scheduler is older than 0.4.0. Upgrade the masters');
+  if (warning !== undefined) console.printMessage(`mesoctl: warning: ${warning}`);
   const text = `${VERBS[change.action]} ${formatCountWithNoun(runs.length, 'run')}?`;
   const question = { text, items: runs.map(({ id, state }) => `${id}, ${state}`), hasDryRun: false };
   const options = { yes: flags.yes, noInput: flags['no-input'], confirm: flags.confirm };

@@ -23,6 +23,8 @@ export interface JobInput extends TaskRequestInput {
   readonly label?: string | undefined;
   /** True if the run gets the caller's environment. */
   readonly exports?: boolean | undefined;
+  /** True if the run starts in its sandbox, whatever directory it would otherwise get. */
+  readonly sandbox?: boolean | undefined;
 }
 
 /** Returns a new job document with the default CPU and memory. */
@@ -75,6 +77,11 @@ export function inCurrentDirectory(job: JobDocument): JobDocument {
   const paths = Object.keys({ ...job.files, ...job.volumes });
   const staysInSandbox = (job.image ?? job.fetch) !== undefined || paths.some((path) => !path.startsWith('/'));
   return { ...job, env: staysInSandbox ? env : { ...env, [SUBMIT_DIR_VARIABLE]: process.cwd() } };
+}
+
+export function inSandbox(job: JobDocument): JobDocument {
+  const { [SUBMIT_DIR_VARIABLE]: _, ...env } = job.env ?? {};
+  return { ...job, env, workdir: undefined };
 }
 
 function validateFlags({ host_user = ROOT_USER }: JobDocument, input: JobInput): void {

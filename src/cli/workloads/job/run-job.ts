@@ -36,11 +36,18 @@ import { type BatchFlags, parseBatchFlags, type RunConditionFlags, resolveRunCon
 import { submitWithEnvironment } from './exported-environment.js';
 import { jobRunToJson } from './job-json.js';
 import { findRun, parseJobName } from './job-name.js';
-import { inCurrentDirectory, type JobInput, jobRunArgs, newJobDocument, withJobFlags } from './job-request.js';
+import {
+  inCurrentDirectory,
+  inSandbox,
+  type JobInput,
+  jobRunArgs,
+  newJobDocument,
+  withJobFlags,
+} from './job-request.js';
 import { findJobToRun } from './resolve-job.js';
 import { MAX_RELAYED_RANKS, type RunOutputOptions, RunWatch } from './run-watch.js';
 import { fetchJobOf } from './show-job.js';
-import { checkInheritance, findSbatchHabits } from './submission-checks.js';
+import { checkInheritance, describeDirectoryChange, findSbatchHabits } from './submission-checks.js';
 
 export interface JobRunFlags extends ServicesSessionFlags, RunOutputOptions {
   readonly detach: boolean;
@@ -89,6 +96,7 @@ export function runJob(
       throw invalidFlagError('--max-failures', 'applies only to an array: add --array');
     const hasImage = (input.image ?? stored?.image) !== undefined;
     if (input.exports && hasImage) throw invalidFlagError('--export', 'cannot be used with an image: use --env');
+    if (input.sandbox && hasImage) throw invalidFlagError('--sandbox', 'cannot be used with an image: use --workdir');
     const inherited = hasCommand && report && stored && checkInheritance(report, stored, input, settings);
     if (inherited) session.console.printMessage(`mesoctl: ${inherited}`);
     const variables = { ...stored?.env, ...env };
@@ -106,13 +114,18 @@ export function runJob(
       // require `cmd` instead of `args`.
       const needsDocument =
         envFile !== undefined ||
+        input.sandbox ||
         given.some((flag) => flag !== 'env' && flag !== 'env-file') ||
         (args && (stored?.output ?? stored?.error));
       // A job that has since been deployed or scheduled keeps its directory.
       const followsCaller = report?.submission !== undefined && stored?.env?.[SUBMIT_DIR_VARIABLE];
       const directory = followsCaller ? { [SUBMIT_DIR_VARIABLE]: process.cwd() } : {};
-      if (stored !== undefined && !needsDocument)
-        return submit({ job: id, args, env: { ...directory, ...env }, ...settings });
+      if (stored !== undefined && !needsDocument) {
+        const response = await submit({ job: id, args, env: { ...directory, ...env }, ...settings });
+        const move = followsCaller && !(SUBMIT_DIR_VARIABLE in env) && describeDirectoryChange(stored, process.cwd());
+        if (move) session.console.printMessage(`mesoctl: warning: ${move}`);
+        return response;
+      }
       const where = await resolveMachineNames(input.where, session.cluster.client);
       const job = { ...buildDocument(id, stored, { ...input, where }, session), ...settings };
       if (envFile !== undefined) job.env = { ...job.env, [ENV_FILE_VARIABLE]: envFile };
@@ -171,7 +184,8 @@ function buildDocument(
     );
   // A named job starts in its sandbox by default, because scripts written for earlier releases rely on that.
   const startsHere = id === undefined || input.output || input.error || stored?.env?.[SUBMIT_DIR_VARIABLE];
-  return { ...(startsHere ? inCurrentDirectory(job) : job), name: job.name || undefined };
+  const placed = input.sandbox ? inSandbox(job) : startsHere ? inCurrentDirectory(job) : job;
+  return { ...placed, name: job.name || undefined };
 }
 
 /** Returns the keys that make a run stop when this command exits. */

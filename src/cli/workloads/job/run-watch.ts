@@ -277,7 +277,8 @@ export class RunWatch {
     const reason = queued === undefined ? '' : `: it ${describeWaitReason(queued)}`;
     const cause = secret === undefined ? reason : `: ${describeUnavailableSecret(secret)}`;
     const outcome = this.#lease === undefined ? 'stays queued' : 'is stopped';
-    return new MesoError('NO_FIT', `${this.#job} was not placed within ${span}${cause}. Its run ${outcome}.`, {
+    const advice = queued?.reason.type === 'claim' && verdict.advice ? ` ${verdict.advice}` : '';
+    return new MesoError('NO_FIT', `${this.#job} was not placed within ${span}${cause}. Its run ${outcome}.${advice}`, {
       details: { job: jobId, run: id, verdict },
       suggestions: [sh`mesoctl why job ${this.#job}`, sh`mesoctl job show ${this.#job}`],
     });

@@ -9,7 +9,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import type { JobReport } from '../../../services/api/reports.js';
 import type { JobDocument } from '../../../services/formats/native/document-schema.js';
 import { ENV_FILE_VARIABLE, SUBMIT_DIR_VARIABLE } from '../../../services/spec/job-spec.js';
-import { labelOfJob } from '../../../wire/job-label.js';
+import { JOB_LABEL_KEY, labelOfJob } from '../../../wire/job-label.js';
 import { type JobInput, newJobDocument, withJobFlags } from './job-request.js';
 
 /** The keys that identify a job or usually come from the account, and the command, which the run replaces. */
@@ -62,7 +62,7 @@ function findInherited(
   const own: Record<string, unknown> = {
     ...given,
     // An empty value of these flags removes the setting.
-    ...{ error: input.error, image: input.image, output: input.output, workdir: input.workdir },
+    ...{ error: input.error, image: input.image, output: input.output, workdir: input.sandbox ?? input.workdir },
     env: { ...given.env, [SUBMIT_DIR_VARIABLE]: '', ...(input.exports && { [ENV_FILE_VARIABLE]: '' }) },
   };
   const defaults: Record<string, unknown> = { ...newJobDocument('') };
@@ -76,6 +76,17 @@ function findInherited(
       inherited.set(key, flag);
   }
   return inherited;
+}
+
+/**
+ * Returns a warning if a rerun from `directory` leaves the one in which 0.3.0 would have run it. That release had no
+ * labels, and a job's `workdir` or image takes precedence in both.
+ */
+export function describeDirectoryChange(stored: JobDocument, directory: string): string | undefined {
+  const first = stored.env?.[SUBMIT_DIR_VARIABLE];
+  if (typeof first !== 'string' || first === directory) return undefined;
+  if ((stored.workdir ?? stored.image ?? stored.labels?.[JOB_LABEL_KEY]) !== undefined) return undefined;
+  return `this run starts in the current directory, whereas release 0.3.0 used the one from which the job was submitted. To run it there, add ${sh`--workdir ${first}`}`;
 }
 
 /** Returns warnings about a command that relies on sbatch's behaviour. `hasOwnPath` is false if it gets the default PATH. */

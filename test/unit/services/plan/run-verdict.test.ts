@@ -63,6 +63,8 @@ describe('the verdict of a run', () => {
     [{ type: 'offers', isOutage: true }, 'queued', /active again/],
     [claim, 'queued', /Wait\. /],
     [{ ...claim, state: 'no-agents' }, 'queued', /Wait, add agents/],
+    [{ ...claim, state: 'no-agents', cause: 'AGENTS_CLAIMED' }, 'queued', /Idle resources .*gang.*job suspend/],
+    [{ ...claim, state: 'over-share', cause: 'ABOVE_FAIR_SHARE' }, 'queued', /If idle .*gang.*job suspend/],
     [{ ...claim, cause: 'LONG_RUNNING' }, 'queued', /Wait, add agents/],
     [{ ...claim, cause: 'QUOTA_HEADROOM' }, 'queued', /Wait for other tasks.* may borrow.* role list$/],
     [{ ...claim, cause: 'QUOTA_HEADROOM', state: 'pending' }, 'queued', /Add agents, request less/],
