@@ -262,6 +262,7 @@ export const SYSTEM_TIERS = [
     needs: [
       ...['root', 'iproute2', 'nftables', 'busybox-static', 'docker-registry', 'restic', 'curl', 'jq', 'shellcheck'],
       ...['git-history', 'micromamba', 'python3-venv', 'openmpi-bin', 'libopenmpi-dev', 'default-jdk-headless'],
+      'python3-cloudpickle',
     ],
     installers: ['scripts/install-programs.ts'],
     hasLongForm: true,
