@@ -52,14 +52,6 @@ final class Transport {
         return thread;
     });
 
-    static {
-        // Masters close an idle connection after 120 s, and a change that crosses the close has an unknown outcome.
-        // HttpClient keeps one for 20 minutes before Java 20, and for 30 s since. It has no setting for one client.
-        if (Runtime.version().feature() < 20) {
-            System.getProperties().putIfAbsent("jdk.httpclient.keepalive.timeout", "30");
-        }
-    }
-
     private final Settings settings;
     private final Supplier<String> ca;
     private final Map<Address, Boolean> isRelayed = new ConcurrentHashMap<>();
