@@ -3,14 +3,12 @@
  * JSON Schema and the key reference (`npm run file-reference`). Pure.
  */
 import { z } from 'zod';
-import { isRejection } from '../../../base/rejection.js';
 import { MAX_REACHED_SCOPES } from '../../../wire/scopes.js';
 import { ID_SEGMENT_PATTERN } from '../../spec/app-id.js';
 import { MAX_PARENTS } from '../../spec/job-spec.js';
 import { MAX_PROJECT_VOLUMES, MAX_SERVICES } from '../../spec/project-spec.js';
 import { podMemberName } from '../../spec/schemas/draft-ranges.js';
 import {
-  advisingSchemaFactory,
   count,
   flag,
   mapSchema,
@@ -29,7 +27,6 @@ import { batchSchemas, requeueSchema } from '../metronome/batch-settings.js';
 import { foreignSchemas } from './foreign-schemas.js';
 import {
   APP_REFUSALS,
-  adviseOnKey,
   JOB_REFUSALS,
   POD_CONTAINER_REFUSALS,
   POD_REFUSALS,
@@ -37,32 +34,9 @@ import {
   SERVICE_REFUSALS,
   STANDALONE_REFUSALS,
 } from './key-advice.js';
-import { DURATION, PERCENTAGE, SIZE, type Unit } from './units.js';
+import { duration, fields, key, percentage, size, textIn } from './key-schemas.js';
+import { DURATION, SIZE } from './units.js';
 
-function fields<Shape extends z.ZodRawShape>(shape: Shape, refusals?: Refusals) {
-  return advisingSchemaFactory((name, known) => adviseOnKey(name, known, refusals)).fields(shape);
-}
-
-/**
- * Makes a schema optional and adds its description for the key reference. `fallback` only documents the default, which
- * the reader applies.
- */
-function key<Schema extends z.ZodType>(schema: Schema, description: string, fallback?: string | number | boolean) {
-  return schema.optional().meta({ description, ...(fallback !== undefined && { default: fallback }) });
-}
-
-function textIn({ parse }: Unit, title: string, alternative?: string) {
-  return text
-    .superRefine((written, context) => {
-      const value = written === alternative ? 0 : parse(written);
-      if (isRejection(value)) context.addIssue({ code: 'custom', message: value.message });
-    })
-    .meta({ title: alternative === undefined ? title : `${title} or ${alternative}` });
-}
-
-const size = textIn(SIZE, 'size');
-const duration = textIn(DURATION, 'duration');
-const percentage = textIn(PERCENTAGE, 'percentage');
 const names = z.union([nonEmptyText, z.array(nonEmptyText).min(1)]);
 
 const image = fields({
