@@ -179,7 +179,11 @@ test('an edit survives navigation and a lost connection, and does not overwrite 
   await page.getByText('Showing stale data').waitFor({ state: 'detached' });
   expect(await editor.inputValue()).toBe(edited);
 
-  await review(edited, (await cluster.deploy(edited, '--dry-run')).trim());
+  // The page shows the plan and the warning that the command prints.
+  const [summary = '', warning = ''] = (await cluster.deploy(edited, '--dry-run')).trim().split('\n');
+  await review(edited, summary);
+  expect(warning).toContain('neither a health check');
+  await see(warning.replace('shop/web: warning: ', ''));
   await checkAppearance(page, 'editor-plan');
   await cluster.run('app', 'scale', 'shop/web', '2');
   await press('Apply to prod');
