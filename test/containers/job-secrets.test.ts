@@ -118,6 +118,14 @@ it("goes to the owner's definition when a colleague starts it as it is, or chang
   for (const account of ['bob', 'ann'] as const) expect(await must(account, 'job', 'run', 'nightly')).toBe(VALUE);
 });
 
+it("is named as the cause for a colleague's job that has no waiting run", async () => {
+  await define('bob', 'idle');
+  await tieSecret('idle');
+  await until('why names the cause', async () =>
+    (await run('ann', 'why', 'job', 'idle')).stdout.includes('is only for the runs'),
+  );
+});
+
 it('is refused to a job that a colleague has created under the name, also when the owner runs it', async () => {
   await define('bob', 'early');
   await must('ann', 'job', 'run', 'early', '--detach');

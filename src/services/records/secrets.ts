@@ -43,6 +43,8 @@ export interface SecretStatus {
   /** The newest version that the scheduler knows. Undefined if the secret is missing or unknown. */
   readonly newest?: number | undefined;
   readonly unavailable?: SecretUnavailability | undefined;
+  /** Set if the secret is `missing` only because it is tied to another job or account. */
+  readonly tie?: JobTie | undefined;
   /** True if the masters no longer have the pinned version, so new instances get the newest. */
   readonly isPinExpired?: true | undefined;
   /** The versions that an app's instances were launched with, newest first. Empty for a job. */

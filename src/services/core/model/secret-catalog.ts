@@ -93,6 +93,12 @@ export class SecretCatalog {
     return retained.isLost ? 'lost' : undefined;
   }
 
+  /** Returns the tie that withholds a secret of the role from `run`, or from every use that is not a run. */
+  withholdingTieOf(name: string, role: string, run?: JobOrRun): JobTie | undefined {
+    const secret = this.#find(name, role);
+    return secret === undefined || isLeftTo(secret, run) ? undefined : secret.tie;
+  }
+
   /** Returns the first secret that keeps tasks of the app from launching. */
   findUnavailable(spec: AppSpec): UnavailableSecret | undefined {
     return this.#findUnavailable(spec);
@@ -116,8 +122,8 @@ export class SecretCatalog {
     for (const reference of secretsNamedBy(spec)) {
       const reason = this.unavailabilityOf(reference, role, run);
       if (reason === undefined) continue;
-      const secret = this.#find(reference.name, role);
-      if (secret !== undefined && !isLeftTo(secret, run)) return { ...reference, role, reason, tie: secret.tie };
+      const tie = this.withholdingTieOf(reference.name, role, run);
+      if (tie !== undefined) return { ...reference, role, reason, tie };
       first ??= { ...reference, role, reason };
     }
     return first;

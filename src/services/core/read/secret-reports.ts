@@ -39,6 +39,7 @@ function unpinnedStatusOf(
     onChange: reference.version === undefined ? 'none' : 'fixed',
     newest: catalog.newestOf(reference.name, role),
     unavailable: catalog.unavailabilityOf(reference, role, job),
+    tie: catalog.withholdingTieOf(reference.name, role, job),
     running: [],
   };
 }

@@ -35,10 +35,10 @@ export function firstUnavailableSecret(
 }
 
 function unavailableOf(
-  { name, onChange, unavailable, version }: SecretStatus,
+  { name, onChange, tie, unavailable, version }: SecretStatus,
   role: string,
 ): UnavailableSecret | undefined {
-  return unavailable && { name, role, reason: unavailable, version: onChange === 'fixed' ? version : undefined };
+  return unavailable && { name, role, reason: unavailable, tie, version: onChange === 'fixed' ? version : undefined };
 }
 
 function noteOf(status: SecretStatus, role: string): string {
