@@ -4,6 +4,7 @@ import { assertPresent } from '../../../src/base/assert.js';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
+import { planAccountDeletion } from '../../../src/daemon/master/accounts/name-reuse.js';
 import type { SecretChange } from '../../../src/daemon/master/core/secrets.js';
 import type { RecordValue } from '../../../src/daemon/master/registry/record-store.js';
 import {
@@ -117,6 +118,20 @@ describe('the secrets of jobs', () => {
       await store.set({ name: 'key', value: Buffer.from(value), job: 'lab/etl' }, ann);
     return store;
   }
+
+  it('leaves the secret of a deleted account neither to the next account of that name nor to its runs', async () => {
+    const store = await withKeyOfAnn();
+    await store.set({ name: 'other', value: Buffer.from('x'), job: 'lab/etl' }, bob);
+    await store.set({ name: 'untied', value: Buffer.from('x') }, ann);
+    await records.change(planAccountDeletion(records, { account: 'a1', user: { name: 'ann', level: 'OPERATE' } }));
+    expect({
+      reveal: outcome(await store.read({ name: 'key' }, ann)),
+      run: outcome(store.reader.resolve({ name: 'key' }, '*', { job: 'lab.etl', author: 'ann' })),
+      ofColleague: outcome(await store.read({ name: 'other' }, bob)),
+      untied: outcome(await store.read({ name: 'untied' }, ann)),
+      deletion: outcome(await store.delete({ name: 'key' }, admin)),
+    }).toEqual({ reveal: 'forbidden', run: 'forbidden', ofColleague: 'done', untied: 'done', deletion: 'done' });
+  });
 
   it('resolves a tied secret only for a run of its job that its owner has specified', async () => {
     const { reader } = await withKeyOfAnn();

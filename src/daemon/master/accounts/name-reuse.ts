@@ -6,6 +6,7 @@ import type { StoredUser } from '../../../wire/gen/mesoctl-security.js';
 import type { Team } from '../../../wire/gen/mesoctl-teams.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import { readRunLimits, toRunLimitsRecord } from '../registry/run-limit-records.js';
+import { planDisowning } from '../secrets/secret-records.js';
 import { TEAM_RECORD_TABLE, USER_RECORD_TABLE } from './account-records.js';
 import { findProvider, PROVIDER_ID, PROVIDER_RECORDS } from './external-rights.js';
 
@@ -28,7 +29,7 @@ export function planUnlisting(from: readonly Team[], accounts: readonly string[]
 }
 
 /** Deletes an account with everything that is granted to its name. */
-export function planAccountDeletion(records: Records, { account, user: { name } }: StoredUser): RecordValue[] {
+export function planAccountDeletion(records: RecordStore, { account, user: { name } }: StoredUser): RecordValue[] {
   const { changes } = planUnlisting(TEAM_RECORD_TABLE.all(records), [name]);
   changes.push(USER_RECORD_TABLE.record(name, undefined), {
     kind: 'deleted-user',
@@ -37,6 +38,7 @@ export function planAccountDeletion(records: Records, { account, user: { name } 
   });
   for (const limits of readRunLimits(records))
     if (limits.account === name) changes.push(toRunLimitsRecord({ role: limits.role, account: name }));
+  changes.push(...planDisowning(records, name));
   const provider = findProvider(records);
   const lists = [provider?.admin, provider?.operate, provider?.view];
   if (provider !== undefined && lists.flat().includes(name)) {

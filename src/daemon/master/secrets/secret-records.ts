@@ -1,9 +1,10 @@
 /** The registry records of the secret store. mesoctl/secrets.proto describes their contents. */
 import { assertPresent } from '../../../base/assert.js';
 import { CIPHERTEXT_OVERHEAD_BYTES } from '../../../security/secrets/aes-gcm.js';
+import { jobTieOf } from '../../../security/secrets/job-tie.js';
 import * as secrets from '../../../wire/gen/mesoctl-secrets.js';
 import { TypedRecords } from '../registry/decoded-records.js';
-import type { RecordStore } from '../registry/record-store.js';
+import type { RecordStore, RecordValue } from '../registry/record-store.js';
 
 export const SECRET_RECORDS = new TypedRecords('secret', secrets.StoredSecret);
 export const TOMBSTONE_RECORDS = new TypedRecords('secret-tombstone', secrets.SecretTombstone);
@@ -19,6 +20,27 @@ export function readStoreState(records: RecordStore): secrets.SecretStoreState {
 /** Returns whether the registry has ever stored a secret, and therefore needs masters that support secrets. */
 export function hasStoredSecrets(records: RecordStore): boolean {
   return records.get('secret-state', STATE_ID) !== undefined;
+}
+
+/** Returns the record of the store's next revision. Every change of a secret must include it. */
+export function nextStoreState(records: RecordStore, versionFloor = 0): RecordValue {
+  const { revision, version_floor = 0 } = readStoreState(records);
+  const state = { revision: Number(revision) + 1, version_floor: Math.max(version_floor, versionFloor) };
+  return STATE_RECORDS.record(STATE_ID, state);
+}
+
+/**
+ * Returns the changes after which no account owns the job secrets of a deleted account. Their new owner is not a valid
+ * account name.
+ */
+export function planDisowning(records: RecordStore, account: string): RecordValue[] {
+  const changes = [...records.all('secret').keys()].flatMap((name) => {
+    const stored = SECRET_RECORDS.find(records, name);
+    if (stored === undefined || jobTieOf(stored)?.owner !== account) return [];
+    const newest = { ...newestVersion(stored), created_by: `${account} (deleted)` };
+    return SECRET_RECORDS.record(name, { ...stored, versions: stored.versions?.with(0, newest) });
+  });
+  return changes.length === 0 ? [] : [...changes, nextStoreState(records)];
 }
 
 export function newestVersion({ versions }: secrets.StoredSecret): secrets.StoredVersion {

@@ -7,7 +7,7 @@ import { Semaphore } from '../../../base/system/semaphore.js';
 import { commitRecordsWithRetry } from '../accounts/change-records.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import type { DataKeys, EncryptionKey } from './data-keys.js';
-import { readStoreState, STATE_ID, STATE_RECORDS } from './secret-records.js';
+import { nextStoreState, STATE_ID, STATE_RECORDS } from './secret-records.js';
 
 const MAX_QUEUED = 1_000;
 
@@ -41,12 +41,10 @@ export class SecretTransactions {
       return commitRecordsWithRetry(records, () => {
         const transaction = plan(this.#keys.encryptionKey(ca));
         if (isRejection(transaction)) return transaction;
-        const { changes, expected = [], result, versionFloor = 0 } = transaction;
+        const { changes, expected = [], result, versionFloor } = transaction;
         if (changes.length === 0) return { changes, expected: [], answer: result };
-        const { revision, version_floor = 0 } = readStoreState(records);
-        const state = { revision: Number(revision) + 1, version_floor: Math.max(version_floor, versionFloor) };
         return {
-          changes: [...changes, STATE_RECORDS.record(STATE_ID, state)],
+          changes: [...changes, nextStoreState(records, versionFloor)],
           expected: [...expected, STATE_RECORDS.now(records, STATE_ID)],
           answer: result,
         };
