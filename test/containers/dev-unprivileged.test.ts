@@ -58,6 +58,8 @@ describe.skipIf(!isCheckoutReadable)(
       host.shell(`set -e; mount -t tmpfs net /dev/net; mknod -m 666 /dev/net/tun c 10 200
       ip link add eth0 up type veth peer name peer0; ip link set peer0 up
       ip address add 192.0.2.1/24 dev eth0; ip route add default via 192.0.2.2`);
+      // Other tests' agents have mounts below /dev/shm, which would keep an ordinary user from bind-mounting it.
+      host.shell('umount --lazy /dev/shm; mount -t tmpfs shm /dev/shm');
       const user = [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'];
       const env = { PATH: process.env.PATH, HOME: dir, TMPDIR: dir };
       dev = host.start('setpriv', [...user, process.execPath, mesoctlPath, 'dev', '--services'], {
