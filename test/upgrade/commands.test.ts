@@ -59,6 +59,17 @@ async function changeApps({ client, deploy, mesoctl }: Site): Promise<void> {
   await expect(stored()).rejects.toMatchObject({ status: 404 });
 }
 
+/** The scheduler has already rolled back when the script asks for it. */
+async function rollBackAfterFailure({ client, deploy, mesoctl }: Site): Promise<void> {
+  const app = (cmd: string, RELEASE: string) => ({ kind: 'app', name: 'shop', cmd, env: { RELEASE }, ...SMALL });
+  const stored = () => client.services('GET', '/mesoctl/v1/apps/shop');
+  for (const release of ['older', 'good']) await deploy([app(SLEEP, release)]);
+  await expect(deploy([app('exit 1', 'broken')])).rejects.toThrow('exited with 1');
+  await mesoctl('app', 'rollback', 'shop');
+  expect(await stored()).toMatchObject({ ready: 1, spec: { env: { RELEASE: 'good' } } });
+  expect(await mesoctl('app', 'history', 'shop', '--json')).not.toContain('(rolled back)');
+}
+
 async function changeJobs({ client, mesoctl }: Site): Promise<void> {
   const stored = () => client.services('GET', '/mesoctl/v1/jobs/report');
   expect(await mesoctl('job', 'run', 'report', ...SMALL_FLAGS, '--', 'echo hello; sleep 1')).toBe('hello\n');
@@ -119,6 +130,11 @@ for (const release of RELEASES.filter(({ hasServices }) => hasServices))
     test("has commands that work against today's scheduler", STEP_OPTIONS, () =>
       withSite(mesoctlPath, released().binPath, (site) => all(changeApps(site), changeJobs(site))),
     );
+
+    if (release.hasTeams)
+      test('has a rollback command that stays at the version which the scheduler has restored', STEP_OPTIONS, () =>
+        withSite(mesoctlPath, released().binPath, rollBackAfterFailure),
+      );
 
     test("has a scheduler against which today's commands work", STEP_OPTIONS, () =>
       withSite(released().binPath, mesoctlPath, (site) =>

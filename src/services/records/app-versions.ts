@@ -35,17 +35,28 @@ export function findLastHealthyVersion(versions: readonly App[]): App | undefine
  * there is none and the app has zero instances, returns the newest differing version, because a version without
  * instances cannot become healthy.
  *
- * Directly after a default rollback it returns the current version. A script that answers a failed deployment with a
- * rollback would otherwise go back one version too far.
+ * After a default rollback it returns the current version. A script that answers a failed deployment with a rollback
+ * would otherwise go back one version too far.
  */
-export function previousReleaseOf([current, ...older]: readonly App[]): App | undefined {
-  if (older[0]?.failure?.isDefaultRollback === true) return current;
+export function previousReleaseOf(versions: readonly App[]): App | undefined {
+  const [current, ...older] = versions;
+  if (followsDefaultRollback(versions)) return current;
+  const releases = older.filter((app) => !isSameRelease(app, current));
+  return findLastHealthyVersion(releases) ?? (current?.spec.instances === 0 ? releases[0] : undefined);
+}
+
+/** Whether the default rollback of a crash loop restored the current release, and no other was deployed since. */
+export function followsDefaultRollback([current, ...older]: readonly App[]): boolean {
+  const wasRolledBack = (app: App | undefined) => app?.failure?.isDefaultRollback === true;
+  return wasRolledBack(older.find((app) => wasRolledBack(app) || !isSameRelease(app, current)));
+}
+
+function isSameRelease(one: App, other: App | undefined): boolean {
   const releaseOf = (app: App | undefined) => [
     { ...app?.spec, instances: 0, allAgents: undefined, autoscale: undefined, backup: undefined },
     app?.imageDigests,
   ];
-  const releases = older.filter((app) => !isDeepEqual(releaseOf(app), releaseOf(current)));
-  return findLastHealthyVersion(releases) ?? (current?.spec.instances === 0 ? releases[0] : undefined);
+  return isDeepEqual(releaseOf(one), releaseOf(other));
 }
 
 /** Gives each version without a stored number, such as one from an earlier release, the number after its predecessor's. */

@@ -195,6 +195,17 @@ describe('an update that enters a crash loop before it was stable', () => {
     await cluster.act(action);
     expect(cluster.running).toEqual(good(3));
   });
+
+  it('is not undone any further after a scale, but is after another deployment', async () => {
+    const cluster = new Cluster();
+    for (const command of ['good but older', 'good', BROKEN]) await cluster.deploy(command);
+    await cluster.deploy('good', { instances: 2 });
+    await cluster.act('rollback');
+    expect(cluster.running).toEqual(good(2));
+    await cluster.deploy('good and newer', { instances: 2 });
+    await cluster.act('rollback');
+    expect(cluster.running).toEqual(good(2));
+  });
 });
 
 describe('a version in a crash loop stays', () => {

@@ -15,7 +15,7 @@ import { summarizeTraffic, trafficHistoryOf } from '../../core/read/traffic-repo
 import { findOwningProject } from '../../core/state/projects.js';
 import { namedMountsOf, withEarlierVolumes } from '../../formats/marathon/compose-volumes.js';
 import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
-import { withVersionNumbers } from '../../records/app-versions.js';
+import { followsDefaultRollback, withVersionNumbers } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
 import { type Instance, taskIdOf } from '../../records/instances.js';
 import { dataHostPathsOf } from '../../spec/app-traits.js';
@@ -121,12 +121,25 @@ export function buildInstanceReports(view: ServicesView, app: App, now: number):
 }
 
 /** Returns the app's versions, except those with a role that the caller may not see. */
-export function showHistory({ permissions, services: { view } }: ApiRequest, id: string): Reply {
+export function showHistory(
+  { permissions, services: { view }, treatsPodsAsApps: isCommand }: ApiRequest,
+  id: string,
+): Reply {
   const app = view.apps.get(id);
   if (app === undefined || !permissions.maySee(app.spec)) return appNotFoundReply(id);
-  return jsonReply({
-    versions: withVersionNumbers(view.versionsOf(id)).filter(({ spec }) => permissions.maySee(spec)),
-  } satisfies AppHistory);
+  const versions = withVersionNumbers(view.versionsOf(id)).filter(({ spec }) => permissions.maySee(spec));
+  return jsonReply({ versions: isCommand ? withRollbackMarked(versions) : versions } satisfies AppHistory);
+}
+
+/**
+ * The commands of 0.3.0 and 0.4.0 roll back to the newest healthy version whose definition or digests differ from the
+ * current ones. After a default rollback, `app deploy || app rollback` would therefore go back twice. A digest for a name
+ * that no image can have makes them choose the restored version, and they never show it.
+ */
+function withRollbackMarked<Version extends App>(versions: readonly Version[]): readonly Version[] {
+  const [current, ...older] = versions;
+  if (current === undefined || !followsDefaultRollback(versions)) return versions;
+  return [{ ...current, imageDigests: { ...current.imageDigests, '(rolled back)': '' } }, ...older];
 }
 
 /** Builds an app's report, without file contents. Apps that are being deleted have one too, so users can follow the deletion. */
