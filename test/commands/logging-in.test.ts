@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { SchedulerClient } from '../../src/client/index.js';
 import type { CreateToken } from '../../src/wire/gen/mesoctl-security.js';
+import { MACHINE_NODE } from '../../tools/test/shipped-runtime.mjs';
 import { CliRun, CommandHost } from '../e2e/cli-process.js';
 import { type Daemon, freePorts, startMaster } from '../harness/cluster.mjs';
 import { projectRoot, StartedProcess, until } from '../harness/process.mjs';
@@ -137,7 +138,7 @@ describe('a logged-in user', () => {
     const framework = new StartedProcess({
       name: 'mesos-framework',
       logPath: join(home, 'framework.log'),
-      command: process.execPath,
+      command: MACHINE_NODE,
       args: [join(projectRoot, 'test/interop/mesos-framework.mjs'), proxy.stdout.trim(), home],
     });
     const exit = await framework.exited;

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { takeScalars } from '../../src/client/index.js';
+import { MACHINE_NODE } from '../../tools/test/shipped-runtime.mjs';
 import { SdkScheduler } from '../e2e/sdk-scheduler.js';
 import { type Json, postJson } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
@@ -71,7 +72,7 @@ async function launchTask(name: string): Promise<string> {
 
 test('npm mesos-framework 0.5.3 subscribes, accepts offers and runs tasks to TASK_FINISHED', async () => {
   const args = ['mesos-framework.mjs', cluster.master.address, cluster.scratchDir];
-  const output = await runClient(cluster, process.execPath, args);
+  const output = await runClient(cluster, MACHINE_NODE, args);
   expectTexts(output, 'subscribed as', 'accepted an offer', 'TASK_RUNNING', 'TASK_FINISHED', 'torn down');
 });
 

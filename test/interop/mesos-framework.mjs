@@ -1,6 +1,6 @@
 // A framework on the unmodified npm package mesos-framework, using JSON. It runs a few tasks, prints one line per
 // event, and exits with status 0 only if all reach TASK_FINISHED. Arguments: the master's host:port and a log
-// directory.
+// directory. The package takes each `data` event for one record, so it cannot run on Node 26.15, whose client merges chunks.
 import { createRequire } from 'node:module';
 import { userInfo } from 'node:os';
 

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { startHttpRequest } from '../../src/net/dial.js';
+import { MACHINE_NODE } from '../../tools/test/shipped-runtime.mjs';
 import { type Cluster, cleanEnvironment, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath, projectRoot, StartedProcess, until } from '../harness/process.mjs';
 import { buildGo } from './go-programs.mjs';
@@ -126,7 +127,7 @@ test('mesos-go authenticates over HTTPS as a principal from --credentials', () =
 test('mesos-go follows the redirect of a follower with its credentials', () => runGo('follower', `fw:${token}`));
 
 test('npm mesos-framework 0.5.3 runs tasks through mesoctl proxy', async () => {
-  await runFramework(process.execPath, ['mesos-framework.mjs', await startProxy(), folder]);
+  await runFramework(MACHINE_NODE, ['mesos-framework.mjs', await startProxy(), folder]);
 });
 
 // Clients such as mesos-framework treat each HTTP chunk as one record.

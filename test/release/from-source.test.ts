@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, expect, test, vi } from 'vitest';
-import { isShippedRuntime } from '../../tools/test/shipped-runtime.mjs';
+import { MACHINE_NODE } from '../../tools/test/shipped-runtime.mjs';
 import { cleanEnvironment } from '../harness/cluster.mjs';
 import { isLong } from '../harness/long.js';
 import { projectRoot, sweep } from '../harness/process.mjs';
@@ -14,10 +14,10 @@ vi.setConfig({ testTimeout: isLong ? 40 * 60_000 : 600_000 });
 const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-from-source-'));
 const manifest = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
 // An installation from source uses the machine's Node, which has the headers that SQLite is compiled with.
-const PATH = isShippedRuntime() ? process.env.PATH?.replace(`${dirname(process.execPath)}:`, '') : process.env.PATH;
+const PATH = `${dirname(MACHINE_NODE)}:${process.env.PATH}`;
 // Without optimization, SQLite compiles several times faster.
 const env = cleanEnvironment({
-  PATH: PATH ?? '',
+  PATH,
   CFLAGS: '-O0',
   CXXFLAGS: '-O0',
   npm_config_build_from_source: 'true',

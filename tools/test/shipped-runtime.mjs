@@ -29,6 +29,9 @@ const LOCK = join(root, 'node_modules/.shipped-runtime.lock');
 /** Where the package that `npm install` built is kept during a run. */
 export const INSTALLED_SQLITE = join(root, 'node_modules', `.installed-${SQLITE}`);
 
+/** The Node with which the test command was started. Other people's programs run on it, if they break on the shipped one. */
+export const MACHINE_NODE = process.env.MESOCTL_TEST_MACHINE_NODE ?? process.execPath;
+
 /** Returns whether this process runs on the shipped Node, and loads the shipped SQLite. */
 export function isShippedRuntime() {
   return process.versions.node === PINNED[NODE]?.version && isShippedSqliteActive();
@@ -103,7 +106,8 @@ export async function rerunOnShippedRuntime() {
   try {
     chmodSync(bin, 0o755);
     cpSync(join(node, 'bin/node'), join(bin, 'node'));
-    const env = { ...process.env, PATH: `${bin}${delimiter}${process.env.PATH}` };
+    const PATH = `${bin}${delimiter}${process.env.PATH}`;
+    const env = { ...process.env, PATH, MESOCTL_TEST_MACHINE_NODE: process.execPath };
     const child = spawn(join(bin, 'node'), process.argv.slice(1), { env, stdio: 'inherit' });
     for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill(signal));
     const [status, signal] = await once(child, 'exit');
