@@ -38,7 +38,7 @@ export async function runImagePush(given: string, flags: PushFlags, session: Clu
     uploaded_bytes: uploadedBytes,
   };
   console.printMessage(`Pushed ${name}: ${formatBytes(json.size_bytes)}, ${formatBytes(uploadedBytes)} uploaded.`);
-  warnOfOmittedRoles(pushed, flags.file === undefined ? sh`${given}` : sh`${given} --file ${flags.file}`, session);
+  warnOfOmittedRoles(pushed, flags.file === undefined ? [given] : [given, '--file', flags.file], session);
   await console.print(flags.json === true ? await formatJsonOrYaml('json', json) : `${reference}\n`);
   console.hint(sh`Next: mesoctl app run NAME --image ${name}`);
 }

@@ -79,12 +79,16 @@ export async function requestPush(
 }
 
 /** Warns if a new repository has fewer roles than in 0.3.0. `source` has the arguments with which `image push` finds the image. */
-export function warnOfOmittedRoles({ image, omittedRoles }: PushedImage, source: string, { console }: ClusterSession) {
+export function warnOfOmittedRoles(
+  { image, omittedRoles }: PushedImage,
+  source: readonly string[],
+  { console }: ClusterSession,
+) {
   if (omittedRoles.length === 0) return;
   const { repository, roles = [] } = image;
-  const flag = sh`--role ${formatRolesWith(roles, omittedRoles)}`;
+  const command = sh`mesoctl image push ${source} --role ${formatRolesWith(roles, omittedRoles)}`;
   console.printMessage(
-    `warning: only role ${roles.join(',')} may run the images of ${repository}, whereas release 0.3.0 also allowed ${omittedRoles.join(',')}. For that: mesoctl image push ${source} ${flag}`,
+    `warning: only role ${roles.join(',')} may run the images of ${repository}, whereas release 0.3.0 also allowed ${omittedRoles.join(',')}. For that: ${command}`,
   );
 }
 

@@ -5,7 +5,6 @@ import { MesoError } from '../../../base/error.js';
 import { invalidFlagError } from '../../../base/flags/bad-flag.js';
 import { groupBy } from '../../../base/group-by.js';
 import { formatBytes } from '../../../base/text/format.js';
-import { sh } from '../../../base/text/shell-word.js';
 import { parseImageConfig } from '../../../runtime/provision/image-config.js';
 import type { PlanRequest } from '../../../services/api/changes.js';
 import {
@@ -70,7 +69,7 @@ export async function buildImages(sources: readonly LocalDocument[], flags: Buil
     console.printMessage(
       `image ${repository}: ${uploadedBytes === 0 ? 'nothing to upload' : `uploaded ${formatBytes(uploadedBytes)}`}.`,
     );
-    warnOfOmittedRoles(pushed, sh`${repository} --file ARCHIVE`, cluster);
+    warnOfOmittedRoles(pushed, [repository, '--file', 'ARCHIVE'], cluster);
     return reference;
   };
   if (flags.build === false) for (const target of targets) setImage(target, await findDeployedImage(target, session));
