@@ -29,7 +29,7 @@ export function planUnlisting(from: readonly Team[], accounts: readonly string[]
 }
 
 /** Deletes an account with everything that is granted to its name. */
-export function planAccountDeletion(records: RecordStore, { account, user: { name } }: StoredUser): RecordValue[] {
+export function planAccountDeletion(records: Records, { account, user: { name } }: StoredUser): RecordValue[] {
   const { changes } = planUnlisting(TEAM_RECORD_TABLE.all(records), [name]);
   changes.push(USER_RECORD_TABLE.record(name, undefined), {
     kind: 'deleted-user',

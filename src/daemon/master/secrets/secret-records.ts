@@ -6,6 +6,8 @@ import * as secrets from '../../../wire/gen/mesoctl-secrets.js';
 import { TypedRecords } from '../registry/decoded-records.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 
+type RecordReader = Pick<RecordStore, 'all' | 'get'>;
+
 export const SECRET_RECORDS = new TypedRecords('secret', secrets.StoredSecret);
 export const TOMBSTONE_RECORDS = new TypedRecords('secret-tombstone', secrets.SecretTombstone);
 export const DATA_KEY_RECORDS = new TypedRecords('secret-key', secrets.StoredDataKey);
@@ -13,7 +15,7 @@ export const STATE_RECORDS = new TypedRecords('secret-state', secrets.SecretStor
 export const SEALED_RECORDS = new TypedRecords('sealed', secrets.StoredVersion);
 export const STATE_ID = 'store';
 
-export function readStoreState(records: RecordStore): secrets.SecretStoreState {
+export function readStoreState(records: RecordReader): secrets.SecretStoreState {
   return STATE_RECORDS.find(records, STATE_ID) ?? { revision: 0 };
 }
 
@@ -23,7 +25,7 @@ export function hasStoredSecrets(records: RecordStore): boolean {
 }
 
 /** Returns the record of the store's next revision. Every change of a secret must include it. */
-export function nextStoreState(records: RecordStore, versionFloor = 0): RecordValue {
+export function nextStoreState(records: RecordReader, versionFloor = 0): RecordValue {
   const { revision, version_floor = 0 } = readStoreState(records);
   const state = { revision: Number(revision) + 1, version_floor: Math.max(version_floor, versionFloor) };
   return STATE_RECORDS.record(STATE_ID, state);
@@ -33,7 +35,7 @@ export function nextStoreState(records: RecordStore, versionFloor = 0): RecordVa
  * Returns the changes after which no account owns the job secrets of a deleted account. Their new owner is not a valid
  * account name.
  */
-export function planDisowning(records: RecordStore, account: string): RecordValue[] {
+export function planDisowning(records: RecordReader, account: string): RecordValue[] {
   const changes = [...records.all('secret').keys()].flatMap((name) => {
     const stored = SECRET_RECORDS.find(records, name);
     if (stored === undefined || jobTieOf(stored)?.owner !== account) return [];
