@@ -35,7 +35,9 @@ prints '1 /tcp' get http://127.0.0.1:9000/tcp
 prints '1 /' get https://secure.site.test
 prints https://secure.site.test/a get -o /dev/null -w '%{redirect_url}' http://secure.site.test/a
 prints 404 status http://other.test
-mesoctl route list | has_columns 'ROUTE APP READY SERVED BY REQ/S FAILED P95'
+# The columns of traffic appear with the ingress's first report of requests.
+has_traffic_columns() { mesoctl route list | has_columns 'ROUTE APP READY SERVED BY REQ/S FAILED P95'; }
+eventually has_traffic_columns
 is_served() {
   mesoctl route list --json | satisfies '.[] | select(.route == "http://site.test/api") |
     [.app, .role, .state, .ready, (.backends | length), .served_by, .strip_path] == ["/storefront", "*", "ok", 1, 1, ["edge"], true]'
