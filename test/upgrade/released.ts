@@ -112,6 +112,8 @@ async function build(release: Release, dir: string): Promise<void> {
   if (canBorrowPackages) symlinkSync(join(projectRoot, 'node_modules'), modules);
   else await run(dir, 'npm', 'ci', '--no-audit', '--no-fund');
   await run(dir, process.execPath, 'tools/build.mjs');
+  // An installation has no such file. With it, oclif would load src/ on a Node that can run TypeScript.
+  rmSync(join(dir, 'tsconfig.json'));
   // The build asks git for its commit, and an unpacked archive has no repository.
   const [, buildCommit] = release.version.split('+');
   if (buildCommit !== undefined) writeFileSync(join(dir, 'dist/commit'), buildCommit);
