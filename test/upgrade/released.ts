@@ -112,8 +112,7 @@ async function build(release: Release, dir: string): Promise<void> {
   if (canBorrowPackages) symlinkSync(join(projectRoot, 'node_modules'), modules);
   else await run(dir, 'npm', 'ci', '--no-audit', '--no-fund');
   await run(dir, process.execPath, 'tools/build.mjs');
-  // An installation has no such file. With it, oclif would load src/ on a Node that can run TypeScript.
-  rmSync(join(dir, 'tsconfig.json'));
+  if (release === RELEASE_0_1) await pointManifestAtBuild(dir);
   // The build asks git for its commit, and an unpacked archive has no repository.
   const [, buildCommit] = release.version.split('+');
   if (buildCommit !== undefined) writeFileSync(join(dir, 'dist/commit'), buildCommit);
@@ -123,6 +122,12 @@ async function build(release: Release, dir: string): Promise<void> {
     await run(projectRoot, 'cp', '-RL', '--parents', ...runtimePackages(dir), dir);
   }
   writeFileSync(join(dir, COMPLETE_MARKER), '');
+}
+
+/** On a Node that can run TypeScript, the tsconfig.json of 0.1.0 makes oclif list the commands of src/ instead of dist/. */
+async function pointManifestAtBuild(dir: string): Promise<void> {
+  for (const name of ['tsconfig.json', 'oclif.manifest.json']) rmSync(join(dir, name));
+  await run(dir, process.execPath, 'node_modules/oclif/bin/run.js', 'manifest');
 }
 
 /** The types were checked before the commit was released. */
