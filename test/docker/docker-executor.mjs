@@ -1,7 +1,7 @@
 // Launches an executor in a Docker container, and a second task for it once the first is running. Prints the statuses
 // as one JSON object per line. It runs in the master's network namespace, which the test itself is not in.
 // Usage: node docker-executor.mjs MASTER_URL IMAGE NETWORK
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { scalars, TestScheduler } from '../harness/api.mjs';
 
 const PROGRAM = 'many-tasks-executor.mjs';
@@ -12,7 +12,11 @@ const scheduler = await TestScheduler.subscribe(masterUrl, {
   capabilities: [{ type: 'PARTITION_AWARE' }],
 });
 /** The image has no Node, so mount the host's. */
-const volumes = ['/usr', '/lib', '/lib64'].map((path) => ({ host_path: path, container_path: path, mode: 'RO' }));
+const volumes = ['/usr', '/lib', '/lib64', dirname(process.execPath)].map((path) => ({
+  host_path: path,
+  container_path: path,
+  mode: 'RO',
+}));
 const executor = {
   executor_id: { value: 'e' },
   type: 'CUSTOM',

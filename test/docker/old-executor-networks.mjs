@@ -1,13 +1,17 @@
 // Runs a task on a v0 driver executor in each kind of network, and prints its terminal state. It runs in the master's
 // network namespace, which the test itself is not in.
 // Usage: node old-executor-networks.mjs MASTER_URL IMAGE
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { scalars, TERMINAL_STATES, TestScheduler } from '../harness/api.mjs';
 
 const PROGRAM = 'old-executor.mjs';
 const [masterUrl, image] = process.argv.slice(2);
 /** The image has no Node, so mount the host's. */
-const volumes = ['/usr', '/lib', '/lib64'].map((path) => ({ host_path: path, container_path: path, mode: 'RO' }));
+const volumes = ['/usr', '/lib', '/lib64', dirname(process.execPath)].map((path) => ({
+  host_path: path,
+  container_path: path,
+  mode: 'RO',
+}));
 const containers = {
   bridge: { type: 'MESOS', network_infos: [{ name: 'bridge' }] },
   'docker-host': { type: 'DOCKER', docker: { image, network: 'HOST' }, volumes },

@@ -4,6 +4,7 @@ import { symlinkSync, writeFileSync } from 'node:fs';
 import * as checks from './guest-checks.mjs';
 
 const { check, checkEqual, SLOW_MS } = checks;
+const MIB = 1024 * 1024;
 /** Kernel modules that Docker requires, and would load itself if it were allowed to. */
 const MODULES = ['nfnetlink', 'nf_conntrack_netlink', 'xfrm_user'];
 
@@ -49,6 +50,18 @@ export function addDockerCases(runner, guest) {
     const limited = end.limitation?.resources?.find((resource) => resource.name === 'mem');
     checkEqual(limited?.scalar?.value, 64, 'limitation');
     return end.message;
+  });
+
+  add('a resource update changes the limits of a running container', async () => {
+    const { buildResourceUpdate, containerName } = await import('../../dist/test/vm/product.js');
+    const task = await launch('sleep 1000', { mem: 64, limits: { cpus: 0.5 } });
+    const readLimits = () =>
+      `${checks.read(task.cgroup, 'memory.max') / MIB} MB, ${checks.read(task.cgroup, 'cpu.max')}`;
+    checkEqual(readLimits(), '64 MB, 50000 100000', 'limits at the start');
+    const larger = { requests: { cpus: 1, memMb: 256, diskMb: 0 }, limits: {} };
+    await engine.client.update(containerName(task.containerId), buildResourceUpdate(larger, true, 64 * MIB));
+    checkEqual(readLimits(), '256 MB, 100000 100000', 'limits after the update');
+    await guest.kill(task);
   });
 
   return () => engine?.close();

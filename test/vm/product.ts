@@ -4,6 +4,8 @@ export { createLogger } from '../../src/base/system/logger.js';
 export { Cgroup } from '../../src/runtime/cgroups/cgroup.js';
 export { applyTotalMemoryLimit } from '../../src/runtime/cgroups/total-memory-limit.js';
 export { ProjectQuotas } from '../../src/runtime/disk/project-quotas.js';
+export { containerName } from '../../src/runtime/docker/container-config.js';
+export { buildResourceUpdate } from '../../src/runtime/docker/container-resources.js';
 export { diagnose } from '../../src/runtime/doctor/diagnose.js';
 export { readTaskLimits } from '../../src/runtime/fingerprint/machine.js';
 export { createLinuxContainerizer } from '../../src/runtime/linux/linux-containerizer.js';
