@@ -1,11 +1,14 @@
 /** Commands that fetch, and the processes that they start. */
 import { once } from 'node:events';
+import { existsSync, mkdtempSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { openSource } from '../../../src/runtime/fetcher/fetch-source.js';
-import { isAlive } from '../../harness/process.mjs';
+import { isAlive, sweep, until } from '../../harness/process.mjs';
 
 async function run(command: string, signal = new AbortController().signal): Promise<string> {
   const source = { kind: 'command', command } as const;
@@ -18,8 +21,13 @@ async function run(command: string, signal = new AbortController().signal): Prom
 // The sleeps outlast the test timeout, so a fetch that waits for one fails the test.
 test('an aborted fetch does not wait for its pipeline', async () => {
   const controller = new AbortController();
-  setTimeout(() => controller.abort(new Error('stalled')), 200);
-  await expect(run('sleep 150 | cat', controller.signal)).rejects.toThrow('stalled');
+  const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-pipeline-'));
+  onTestFinished(() => sweep(scratch));
+  // `sweep` finds the pipeline by the path in its environment.
+  const fetch = run(`export DIR=${scratch}; sleep 150 | { touch "$DIR/started"; exec cat; }`, controller.signal);
+  await until('the pipeline has started', () => existsSync(join(scratch, 'started')));
+  controller.abort(new Error('stalled'));
+  await expect(fetch).rejects.toThrow('stalled');
 });
 
 test('a fetch does not wait for a background process of its command', async () => {
