@@ -12,6 +12,7 @@ const check = process.argv.includes('--check');
 const source = (path) => import(pathToFileURL(join(root, 'src', path)).href);
 
 const { ENVIRONMENT, EXIT_STATUSES, HELP_TOPICS, ROOT_EXAMPLES, ROOT_SUMMARY } = await source('cli/help-topics.ts');
+const { BASIC_COMMANDS, COMMAND_GROUPS, groupFlags } = await source('cli/help-groups.ts');
 const { MASTER_FLAGS } = await source('daemon/config/master-flags.ts');
 const { AGENT_FLAGS } = await source('daemon/config/agent-flags.ts');
 const { defaultTextOf, environmentNamesOf } = await source('base/flags/flag.ts');
@@ -110,7 +111,13 @@ function rootPage() {
     'Commands write data to stdout and diagnostics to stderr. Each command has its own page, such as mesoctl-task-launch(1) for task launch. Daemons are in section 8.',
   );
   page.heading('COMMANDS');
-  for (const command of commands) page.term([['B', command.words.join(' ')]], sentence(tagline(command.summary)));
+  page.subheading('Basic commands');
+  for (const [name, description] of BASIC_COMMANDS) page.term([['B', name]], sentence(description));
+  for (const [title, names] of COMMAND_GROUPS) {
+    page.subheading(title);
+    for (const command of names.flatMap((name) => commands.filter(({ words }) => words[0] === name)))
+      page.term([['B', command.words.join(' ')]], sentence(tagline(command.summary)));
+  }
   globalOptions(page, globalFlagsOf(commands));
   for (const { name, summary, blocks } of HELP_TOPICS.filter(({ name }) => name === 'flags')) {
     page.heading(`WRITING ${name.toUpperCase()}`);
@@ -247,19 +254,15 @@ function optionsSection(page, command, table) {
       sentence(arg.description ?? ''),
       arg.options === undefined ? '' : `One of ${arg.options.join(', ')}.`,
     );
-  const groups = [...new Set(own.map(({ helpGroup }) => helpGroup ?? ''))].sort(lastIs('OTHER'));
-  for (const group of groups) {
-    if (group !== '' && groups.length > 1) page.subheading(sentence(group.toLowerCase()).replace(/\.$/, ''));
-    for (const flag of own.filter(({ helpGroup }) => (helpGroup ?? '') === group)) {
+  const groups = groupFlags(own, command.extras.commonFlags);
+  for (const [title, flags] of groups) {
+    if (title !== 'Flags') page.subheading(title);
+    for (const flag of flags) {
       const row = table === undefined ? undefined : Object.values(table).find(({ spec }) => spec.name === flag.name);
       if (row === undefined) page.term(termOf(flag), ...flagTexts(flag));
       else page.term(termOf(flag), ...daemonFlagTexts(row));
     }
   }
-}
-
-function lastIs(last) {
-  return (left, right) => Number(left === last) - Number(right === last);
 }
 
 function termOf(flag) {

@@ -18,6 +18,8 @@ export const globalFlags = {
 
 /** Content for help and man pages for which oclif has no field. */
 export interface HelpExtras {
+  /** For a command with many flags, the names of those that most people need. They are listed first, in this order. */
+  readonly commonFlags?: readonly string[] | undefined;
   /** Suggested follow-up commands. */
   readonly next?: string | undefined;
   /** Exit codes that differ from 0, 1 and 2. */

@@ -16,14 +16,14 @@ export interface HelpTopic {
   readonly blocks: readonly HelpBlock[];
 }
 
-export const ROOT_SUMMARY = 'a cluster in one command; speaks the Apache Mesos v1 HTTP APIs';
+export const ROOT_SUMMARY = 'run apps, jobs and Mesos frameworks on a cluster of machines';
 
 export const ROOT_EXAMPLES: readonly (readonly [command: string, note: string])[] = [
   ['mesoctl dev -- echo hello', 'run one task in a temporary cluster'],
   ['mesoctl master start', 'start a master on port 5050'],
-  ['mesoctl agent join m1:5050', 'join this machine as an agent'],
-  ['mesoctl task launch --mem 64 -- sleep 10', 'run a task and exit with its status'],
-  ['mesoctl top', 'monitor the cluster'],
+  ['mesoctl agent join 127.0.0.1:5050', 'join it, from a second terminal'],
+  ['mesoctl task launch -- echo hello', 'run a task and exit with its status'],
+  ['mesoctl top', 'watch the cluster'],
 ];
 
 /** Exit statuses and their meanings. src/base/error.ts maps error codes to them. */

@@ -1,64 +1,48 @@
 /**
- * Renders help: summary, examples, usage, then flags. Root help fits in 24 lines. It uses only the manifest and
- * help-topics.ts, so it loads no command.
+ * Renders help: summary, examples, usage, then flags. It uses only the manifest, help-groups.ts and help-topics.ts, so it
+ * loads no command.
  */
 
-import { groupBy } from '../base/group-by.js';
 import type { HelpExtras } from './base-command.js';
+import { BASIC_COMMANDS, COMMAND_GROUPS, groupFlags } from './help-groups.js';
 import { HELP_TOPICS, type HelpBlock, type HelpTopic, ROOT_EXAMPLES, ROOT_SUMMARY } from './help-topics.js';
 import { type Command, Help, type Interfaces } from './oclif.js';
-import { shortenTopicDescription } from './shared/output/brief.js';
+import { shortenSummary, shortenTopicDescription } from './shared/output/brief.js';
 import { unknownCommandError } from './unknown-command.js';
 
 type Flag = Command.Flag.Cached;
 type Row = readonly [left: string, right: string];
 
-const VERBS_WIDTH = 56;
-const WIDTH = 100;
+const WIDTH = 80;
+/** A longer name or flag does not widen the left column. */
+const MAX_LEFT_WIDTH = 28;
 const NAME_WIDTH = 8;
 /** Verbs in order of importance. The others follow alphabetically. */
 const VERBS = ['launch', 'run', 'deploy', 'list', 'show', 'logs', 'scale', 'watch', 'kill', 'start', 'join', 'pull'];
-/** Top-level commands in order of importance. */
-const SINGLE_COMMANDS = ['top', 'ui', 'why', 'events', 'usage', 'dev', 'simulate', 'emulate', 'doctor', 'completion'];
-/** Auxiliary and rarely used command groups, which root help lists only by name. */
-const TOOL_NOUNS: ReadonlySet<string> = new Set([
-  'problem',
-  'role',
-  'offer',
-  'image',
-  'route',
-  'ingress',
-  'maintenance',
-  'volume',
-  'services',
-  'notify',
-  'quota',
-  'store',
-  'team',
-  'user',
-  'token',
-  'security',
-  'sso',
-  'context',
-  'migrate',
-  'upgrade',
-]);
 const MAX_TOPIC_EXAMPLES = 6;
 
 export class MesoctlHelp extends Help {
   override formatRoot(): string {
+    const nameWidth = Math.max(...BASIC_COMMANDS.map(([name]) => name.length));
     return [
       `mesoctl ${this.config.pjson.version}: ${ROOT_SUMMARY}.`,
       '',
+      'BASIC COMMANDS',
+      ...columns(BASIC_COMMANDS),
+      ...COMMAND_GROUPS.flatMap(([title, names]) => [
+        '',
+        title.toUpperCase(),
+        ...columns(names.map((name) => [name.padEnd(nameWidth), this.#describe(name)])),
+      ]),
+      '',
       'EXAMPLES',
-      ...columns(ROOT_EXAMPLES.map(([command, note]) => [`$ ${command}`, `# ${note}`])),
+      ...exampleLines(ROOT_EXAMPLES),
       '',
-      'COMMANDS',
-      ...columns(this.#nounRows()),
-      ...otherCommandLines(this.#commands()),
+      ...named('GLOBAL', ['-c CONTEXT', '--master HOST:PORT[,...]', '--json', '--color WHEN', '--debug'], '  '),
+      ...named('TOPICS', [...HELP_TOPICS.map(({ name }) => name), 'and the pages of the manual'], ', '),
       '',
-      'GLOBAL  -c CONTEXT  --master HOST:PORT[,...]  --json  --timeout DUR  --color WHEN  --debug',
-      `MORE    COMMAND --help · mesoctl help ${HELP_TOPICS.map(({ name }) => name).join('|')} · man mesoctl`,
+      '"mesoctl COMMAND --help" shows the subcommands, flags and examples of a command.',
+      `"mesoctl help manual" lists the manual's pages; "mesoctl help TOPIC" shows one.`,
     ].join('\n');
   }
 
@@ -82,10 +66,10 @@ export class MesoctlHelp extends Help {
     const commands = this.#commands().filter(({ id }) => id.startsWith(`${topic.name}:`));
     const examples = commands.flatMap(({ examples = [] }) => examples.slice(0, 1)).slice(0, MAX_TOPIC_EXAMPLES);
     const lines = [
-      topic.description ?? '',
+      ...wrap(topic.description ?? '', WIDTH),
       '',
       'EXAMPLES',
-      ...examples.map((example) => `  $ ${exampleText(example)}`),
+      ...exampleLines(examples.map(splitExample)),
       '',
       'COMMANDS',
       ...columns(commands.map((command) => [spaced(command.id), firstLine(command)])),
@@ -103,12 +87,13 @@ export class MesoctlHelp extends Help {
 
   protected override formatCommand(command: Command.Loadable): string {
     const extras = (command as { helpExtras?: HelpExtras }).helpExtras;
-    const lines = [firstLine(command)];
+    const lines = wrap(firstLine(command), WIDTH);
     const rest = (command.description ?? '').trim();
-    if (rest !== '' && rest !== lines[0]) lines.push(...paragraphs(rest));
-    const examples = (command.examples ?? []).map(exampleText);
-    if (examples.length > 0) lines.push('', 'EXAMPLES', ...examples.map((example) => `  $ ${example}`));
-    lines.push('', `USAGE  mesoctl ${spaced(command.id)}${usageOf(command)}`, ...flagLines(command));
+    if (rest !== '' && rest !== firstLine(command)) lines.push(...paragraphs(rest));
+    const examples = (command.examples ?? []).map(splitExample);
+    if (examples.length > 0) lines.push('', 'EXAMPLES', ...exampleLines(examples));
+    const usage = wrap(`USAGE  mesoctl ${spaced(command.id)}${usageOf(command)}`, WIDTH);
+    lines.push('', usage.join(`\n${' '.repeat(NAME_WIDTH + 1)}`), ...flagLines(command, extras?.commonFlags));
     lines.push(...named('COLUMNS', extras?.columns), ...named('FIELDS', extras?.fields));
     lines.push(
       ...named('NEXT', extras?.next?.split(' · '), ' · '),
@@ -131,23 +116,11 @@ export class MesoctlHelp extends Help {
     return shown.sort((left, right) => rankOf(left) - rankOf(right));
   }
 
-  /**
-   * Returns one row per command group, in package.json order, such as `task  launch list show  workloads on agents`.
-   */
-  #nounRows(): Row[] {
-    const described = Object.keys(this.config.pjson.oclif.topics ?? {});
-    const commands = this.#commands().filter(({ id }) => id.includes(':'));
-    const all = new Set([...described, ...commands.map(({ id }) => id.split(':')[0] ?? '')]);
-    const nouns = [...all].filter((noun) => !TOOL_NOUNS.has(noun));
-    return nouns.flatMap((noun): Row[] => {
-      const own = commands.filter(({ id }) => id.startsWith(`${noun}:`));
-      // List `snapshot save` and `snapshot restore` once, as `snapshot`.
-      const verbs = [...new Set(own.map(({ id }) => id.slice(noun.length + 1).split(':')[0] ?? ''))];
-      const description = this.config.topics.find(({ name }) => name === noun)?.description ?? '';
-      const [name, brief] = [`${noun.padEnd(11)} `, shortenTopicDescription(description)];
-      const width = Math.min(VERBS_WIDTH, WIDTH - name.length - brief.length - 4);
-      return verbs.length === 0 ? [] : [[`${name}${inOneLine(verbs, width)}`, brief]];
-    });
+  /** Describes a top-level command or topic in a few words. */
+  #describe(name: string): string {
+    const command = this.config.findCommand(name);
+    if (command !== undefined) return shortenSummary(firstLine(command));
+    return shortenTopicDescription(this.config.findTopic(name)?.description ?? '');
   }
 
   #formatHelpTopic({ name, summary, blocks }: HelpTopic): string {
@@ -159,12 +132,6 @@ export class MesoctlHelp extends Help {
   }
 }
 
-function otherCommandLines(all: readonly Command.Loadable[]): string[] {
-  const commands = all.filter(({ id }) => !id.includes(':'));
-  const tools = [...new Set(all.map(({ id }) => id.split(':')[0] ?? ''))].filter((noun) => TOOL_NOUNS.has(noun));
-  return wrap([...commands.map(({ id }) => id), ...tools], WIDTH - 2, ' ').map((line) => `  ${line}`);
-}
-
 /** Rewraps a description, ignoring the line breaks within its paragraphs. */
 function paragraphs(text: string): string[] {
   return text.split(/\n\s*\n/).flatMap((paragraph) => wrap(paragraph.replaceAll(/\s*\n\s*/g, ' '), WIDTH));
@@ -172,9 +139,9 @@ function paragraphs(text: string): string[] {
 
 /** Formats a labelled, wrapped list: `NAME    one two three`. */
 function named(name: string, parts: readonly string[] = [], gap = ' '): string[] {
-  const [first = '', ...more] = wrap(parts, WIDTH - NAME_WIDTH, gap);
-  const indent = ' '.repeat(NAME_WIDTH);
-  return parts.length === 0 ? [] : [`${name.padEnd(NAME_WIDTH)}${first}`, ...more.map((line) => `${indent}${line}`)];
+  const width = WIDTH - NAME_WIDTH;
+  const lines = wrap(parts, width, gap).flatMap((line) => wrap(line, width));
+  return lines.map((line, index) => `${(index === 0 ? name : '').padEnd(NAME_WIDTH)}${line}`);
 }
 
 function blockLines(block: HelpBlock): string[] {
@@ -183,16 +150,29 @@ function blockLines(block: HelpBlock): string[] {
 }
 
 function rankOf({ id }: Command.Loadable): number {
-  const verb = id.split(':')[1];
-  const order = verb === undefined ? SINGLE_COMMANDS : VERBS;
-  const at = order.indexOf(verb ?? id);
-  return at < 0 ? order.length : at;
+  const at = VERBS.indexOf(id.split(':')[1] ?? '');
+  return at < 0 ? VERBS.length : at;
 }
 
-/** Turns the note after an example into a shell comment, so that the whole line can be pasted. */
-function exampleText(example: Command.Example): string {
-  const text = typeof example === 'string' ? example : example.command;
-  return text.replace(/ {2,}(?=\S)/, '$&# ');
+/** Splits an example into its command and the note that follows two or more spaces. */
+function splitExample(example: Command.Example): Row {
+  const [command = '', ...note] = (typeof example === 'string' ? example : example.command).split(/ {2,}/);
+  return [command, note.join(' ')];
+}
+
+/**
+ * Formats examples with their notes as shell comments, so that they can be pasted. The notes go beside the commands if
+ * they all fit there, and otherwise above them. A command is never wrapped.
+ */
+function exampleLines(examples: readonly Row[]): string[] {
+  const widest = Math.max(...examples.map(([command, note]) => (note === '' ? 0 : command.length)));
+  const beside = ([command, note]: Row) => `  $ ${note === '' ? command : `${command.padEnd(widest)}  # ${note}`}`;
+  if (examples.every((example) => example[1] === '' || beside(example).length <= WIDTH)) return examples.map(beside);
+  return examples.flatMap(([command, note], index) => [
+    ...(index === 0 ? [] : ['']),
+    ...wrap(note, WIDTH - 4).map((line) => `  # ${line}`),
+    `  $ ${command}`,
+  ]);
 }
 
 function usageOf(command: Command.Loadable): string {
@@ -206,18 +186,18 @@ function usageOf(command: Command.Loadable): string {
   return [...args.map((arg) => ` ${arg}`), ' [flags]'].join('');
 }
 
-function flagLines(command: Command.Loadable): string[] {
-  const groups = groupBy(shownFlags(command), (flag) => flag.helpGroup ?? 'FLAGS');
-  const globals = groups.get('GLOBAL') ?? [];
-  groups.delete('GLOBAL');
+function flagLines(command: Command.Loadable, common: readonly string[] | undefined): string[] {
+  const flags = shownFlags(command);
+  const own = flags.filter((flag) => !isGlobal(flag));
   const argLines = Object.values(command.args).map((arg): Row => [arg.name.toUpperCase(), arg.description ?? '']);
   const lines = argLines.length === 0 ? [] : ['', 'ARGUMENTS', ...columns(argLines)];
-  for (const [group, flags] of [...groups].sort(
-    ([left], [right]) => Number(left === 'OTHER') - Number(right === 'OTHER'),
-  ))
-    lines.push('', group, ...flagColumns(flags));
-  lines.push('', ...wrap(['GLOBAL', ...globals.map(labelOf), 'see "mesoctl help flags"'], WIDTH, '  '));
+  for (const [title, section] of groupFlags(own, common)) lines.push('', title.toUpperCase(), ...flagColumns(section));
+  lines.push('', ...named('GLOBAL', [...flags.filter(isGlobal).map(labelOf), 'see "mesoctl help flags"'], '  '));
   return lines;
+}
+
+function isGlobal({ helpGroup }: Flag): boolean {
+  return helpGroup === 'GLOBAL';
 }
 
 function flagColumns(flags: readonly Flag[]): string[] {
@@ -233,7 +213,7 @@ function shownFlags(command: Command.Loadable): readonly Flag[] {
 
 /** Returns the global flags of all commands, deduplicated and sorted by name. */
 function globalFlagsOf(commands: readonly Command.Loadable[]): readonly Flag[] {
-  const globals = commands.flatMap(shownFlags).filter(({ helpGroup }) => helpGroup === 'GLOBAL');
+  const globals = commands.flatMap(shownFlags).filter(isGlobal);
   return [...new Map(globals.map((flag) => [flag.name, flag])).values()].sort((left, right) =>
     left.name < right.name ? -1 : 1,
   );
@@ -254,31 +234,15 @@ function spaced(id: string): string {
   return id.replaceAll(':', ' ');
 }
 
-/**
- * Formats two columns. An oversized left cell shares its line with the right cell if both fit, and otherwise gets its
- * own line.
- */
+/** Formats two columns. An oversized left cell gets its own line. */
 function columns(rows: readonly Row[]): string[] {
-  const widest = Math.max(0, ...rows.map(([left]) => (left.length <= 44 ? left.length : 0)));
+  const widths = rows.map(([left]) => left.length).filter((width) => width <= MAX_LEFT_WIDTH);
+  const widest = widths.length === 0 ? MAX_LEFT_WIDTH : Math.max(...widths);
   return rows.flatMap(([left, right]) => {
-    const indent = ' '.repeat(widest + 4);
-    const wrapped = wrap(right, WIDTH - widest - 4);
-    if (left.length > widest && typeof right === 'string' && left.length + right.length + 4 <= WIDTH)
-      return [`  ${left}  ${right}`];
-    if (left.length > widest)
-      return [`  ${left}`, ...wrapped.map((line) => `${indent}${line}`)].filter((line) => line.trim() !== '');
-    const [first = '', ...more] = wrapped;
-    return [`  ${left.padEnd(widest)}  ${first}`.trimEnd(), ...more.map((line) => `${indent}${line}`)];
+    const lines = wrap(right, WIDTH - widest - 4).map((line) => `${' '.repeat(widest + 4)}${line}`);
+    if (left.length > widest || lines.length === 0) return [`  ${left}`, ...lines];
+    return lines.map((line, index) => (index === 0 ? `  ${left}${line.slice(left.length + 2)}` : line));
   });
-}
-
-/**
- * Joins verbs and truncates them to `width`, leaving space for the group's description. The group's own help lists them
- * all.
- */
-function inOneLine(verbs: readonly string[], width: number): string {
-  const text = verbs.join(' ');
-  return text.length <= width ? text : `${text.slice(0, text.lastIndexOf(' ', width - 4))} ...`;
 }
 
 /** Wraps a string at spaces, or an array between its elements. */

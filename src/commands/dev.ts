@@ -19,6 +19,7 @@ export default class Dev extends BaseCommand {
   ];
   static override usage = '[flags] [-- COMMAND [ARG...]]';
   static override helpExtras = {
+    commonFlags: ['agents', 'port', 'local', 'services', 'image', 'cpus', 'mem', 'env'],
     next: 'mesoctl task launch -- echo hello · mesoctl doctor',
     exits: "the task's exit status · 128+n killed by signal n · 125 could not be run",
     files: { '/tmp/mesoctl-dev-*': 'temporary directory; left behind only after SIGKILL' },

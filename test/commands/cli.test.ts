@@ -17,13 +17,18 @@ const commands = new CommandHost();
 afterAll(commands.stop);
 
 describe('the CLI without a cluster', () => {
-  it('help without arguments fits 24 lines, examples first', async () => {
+  it('help without arguments starts with the four basic commands', async () => {
     const { status, stdout, stderr } = await mesoctl([]);
     expect(status).toBe(0);
     expect(stderr).toBe('');
     const lines = stdout.trimEnd().split('\n');
-    expect(lines.length).toBeLessThanOrEqual(24);
-    expect(lines.indexOf('EXAMPLES')).toBeLessThan(lines.indexOf('COMMANDS'));
+    expect(lines.slice(2, 7).map((line) => line.trim().split('  ')[0])).toEqual([
+      'BASIC COMMANDS',
+      'master start',
+      'agent join',
+      'task launch',
+      'top',
+    ]);
     expect((await commands.run(['--help'])).stdout).toBe(stdout);
   });
 
@@ -39,10 +44,10 @@ describe('the CLI without a cluster', () => {
     },
   );
 
-  it('help fits 100 columns and lists each topic with its commands', async () => {
+  it('help fits 80 columns and describes each topic', async () => {
     const { stdout } = await commands.run([]);
-    expect(stdout.split('\n').filter((line) => line.length > 100)).toEqual([]);
-    expect(stdout).toMatch(/\n {2}task {8}launch .*kill/);
+    expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([]);
+    expect(stdout).toMatch(/\n {2}task +single processes/);
   });
 
   it.each([[['doctor']], [['task', 'launch', '--help']], [['completion', 'bash']]])(

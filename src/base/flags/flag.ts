@@ -37,7 +37,12 @@ export type FlagGroup =
   | 'isolation'
   | 'tasks'
   | 'services'
-  | 'other';
+  | 'tls'
+  | 'offers'
+  | 'images'
+  | 'revocable'
+  | 'other'
+  | 'no-effect';
 
 /** Inputs for computing a flag's default. */
 export interface FlagContext {

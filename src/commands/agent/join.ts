@@ -13,6 +13,18 @@ export default class AgentJoin extends BaseCommand {
     'mesoctl agent join m1:5050 --resources "cpus:2;mem:4096" --port 5052 --work-dir /srv/agent2',
   ];
   static override helpExtras = {
+    commonFlags: [
+      'ip',
+      'port',
+      'work-dir',
+      'token',
+      'hostname',
+      'resources',
+      'attributes',
+      'containerizers',
+      'isolation',
+      'config',
+    ],
     next: 'mesoctl doctor · mesoctl task launch -- echo hello',
     exits:
       '1 cannot start now (port in use, directory locked) · 78 permanent failure (isolation missing, newer data) · 2 bad flag. SIGTERM leaves tasks running, SIGUSR2 stops them, SIGUSR1 also unregisters',

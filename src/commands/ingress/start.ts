@@ -12,7 +12,7 @@ export default class IngressStart extends BaseCommand {
     'Runs Traefik 3.6.7 or later and keeps its configuration up to date. Needs a login of level view. While the masters',
     'are unreachable, it serves the last known routes, even after a restart. Flags after -- are passed to Traefik.',
   ].join('\n');
-  static override usage = 'ingress start [flags] [-- TRAEFIK_FLAG...]';
+  static override usage = '[flags] [-- TRAEFIK_FLAG...]';
   static override examples = [
     "mesoctl ingress start --acme-email ops@example.com          ports 80 and 443, with Let's Encrypt",
     'mesoctl ingress start --http-port 8000 --https-port 8443    without root',
@@ -20,6 +20,18 @@ export default class IngressStart extends BaseCommand {
     'mesoctl ingress start --cert-dir /etc/letsencrypt/live --listen 5432 -- --accesslog',
   ];
   static override helpExtras = {
+    commonFlags: [
+      'acme-email',
+      'http-port',
+      'https-port',
+      'cert-dir',
+      'listen',
+      'judge-releases',
+      'extra-config',
+      'traefik',
+      'name',
+      'work-dir',
+    ],
     next: 'mesoctl route list · mesoctl why route URL',
     exits: '1 a port or the work directory is in use · 2 invalid flags, or no usable Traefik · 4 permission denied',
     files: { '/var/lib/mesoctl/ingress': 'work directory for root: the last routes and the ACME certificates' },
@@ -27,8 +39,8 @@ export default class IngressStart extends BaseCommand {
   static override flags = {
     ...clusterFlags,
     services: servicesFlags.services,
-    'http-port': Flags.integer({ summary: 'port for http:// routes', default: 80, ...PORT }),
-    'https-port': Flags.integer({ summary: 'port for https:// routes', default: 443, ...PORT }),
+    'http-port': Flags.integer({ summary: 'port for http:// routes (80)', default: 80, ...PORT }),
+    'https-port': Flags.integer({ summary: 'port for https:// routes (443)', default: 443, ...PORT }),
     listen: Flags.string({
       summary: 'ports for TCP routes, such as 5432,9000-9010',
       helpValue: 'PORTS',

@@ -25,6 +25,7 @@ export default class JobRun extends BaseCommand {
   ];
   static override usage = '[NAME] [flags] [-- COMMAND [ARG...]]';
   static override helpExtras = {
+    commonFlags: ['image', 'cpus', 'mem', 'gpus', 'env', 'array', 'retries', 'kill-after', 'output', 'detach'],
     next: 'mesoctl job show NAME · mesoctl job logs NAME',
     exits:
       "the command's exit status · 128+n killed by signal n · 1 other failure · 3 no such job or secret · 5 no services · 7 not placed within a given --timeout (still queued) · 125 output is missing · 130 Ctrl-C (the run continues)",

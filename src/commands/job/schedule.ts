@@ -21,6 +21,7 @@ export default class JobSchedule extends BaseCommand {
   ];
   static override usage = 'NAME --cron PATTERN|--after JOB [flags] [-- COMMAND [ARG...]]';
   static override helpExtras = {
+    commonFlags: ['cron', 'timezone', 'after', 'image', 'cpus', 'mem', 'env', 'secret', 'retries', 'kill-after'],
     next: 'mesoctl job show NAME · mesoctl job run NAME',
     exits: '2 bad pattern or zone · 3 no such job or secret · 5 no services',
   };

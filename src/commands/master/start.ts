@@ -11,6 +11,7 @@ export default class MasterStart extends BaseCommand {
     'mesoctl master start --ip 10.0.0.5                   accept remote clients, with authentication',
   ];
   static override helpExtras = {
+    commonFlags: ['ip', 'port', 'work-dir', 'cluster', 'name', 'peers', 'join', 'token', 'dns-port', 'config'],
     next: 'mesoctl agent join 127.0.0.1:5050 · mesoctl task launch -- echo hello',
     exits:
       '1 cannot start now (port in use, directory locked) · 2 bad flag · 78 permanent failure (data of a newer version, damaged)',

@@ -21,7 +21,11 @@ export default class ServicesStart extends BaseCommand {
   static override changes = true as const;
   static override flags = {
     ...clusterFlags,
-    listen: Flags.string({ summary: 'API listen address', helpValue: 'IP:PORT', default: '127.0.0.1:8080' }),
+    listen: Flags.string({
+      summary: 'API listen address (127.0.0.1:8080)',
+      helpValue: 'IP:PORT',
+      default: '127.0.0.1:8080',
+    }),
     'dns-port': Flags.integer({
       summary: 'serve DNS on this port of the same address, without authentication',
       helpValue: 'PORT',
@@ -34,24 +38,24 @@ export default class ServicesStart extends BaseCommand {
       helpValue: 'USER',
     }),
     'task-launch-timeout': Flags.string({
-      summary: 'time limit for a task to start; download progress resets it',
+      summary: 'time limit for a task to start; download progress resets it (5mins)',
       helpValue: 'DURATION',
       default: '5mins',
     }),
     'stability-period': Flags.string({
-      summary: 'how long a changed app must stay ready before the change has succeeded',
+      summary: 'how long a changed app must stay ready before the change has succeeded (10secs)',
       helpValue: 'DURATION',
       default: '10secs',
     }),
     'max-service-port': Flags.integer({
-      summary: 'highest service port that is assigned to apps',
+      summary: `highest service port that is assigned to apps (${SERVICE_PORT_RANGE.last})`,
       helpValue: 'PORT',
       min: SERVICE_PORT_RANGE.last,
       max: 65535,
       default: SERVICE_PORT_RANGE.last,
     }),
     'scope-subnet': Flags.string({
-      summary: 'subnet for the virtual addresses of scopes and named VIPs',
+      summary: `subnet for the virtual addresses of network scopes and named VIPs (${DEFAULT_SCOPE_SUBNET})`,
       helpValue: 'CIDR',
       default: DEFAULT_SCOPE_SUBNET,
     }),

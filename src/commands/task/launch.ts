@@ -26,6 +26,7 @@ export default class TaskLaunch extends BaseCommand {
   ];
   static override usage = '[flags] -- COMMAND [ARG...]';
   static override helpExtras = {
+    commonFlags: ['image', 'cpus', 'mem', 'gpus', 'env', 'name', 'instances', 'detach', 'interactive', 'tty'],
     exits:
       "the task's exit status · 128+n killed by signal n · 125 could not be run · 5 no master · 7 no agent fits within --timeout",
   };

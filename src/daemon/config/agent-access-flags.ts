@@ -34,14 +34,14 @@ export const AGENT_ACCESS_FLAGS = {
     name: 'http-authenticators',
     summary: 'authentication scheme for --http-credentials; only one is supported',
     kind: kinds.oneOf(['basic']),
-    group,
+    group: 'no-effect',
   }),
   acls: AUTHORIZATION_FLAGS.acls,
   authorizer: optionalFlag({
     name: 'authorizer',
     summary: 'authorizer that enforces --acls; only one is supported',
     kind: authorizerFlagKind,
-    group,
+    group: 'no-effect',
   }),
 };
 

@@ -43,19 +43,19 @@ export const AUTHENTICATION_FLAGS = {
     name: 'http-authenticators',
     summary: 'authentication scheme for --credentials; only one is supported',
     kind: BASIC,
-    group: 'security',
+    group: 'no-effect',
   }),
   httpFrameworkAuthenticators: optionalFlag({
     name: 'http-framework-authenticators',
     summary: 'authentication scheme for the scheduler API; only one is supported',
     kind: BASIC,
-    group: 'security',
+    group: 'no-effect',
   }),
   authenticators: optionalFlag({
     name: 'authenticators',
     summary: 'authentication mechanism for v0 drivers; only one is supported',
     kind: kinds.oneOf(['crammd5']),
-    group: 'security',
+    group: 'no-effect',
   }),
 };
 

@@ -13,6 +13,6 @@ export const AUTHORIZATION_FLAGS = {
     name: 'authorizers',
     summary: 'authorizer that enforces --acls; only one is supported',
     kind: authorizerFlagKind,
-    group: 'security',
+    group: 'no-effect',
   }),
 };

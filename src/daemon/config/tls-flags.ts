@@ -16,7 +16,7 @@ function tls<T extends NonNullable<unknown>>(
     name: `ssl-${name}`,
     summary,
     kind,
-    group: 'security',
+    group: summary === NO_EFFECT_SUMMARY || summary === OBSOLETE_PROTOCOL_SUMMARY ? 'no-effect' : 'tls',
     aliases: olderNames.map((older) => `ssl-${older}`),
     environment: names.map((one) => `LIBPROCESS_SSL_${one.replaceAll('-', '_').toUpperCase()}`),
   });

@@ -1,28 +1,51 @@
 /** Converts daemon flag tables to oclif flags. This is the only link between the two. */
 
-import { defaultTextOf, type FlagTable } from '../../../base/flags/flag.js';
+import { defaultTextOf, type FlagGroup, type FlagTable } from '../../../base/flags/flag.js';
 import {
   findUnimplementedMesosFlag,
   isBooleanFlag,
   type UnimplementedMesosFlagTable,
 } from '../../../daemon/config/mesos-flags.js';
 import type { FlagInput } from '../../../daemon/config/resolve-flags.js';
+import { FLAGS_WITHOUT_EFFECT, OTHER_FLAGS } from '../../help-groups.js';
 import { Flags } from '../../oclif.js';
 import { normalizeFlagSpelling } from '../../shared/args/arguments.js';
 
 const HELP_CONTEXT = { isRoot: true, env: {} };
+
+/** The titles of the help sections, in the order in which they are shown. */
+const SECTION_TITLES: Readonly<Record<FlagGroup, string>> = {
+  network: 'Network',
+  cluster: 'Cluster',
+  raft: 'Several masters',
+  storage: 'Storage',
+  services: 'Built-in scheduler',
+  tasks: 'Tasks',
+  images: 'Images',
+  isolation: 'Isolation',
+  security: 'Security',
+  tls: 'Your own TLS certificates',
+  offers: 'Offers and fair sharing',
+  revocable: 'Revocable resources',
+  limits: 'Limits',
+  other: OTHER_FLAGS,
+  'no-effect': FLAGS_WITHOUT_EFFECT,
+};
 
 /**
  * Builds the oclif flags for a table. They have no defaults, which would override the environment and the configuration
  * file. Help shows the defaults for root.
  */
 export function buildOclifFlags(table: FlagTable) {
-  const entries = Object.values(table).map((row) => {
+  const rows = Object.keys(SECTION_TITLES).flatMap((group) =>
+    Object.values(table).filter(({ spec }) => spec.group === group),
+  );
+  const entries = rows.map((row) => {
     const { spec } = row;
     const text = defaultTextOf(row, HELP_CONTEXT);
     const summary =
       text === undefined || text === '' || spec.kind.isBoolean ? spec.summary : `${spec.summary} (${text})`;
-    const shared = { summary, aliases: [...(spec.aliases ?? [])], helpGroup: spec.group.toUpperCase() };
+    const shared = { summary, aliases: [...(spec.aliases ?? [])], helpGroup: SECTION_TITLES[spec.group] };
     const option =
       spec.kind.isBoolean === true
         ? Flags.boolean({ ...shared, allowNo: true })
@@ -34,7 +57,7 @@ export function buildOclifFlags(table: FlagTable) {
     config: Flags.string({
       summary: 'JSON file of flags; the command line and MESOS_* take precedence',
       helpValue: 'FILE',
-      helpGroup: 'OTHER',
+      helpGroup: OTHER_FLAGS,
     }),
   };
 }

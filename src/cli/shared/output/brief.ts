@@ -11,5 +11,5 @@ export function shortenSummary(summary: string): string {
 
 /** Strips the topic prefix and final period: `Tasks: what runs on agents.` becomes `what runs on agents`. */
 export function shortenTopicDescription(description: string): string {
-  return description.replace(/^[A-Z]\w*: /, '').replace(/\.$/, '');
+  return description.replace(/^[A-Z][\w -]*: /, '').replace(/\.$/, '');
 }
