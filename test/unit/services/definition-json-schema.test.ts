@@ -21,7 +21,9 @@ function acceptance(document: Document) {
 }
 
 describe('the definitions in the manual', () => {
-  const pages = readdirSync(new URL('../../../docs', import.meta.url)).filter((name) => name.endsWith('.md'));
+  const pages = readdirSync(new URL('../../../docs', import.meta.url), { recursive: true, encoding: 'utf8' }).filter(
+    (name) => name.endsWith('.md'),
+  );
   const examples = ['../README.md', ...pages].flatMap((page) =>
     [...readDoc(page).matchAll(/^```yaml\n(.*?)^```/gms)]
       .flatMap(([, text = '']) => [...parseAllDocuments(text)])
@@ -31,7 +33,7 @@ describe('the definitions in the manual', () => {
       .map((document) => ({ page, name: document.get('name') ?? document.get('id'), document })),
   );
 
-  it.each(['tutorial.md', 'definition-files.md'])('include an app, a pod and a job in %s', (name) => {
+  it.each(['tutorial.md', 'reference/definition-files.md'])('include an app, a pod and a job in %s', (name) => {
     const kinds = examples.filter(({ page }) => page === name).map(({ document }) => document.get('kind'));
     expect(kinds).toEqual(expect.arrayContaining(['app', 'pod', 'job']));
   });
@@ -77,7 +79,7 @@ describe('the JSON Schema of definition files', () => {
 });
 
 it('the reference of the native format has at most 120 rows, which cover every top-level key', () => {
-  const keys = [...readDoc('definition-files.md').matchAll(/^\| `(.*?)` \|/gm)].map(([, key]) => key);
+  const keys = [...readDoc('reference/definition-files.md').matchAll(/^\| `(.*?)` \|/gm)].map(([, key]) => key);
   expect(keys.length).toBeLessThanOrEqual(120);
   for (const schema of Object.values(documentSchemas))
     expect(keys).toEqual(expect.arrayContaining(Object.keys(schema.out.shape)));

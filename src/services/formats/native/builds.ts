@@ -6,7 +6,8 @@ import { isJsonObject } from '../../../base/json-object.js';
 import { parseWithCoercion } from '../../spec/schemas/schema.js';
 import type { FieldError, FieldPath } from '../../spec/spec-errors.js';
 import { prefixWarningPaths } from '../../spec/warnings.js';
-import { type BuildKeys, buildSchema } from './document-schema.js';
+import { buildSchema } from './container-schema.js';
+import type { BuildKeys } from './document-schema.js';
 import { type Json, valueAt } from './draft-builder.js';
 import { isNativeDocument, scalarTextOf, type TextAt } from './parse-document.js';
 

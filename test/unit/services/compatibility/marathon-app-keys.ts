@@ -53,7 +53,7 @@ const BACKED_UP = {
   ...withVolume({ persistent: { size: 10 } }),
   backup: { secret: 'restic', cron: '0 3 * * *', keep: { last: 1 } },
 };
-const AS_IN_MARATHON = 'Marathon 1.11 ignores it, too.';
+const AS_IN_MARATHON = 'Marathon 1.11 also ignores this setting.';
 
 function mappingKeys(prefix: string, container: Json): KeyRow[] {
   const base = { ...APP, networks: [{ name: 'front' }], container };
@@ -77,21 +77,24 @@ export const APP_KEYS: readonly KeyRow[] = [
     taskKillGracePeriodSeconds: 7,
     id: different(
       '/other',
-      'At most 200 characters. Of two apps with the same [DNS name](docs/discovery.md#dns), only the first is published.',
+      'An ID can have at most 200 characters. If two apps get the same [DNS name](docs/operate/dns.md), only the first app is published in DNS.',
     ),
     cpus: CPUS,
     user: different(
       'www',
-      'An empty user means the default and is not returned. With [Docker semantics](docs/containers.md#images) it is a user of the image.',
+      'An empty user selects the default user, and is left out of responses. If the image [runs as under Docker](docs/reference/containers.md), the key names a user defined in the image.',
     ),
     role: ROLE,
     acceptedResourceRoles: different(['shop'], 'Without `role`, a role in this list becomes the role of the app.'),
     executor: supported('/bin/executor', '`//cmd` is returned as the empty string, which means the same.'),
     executorResources: ignored({ cpus: 1 }, 'A custom executor shares the resources of its task.'),
-    labels: supported(LABELS, 'Labels for other programs, such as `HAPROXY_*` and `DCOS_*`, are only passed on.'),
+    labels: supported(
+      LABELS,
+      'mesoctl passes on labels that are meant for other programs, such as `HAPROXY_*` and `DCOS_*`, but does not act on them.',
+    ),
     constraints: different(
       [['hostname', 'LIKE', '(?!a).*']],
-      'Patterns are RE2, plus lookbehind, lookahead at the start, `((?!X).)*` and classes such as `\\p{Alpha}`.',
+      'Patterns use the RE2 syntax. mesoctl also accepts lookbehind, lookahead at the start of a pattern, the form `((?!X).)*`, and classes such as `\\p{Alpha}`.',
     ),
     env: supported(
       { MODE: 'live' },
@@ -131,7 +134,7 @@ export const APP_KEYS: readonly KeyRow[] = [
   ...keys({ ...APP, container: { docker: { image: 'web' } } }, '', {
     'container.type': different(
       'MESOS',
-      'An agent without a Docker Engine runs type `DOCKER` [in its own containerizer](docs/containers.md#images).',
+      'An agent without a Docker Engine runs type `DOCKER` [in its own containerizer](docs/reference/containers.md).',
     ),
     imageSemantics: extension('mesos'),
     hostUser: extension('www'),
@@ -140,14 +143,18 @@ export const APP_KEYS: readonly KeyRow[] = [
     image: 'other',
     forcePullImage: true,
     network: 'BRIDGE',
-    privileged: supported(true, 'It needs an agent with a Docker Engine.'),
+    privileged: supported(true, 'A privileged container needs an agent with a Docker Engine.'),
     'parameters[].key': different(
       'env',
-      'Some parameters need a Docker Engine, and [a few are refused](docs/containers.md#docker).',
+      'Some parameters need a Docker Engine, and [a few are refused](docs/reference/containers.md).',
     ),
     'parameters[].value': 'a=c',
-    'pullConfig.secret': different('s', 'It also works with type `DOCKER`, for which Marathon refuses it.', SECRETS),
-    credential: refused({ principal: 'me' }, 'Marathon refuses it, too.'),
+    'pullConfig.secret': different(
+      's',
+      'The key also works with the container type `DOCKER`, for which Marathon refuses it.',
+      SECRETS,
+    ),
+    credential: refused({ principal: 'me' }, 'Marathon also refuses this key.'),
   }),
   ...mappingKeys('container.docker.portMappings[].', {
     type: 'MESOS',
@@ -203,7 +210,7 @@ export const APP_KEYS: readonly KeyRow[] = [
     ipProtocol: 'IPv6',
     ...HEALTH_TIMES,
     portIndex: supported(1, 'Responses always show the default, 0.'),
-    port: different(80, 'On a bridge it is [a port of the container](docs/apps.md#where-health-checks-probe).'),
+    port: different(80, 'On a bridge network, the number means [a port of the container](docs/apps/health-checks.md).'),
     ignoreHttp1xx: ignored(true, AS_IN_MARATHON),
   }),
   ...keys({ ...PORTS, check: { http: {} } }, 'check.', {
@@ -215,7 +222,7 @@ export const APP_KEYS: readonly KeyRow[] = [
   }),
   ...keys({ ...PORTS, check: { tcp: {} } }, 'check.tcp.', { port: 80, portIndex: 1 }),
   ...keys({ ...APP, check: { exec: { command: { shell: 'true' } } } }, 'check.exec.', {
-    command: supported({ argv: ['true'] }, 'It has `shell` or `argv`.'),
+    command: supported({ argv: ['true'] }, 'The command has either `shell` or `argv`.'),
   }),
   ...keys(
     { ...PORTS, readinessChecks: [{}] },

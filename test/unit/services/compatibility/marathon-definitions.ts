@@ -12,28 +12,31 @@ export const GROUP_KEYS: readonly KeyRow[] = [
     apps: [],
     groups: [{ id: 'front', apps: [APP] }],
     dependencies: supported(['../data'], 'A relative id starts at the group itself, so `../data` is a sibling.'),
-    enforceRole: supported(true, '`app deploy` ignores it with a warning.'),
-    pods: ignored([podOf({})], 'Marathon ignores it, too. `app deploy` and `app import` do read it.'),
+    enforceRole: supported(true, '`app deploy` ignores this key with a warning.'),
+    pods: ignored(
+      [podOf({})],
+      'The API ignores the pods of a group, as Marathon does. `app deploy` and `app import` do read them.',
+    ),
   }),
   ...keys({ id: '/data' }, '', {
     scaleBy: 2,
     version: different(
       VERSION,
-      'Alone it restores that version. Other keys may accompany the current version, so a response can be sent back.',
+      'A request that has only `version` restores that version. A request may combine the current version with other keys, so that a client can send a response back.',
     ),
   }),
 ];
 
 const refusal = (name: string, example: Json, note: string) => ({ name, status: 'refused' as const, note, example });
 const image = { image: 'web' };
-const NEVER_STARTS = 'Its task could never start.';
+const NEVER_STARTS = 'A task with this definition could never start.';
 
 export const REFUSED_VALUES = [
   ...['(a)\\1', 'a++', 'a(?!b).'].map((pattern) =>
     refusal(
       `LIKE ${pattern}`,
       { ...APP, constraints: [['rack', 'LIKE', pattern]] },
-      'It needs a backtracking engine, with which one pattern could stall the scheduler.',
+      'Such a pattern needs a backtracking regular expression engine, with which one pattern could stall the scheduler.',
     ),
   ),
   refusal('MAX_PER -1', { ...APP, constraints: [['rack', 'MAX_PER', '-1']] }, NEVER_STARTS),
@@ -50,7 +53,7 @@ export const REFUSED_VALUES = [
   refusal(
     'linuxInfo with type DOCKER',
     { ...APP, container: { docker: image, linuxInfo: { seccomp: { unconfined: true } } } },
-    'A Docker Engine would not apply it. Use `docker.parameters`.',
+    'A Docker Engine would not apply these settings. Use `docker.parameters` instead.',
   ),
   refusal(
     'check with type DOCKER',
@@ -67,7 +70,7 @@ export const REFUSED_VALUES = [
     { ...APP, healthChecks: [{ protocol: 'MESOS_TCP' }, { protocol: 'MESOS_TCP' }] },
     'Equal checks are not merged. Remove one.',
   ),
-  refusal('more than 100,000 instances', { ...APP, instances: 100_001 }, 'See the [limits](docs/services.md#limits).'),
+  refusal('more than 100,000 instances', { ...APP, instances: 100_001 }, 'See the [limits](docs/reference/limits.md).'),
   refusal('a pod container without exec or image', podOf({ exec: null }), NEVER_STARTS),
   refusal(
     'a pod check whose timeout is not below its interval',
@@ -87,26 +90,35 @@ const variables = (name: string, note: string, status: Row['status'] = 'supporte
 export const VARIABLES: readonly Row[] = [
   variables(
     'HOST, MESOS_TASK_ID, MARATHON_APP_ID, MARATHON_APP_VERSION, MARATHON_APP_ENFORCE_GROUP_ROLE, MARATHON_APP_LABELS, MARATHON_APP_LABEL_*',
-    'Apps and pods.',
+    'Apps and pods get these variables.',
   ),
-  variables('MARATHON_APP_RESOURCE_*, MARATHON_APP_DOCKER_IMAGE', 'Apps. The image is set for type `DOCKER`.'),
-  variables('PORT0, PORT_*', 'Apps: the host port by index, number and name. Without a host port, the container port.'),
+  variables(
+    'MARATHON_APP_RESOURCE_*, MARATHON_APP_DOCKER_IMAGE',
+    'Apps get these variables. The variable for the image is set only for the container type `DOCKER`.',
+  ),
+  variables(
+    'PORT0, PORT_*',
+    'An app gets each host port under its index, its number and its name. For a port without a host port, the variable holds the container port.',
+  ),
   variables(
     'PORT, PORTS',
-    'Apps: host ports, then container ports that were picked at launch. An app that a release before 0.2.0+142d5a1 stored with a mapping without a host port lists that, too.',
+    'An app gets a list of its host ports, followed by the container ports that were chosen at launch. Apps that an early version of mesoctl stored [may list more](docs/reference/earlier-releases.md).',
   ),
   variables(
     'MARATHON_CONTAINER_ID, MARATHON_CONTAINER_RESOURCE_*, ENDPOINT_*, EP_HOST_*, EP_CONTAINER_*, MESOS_CONTAINER_IP',
-    'Pods. They also get `PORT_NAME`, which equals `ENDPOINT_NAME`.',
+    'Pods get these variables. Pods also get `PORT_NAME`, which has the same value as `ENDPOINT_NAME`.',
   ),
-  variables('MESOS_SANDBOX, MESOS_EXECUTOR_ID, MESOS_ALLOCATION_ROLE, LIBPROCESS_IP', 'Apps and pods.'),
+  variables(
+    'MESOS_SANDBOX, MESOS_EXECUTOR_ID, MESOS_ALLOCATION_ROLE, LIBPROCESS_IP',
+    'Apps and pods get these variables.',
+  ),
   variables(
     'MESOS_DIRECTORY, MESOS_FRAMEWORK_ID, MESOS_SLAVE_ID, MESOS_SLAVE_PID, MESOS_AGENT_ENDPOINT, MESOS_CHECKPOINT, MESOS_RECOVERY_TIMEOUT, MESOS_SUBSCRIPTION_BACKOFF_MAX, MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD, MESOS_HTTP_COMMAND_EXECUTOR, LIBPROCESS_PORT',
-    "Apps, as from Mesos' command executor.",
+    'Apps get these variables, as they do from the command executor of Mesos.',
   ),
   variables(
     'PATH, HOME',
-    "The agent sets [defaults](docs/protocol.md#task-environment). Nothing is inherited from the agent's own environment.",
+    "The agent sets [defaults](docs/reference/protocol.md#task-environment). Nothing is inherited from the agent's own environment.",
     'different',
   ),
 ];

@@ -28,27 +28,28 @@ export const VERSION = '2026-01-02T10:00:00.000Z';
 export const SECRETS = { secrets: { s: { source: '/s' } } };
 export const SECRET = supported('s', undefined, SECRETS);
 export const PLAIN_HTTP = 'Mesos runs such a check over HTTP only.';
-export const extension = (value: unknown) => supported(value, 'An [extension](docs/marathon-files.md) of mesoctl.');
+export const extension = (value: unknown) =>
+  supported(value, 'An [extension](docs/reference/marathon-files.md) of mesoctl.');
 
 export const SHARED_VOLUMES = refused(
   [{ volume: 'other:data', containerPath: 'data', mode: 'RW' }],
-  'Only the services of a [project](docs/projects.md) can mount its volumes. A request without this key keeps their mounts.',
+  'Only the services of a [project](docs/apps/projects.md) can mount its volumes. A request without this key keeps their mounts.',
 );
 export const ALL_AGENTS = supported(
   true,
-  'An extension of mesoctl, the same as `"instances": "all"`: [one instance on each agent](docs/apps.md#one-instance-on-each-agent).',
+  'An extension of mesoctl, the same as `"instances": "all"`: [one instance on each agent](docs/apps/placement.md).',
 );
 export const CPUS = different(
   0,
-  'A task with less than 0.001 is launched with 0.001, because the master refuses a task without resources.',
+  'A task that requests less than 0.001 CPUs is launched with 0.001, because the master refuses a task without resources.',
 );
 export const ROLE = different(
   'shop',
-  'Any role is allowed unless the group enforces one. The default is `*`, or `marathon` with persistent volumes.',
+  'An app or pod can use any role, unless its group enforces one. The default role is `*`, or `marathon` if there are persistent volumes.',
 );
 export const PORT_LABELS = different(
   LABELS,
-  'They are published with the task. `VIP_n` labels create [virtual IPs](docs/networking.md#virtual-ips), which only bridge tasks of the same role reach.',
+  'The labels are published with the task. `VIP_n` labels create [virtual IPs](docs/reference/networking.md), which only tasks of the same role on the bridge network can reach.',
 );
 export const ARTIFACT = { uri: '/b.tgz', extract: false, executable: true, cache: true, destPath: 'b' };
 export const LIMITS = { cpus: 'unlimited', mem: 512 };
@@ -130,7 +131,7 @@ export function routeKeys(base: Json): KeyRow[] {
 
 export function secretSourceKeys(base: Json, envKey: string): KeyRow[] {
   const note =
-    'It names a [secret of the cluster](docs/secrets.md#using-secrets-and-files). An invalid name is refused. Tasks wait for a missing secret.';
+    'The value is the name of a [secret of the cluster](docs/apps/secrets.md). An invalid name is refused. If the secret does not exist, tasks wait until you create it.';
   return keys({ ...base, [envKey]: { A: { secret: 'X' } }, secrets: { X: { source: '/a' } } }, 'secrets.*.', {
     source: different('/b', note),
   });

@@ -49,7 +49,7 @@ const VOLUMES = podOf(mounts('a', 'a', 'b'), { volumes: [{ name: 'a' }, { name: 
 const inNetworks = (...names: string[]) =>
   podOf({ endpoints: [{ name: 'http', containerPort: 80 }] }, { networks: names.map((name) => ({ name })) });
 const NO_SCOPE = 'An extension of mesoctl that pods do not support.';
-const NO_IPC = 'The containers of a pod share no IPC namespace';
+const NO_IPC = 'The containers of a pod do not share an IPC namespace';
 
 function checkRows(key: string, times: Json, scheme: unknown): KeyRow[] {
   const rows = (check: Json, values: Json) => keys(podOf({ endpoints, [key]: check }), `containers[].${key}.`, values);
@@ -76,7 +76,7 @@ export const POD_KEYS: readonly KeyRow[] = [
     linuxInfo: refused({ ipcInfo: { mode: 'PRIVATE' } }, `${NO_IPC}. Set it on each container.`),
     version: readOnly(VERSION),
     'scaling.instances': 2,
-    'scaling.kind': readOnly('fixed', 'It is always `fixed`.'),
+    'scaling.kind': readOnly('fixed', 'The value is always `fixed`.'),
   }),
   ...keys(POD, 'executorResources.', { cpus: 0.05, mem: 64, disk: 20 }),
   ...networkKeys(POD),
@@ -127,7 +127,7 @@ export const POD_KEYS: readonly KeyRow[] = [
     'exec.overrideEntrypoint': true,
     'image.id': 'other',
     'image.forcePull': true,
-    'image.kind': readOnly('DOCKER', 'It is always `DOCKER`.'),
+    'image.kind': readOnly('DOCKER', 'The value is always `DOCKER`.'),
     'image.labels': ignored(LABELS, 'Marathon 1.11 ignores them, too.'),
     'image.pullConfig.secret': SECRET,
   }),
@@ -137,7 +137,7 @@ export const POD_KEYS: readonly KeyRow[] = [
   ...keys(inNetworks('front'), 'containers[].endpoints[].', {
     name: 'web',
     hostPort: 0,
-    containerPort: supported(81, 'In a pod without `networks` it is dropped with a warning.'),
+    containerPort: supported(81, 'In a pod without `networks`, the container port is dropped with a warning.'),
     protocol: different(
       ['http'],
       'Any text is published with the task; the default is `tcp`. Port mappings and DNS treat everything but `udp` as TCP.',

@@ -103,15 +103,21 @@ export const ROUTES: readonly Row[] = [
   refused('GET /v2/plugins/PLUGIN/PATH', 'Every method gets 404. Plugins are JVM classes, which mesoctl cannot load.'),
   different('GET /', 'Redirects to the web interface of a master.'),
   supported('GET /ping'),
-  different('GET /metrics', 'Has gauges of the scheduler, and no metrics of a JVM or of ZooKeeper.'),
-  different('GET /metrics/prometheus', 'Has no metrics of a JVM or of ZooKeeper.'),
-  refused('GET /config', "It returns the configuration of Marathon's JVM libraries."),
+  different('GET /metrics', "The response has the scheduler's gauges, but no metrics of a JVM or of ZooKeeper."),
+  different('GET /metrics/prometheus', 'The response has no metrics of a JVM or of ZooKeeper.'),
+  refused(
+    'GET /config',
+    'In Marathon, this route returns the configuration of its JVM libraries, which mesoctl does not have.',
+  ),
   refused('GET /logging', 'There are no Logback loggers.'),
   refused('POST /logging', 'There are no Logback loggers.'),
 ];
 
 const RESPONSE_FIELDS: readonly Row[] = [
-  different('app.taskStats', 'Has the name that clients read. Marathon 1.11 writes `tasksStats`.'),
+  different(
+    'app.taskStats',
+    'The field is named `taskStats`, which is the name that clients read. Marathon 1.11 writes `tasksStats`.',
+  ),
   different(
     'app.tasks',
     'A terminated task is listed only while its persistent volumes remain. Marathon also lists one during its launch delay; use `lastTaskFailure`.',
@@ -123,12 +129,12 @@ const RESPONSE_FIELDS: readonly Row[] = [
   different('task.id', 'The replacement of a killed task has a new instance id, unless it has persistent volumes.'),
   different(
     'task.healthCheckResults',
-    'Absent instead of empty if the app has checks and the task has no results, so that load balancers do not take the task for healthy. `instanceId` is the plain id.',
+    'If the app has health checks and the task has no results yet, the field is absent instead of empty. Load balancers would otherwise treat the task as healthy. `instanceId` is the plain ID.',
   ),
   different('task.ipAddresses', 'Empty for a terminated task.'),
   different('task.servicePorts', 'Filled on every route. Marathon fills it only in `GET /v2/tasks`.'),
   different('group.enforceRole', 'Absent if false, because python3-marathon fails on the key.'),
-  different('group.pods', "Each pod's status also has the keys of its definition, as in mesoctl 0.2."),
+  different('group.pods', "The status of each pod also has the keys of the pod's definition."),
 ];
 
 export const EVENTS: readonly Row[] = [
@@ -156,7 +162,7 @@ export const EVENTS: readonly Row[] = [
   ),
   different(
     'instance_changed_event',
-    'Not repeated with `Running` before a kill. `Scheduled` is also sent before each relaunch.',
+    'mesoctl does not repeat this event with `Running` before a kill. It also sends the event with `Scheduled` before each relaunch.',
   ),
   supported('unknown_instance_terminated_event'),
   supported('add_health_check_event'),

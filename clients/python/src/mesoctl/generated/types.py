@@ -13,7 +13,7 @@ class BackupKeepSpec(TypedDict):
     yearly: NotRequired[int]
 
 class BackupSpec(TypedDict):
-    """`{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project."""
+    """Backs up the persistent volumes of an app or of a whole project. The keys are `secret`, `cron`, `timezone`, `keep`, `max_pause` and `exclude`."""
     secret: str
     cron: NotRequired[str]
     timezone: NotRequired[str]
@@ -23,34 +23,34 @@ class BackupSpec(TypedDict):
 
 _WhereSpec = TypedDict("_WhereSpec", {"not": NotRequired[str | list[str]]})
 class WhereSpec(_WhereSpec):
-    """Selects agents by attribute or `hostname`. A value is text, a list of alternatives, `{not: VALUES}` or `{matches: REGEX}`."""
+    """Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`."""
     matches: NotRequired[str]
 
 class UniqueSpec(TypedDict):
-    """Allows one task for each value of these attributes, or of `hostname`. `{by: rack, max: 2}` allows more."""
+    """Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`."""
     by: str
     max: int
 
 class ImageSpec(TypedDict):
-    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system."""
     name: str
     pull_secret: NotRequired[str]
     """The secret that holds the registry's credentials."""
     pull: NotRequired[Literal["missing", "always"]]
-    """With `always`, each deployment resolves the tag again. A job outside a project does so at each run. The default is `missing`."""
+    """With `missing`, mesoctl looks up the digest of the tag once and keeps using that digest. With `always`, each deployment looks up the tag again, and a job outside a project does so at each run. The default is `missing`."""
 
 class LimitsSpec(TypedDict):
-    """`{cpus, mem}`: limits above the reserved amounts. Each may be `unlimited`."""
+    """Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`."""
     cpus: NotRequired[float | Literal["unlimited"]]
     mem: NotRequired[str]
 
 class EnvSpec(TypedDict):
-    """Environment variables. A value is text, or `{secret: NAME}`."""
+    """The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a secret."""
     secret: str
 
 _FileSpec = TypedDict("_FileSpec", {"from": NotRequired[str]})
 class FileSpec(_FileSpec):
-    """Files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. Binary content needs `encoding: base64`. A relative path is in the sandbox. `{directory: true}` hides the files that the image has in a directory."""
+    """Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`."""
     content: NotRequired[str]
     encoding: NotRequired[Literal["base64"]]
     secret: NotRequired[str]
@@ -61,7 +61,7 @@ class FileSpec(_FileSpec):
     writable: NotRequired[bool]
 
 class VolumeTmpfsSpec(TypedDict):
-    """Mounts an empty file system in memory, whose content counts against `mem`: `true`, a size, or `{size, mode, uid, gid, exec}`. Needs an image. Not in pods."""
+    """Mounts an empty file system that is held in memory. Its content counts against `mem`. The value is `true`, a size, or `{size, mode, uid, gid, exec}`. This key requires an image, and pods cannot use it."""
     size: NotRequired[str]
     mode: NotRequired[str]
     uid: NotRequired[int]
@@ -69,66 +69,66 @@ class VolumeTmpfsSpec(TypedDict):
     exec: NotRequired[bool]
 
 class VolumeSpec(TypedDict):
-    """Volumes by mount path. A value is an object, or only a `size`."""
+    """The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`."""
     size: NotRequired[str]
-    """Creates a persistent volume for each instance. Not in jobs."""
+    """Creates a persistent volume of this size for each instance. Jobs cannot use this key."""
     name: NotRequired[str]
-    """Identifies the volume, and defaults to its path with `-` for `/`. A pod's containers share a volume of the same name, which is temporary unless it has a `size`."""
+    """The name of the volume. The default is the mount path, with each `/` replaced by `-`. In a pod, containers that use the same name share one volume, which is temporary unless it has a `size`."""
     disk: NotRequired[Literal["root", "path", "mount"]]
     """The type of disk for a persistent volume. The default is `root`."""
     host: NotRequired[str]
-    """Mounts this path of the agent."""
+    """Mounts this path of the agent's file system in the container."""
     driver: NotRequired[str]
-    """Mounts the volume `name` of this Docker volume driver, with the map `options`. Only in apps."""
+    """The Docker volume driver that provides the volume. The driver receives the volume's `name` and the map `options`. Only apps can use this key."""
     options: NotRequired[Mapping[str, str]]
     tmpfs: NotRequired[bool | str | VolumeTmpfsSpec]
-    """Mounts an empty file system in memory, whose content counts against `mem`: `true`, a size, or `{size, mode, uid, gid, exec}`. Needs an image. Not in pods."""
+    """Mounts an empty file system that is held in memory. Its content counts against `mem`. The value is `true`, a size, or `{size, mode, uid, gid, exec}`. This key requires an image, and pods cannot use it."""
     read_only: NotRequired[bool]
     """Mounts the volume read-only. The default is `false`."""
 
 class FetchSpec(TypedDict):
-    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
     url: str
     path: NotRequired[str]
     """The file's path in the sandbox. The default is the last part of the URL."""
     extract: NotRequired[bool]
-    """Unpacks an archive. `executable: true` makes the file executable instead. The default is `true`."""
+    """Unpacks the file if it is an archive. Set `executable: true` to make the file executable instead of unpacking it. The default is `true`."""
     executable: NotRequired[bool]
     cache: NotRequired[bool]
     """The default is `false`."""
 
 class PortSpec(TypedDict):
-    """Ports by name. A value is an object, or only the `container` port. The port `http` is in `$PORT_HTTP`. An app may have a list of unnamed ports instead, whose host ports are in `$PORT0` and so on."""
+    """The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program finds the port named `http` in the variable `$PORT_HTTP`. An app may list unnamed ports instead, and then finds their host ports in `$PORT0`, `$PORT1` and so on."""
     container: NotRequired[int]
     """The port that the program listens on. 0 means any free port. The default is `0`."""
     host: NotRequired[int]
-    """The port on the agent. On the bridge, the default is any free port. On a CNI network, it is none."""
+    """The port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default."""
     protocol: NotRequired[Literal["tcp", "udp", "udp,tcp"]]
     """The transport protocol. The default is `tcp`."""
     private: NotRequired[bool]
-    """Accepts connections only from the app's `scope`. It is the default in a project, unless the port has `host`. Not in pods."""
+    """With `true`, the port accepts connections only from tasks in the app's `scope`. In a project, a port is private by default unless it sets `host`. Pods cannot use this key."""
 
 class HealthSpec(TypedDict):
-    """A check with one of `http`, `https`, `tcp` and `cmd`. Without it, an app uses its image's check, which `false` disables. `{grace: unlimited}` alone applies to that check."""
+    """The health check, which sets exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check, or `health: {grace: unlimited}` to give that check unlimited time for its first success."""
     http: NotRequired[str]
-    """Requests this path, and passes on 200 to 399. `https` uses TLS, and `tcp: true` only connects."""
+    """Requests this path over HTTP. The check passes if the response status is from 200 to 399. Use `https` instead for a request over TLS, or `tcp: true` to test only that the port accepts connections."""
     https: NotRequired[str]
     tcp: NotRequired[bool]
     cmd: NotRequired[str]
-    """Runs this shell command in the container, and passes if it exits with 0."""
+    """Runs this shell command in the container. The check passes if the command exits with 0."""
     port: NotRequired[int | str]
-    """The name or number of the port. The default is the first port."""
+    """The name or number of the port to check. The default is the first port."""
     interval: NotRequired[str]
     """The time between checks. The default is `10s`."""
     timeout: NotRequired[str]
-    """The time limit of one check. In a pod it must be less than `interval`, or 1s, and the default is shortened to fit. The default is `20s`."""
+    """A check fails if it takes longer than this time. In a pod, the time must be 1s or shorter than `interval`, and mesoctl shortens the default to fit. The default is `20s`."""
     failures: NotRequired[int]
-    """The limit of consecutive failures, which replaces the instance. 0 means no limit. The default is `3`."""
+    """The number of checks that may fail in a row before mesoctl replaces the instance. With 0, failed checks never replace the instance. The default is `3`."""
     grace: NotRequired[str]
-    """The time after the start in which failures before the first success do not count. With `unlimited`, they never replace the instance. The default is `5m`."""
+    """The time that a new instance has to start up. Failed checks are ignored until this time has passed or one check has succeeded. With `unlimited`, failed checks are ignored until one succeeds. The default is `5m`."""
 
 class ImageCheckSpec(TypedDict):
-    """`{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check."""
+    """Replaces individual settings of the image's HEALTHCHECK. The keys are `cmd`, `args`, `interval`, `timeout`, `failures`, `grace` and `start_interval`. Set `image_check: false` to remove the image's check."""
     cmd: NotRequired[str]
     args: NotRequired[list[str]]
     failures: NotRequired[int]
@@ -138,54 +138,54 @@ class ImageCheckSpec(TypedDict):
     start_interval: NotRequired[str]
 
 class UlimitSpec(TypedDict):
-    """Limits such as `nofile`. A value is a number or `{soft, hard}`."""
+    """Resource limits of the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`."""
     soft: int
     hard: int
 
 class DnsSpec(TypedDict):
-    """`{servers, search, options}`: lists that replace those of `/etc/resolv.conf`."""
+    """Replaces settings in the container's `/etc/resolv.conf`. Each of the keys `servers`, `search` and `options` takes a list."""
     servers: NotRequired[list[str]]
     search: NotRequired[list[str]]
     options: NotRequired[list[str]]
 
 class InstancesSpec(TypedDict):
-    """A number, `all` for one on each agent, or `{min, max, cpu}` to autoscale. Without this key, the current setting stays, and a new app has 1."""
+    """The number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance."""
     min: int
     max: int
     cpu: str
 
 class RouteSpec(TypedDict):
-    """The addresses at which an ingress serves it. An item may be only a `url`."""
+    """The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below."""
     url: NotRequired[str]
     """An address such as `https://shop.example.com/api`."""
     listen: NotRequired[int]
-    """A TCP port of the ingress. Excludes `url`."""
+    """A port on which the ingress accepts plain TCP connections for the app. A route cannot have both `listen` and `url`."""
     port: NotRequired[int | str]
-    """The name or number of the port. The default is the first TCP port."""
+    """The name or number of the app's port that receives the traffic. The default is the first TCP port."""
     strip_path: NotRequired[bool]
-    """Removes the route's path from requests. The default is `false`."""
+    """Removes the route's path from each request before the request reaches the app. The default is `false`."""
     middlewares: NotRequired[list[str]]
-    """The names of middlewares of the ingress."""
+    """The Traefik middlewares to apply to requests, by the names that the ingress defines."""
 
 class RolloutSpec(TypedDict):
-    """How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s."""
+    """How an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and the 5s of `drain` apply to every app."""
     min_ready: NotRequired[str]
-    """The share of instances that stays ready. It is 50% with a volume of its own. The default is `100%`."""
+    """The percentage of the instances that must stay ready during an update. If each instance has its own persistent volume, the default is 50%. The default is `100%`."""
     max_extra: NotRequired[str]
-    """The share of additional instances. It is 0% with a volume of its own. The default is `100%`."""
+    """How many additional instances may run during an update, as a percentage of `instances`. If each instance has its own persistent volume, the value is 0%. The default is `100%`."""
     canary: NotRequired[int]
-    """New instances that run beside all old ones until promoted, by you or `auto_promote: true`. The default is `0`."""
+    """The number of canaries, which are new instances that start while all old instances keep running. The update then waits for `mesoctl app promote`, unless you set `auto_promote: true`. The default is `0`."""
     auto_promote: NotRequired[bool]
     min_healthy: NotRequired[str]
-    """How long a new instance must stay healthy. `rollout` says when it is 10s. The default is `0s`."""
+    """How long a new instance must stay healthy before it counts as ready. For an app without a health check, the default becomes 10s if the app has `instances: all`, or if you set a `rollout` key other than `min_ready` and `max_extra`. The default is `0s`."""
     deadline: NotRequired[str]
-    """Fails the update if no new instance becomes ready for this long."""
+    """The update fails if no new instance becomes ready for this long."""
     drain: NotRequired[str]
-    """The time between the end of traffic and the stop signal. The default is `5s`."""
+    """How long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. Two kinds of app skip this wait by default: an app without ports, and a single instance without routes or a `scope` that must stop before its replacement starts. The default is `5s`."""
     on_failure: NotRequired[Literal["none", "pause", "rollback"]]
-    """The action after a failed update. Without it, only a crash loop is rolled back."""
+    """What mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop."""
     on_secret_change: NotRequired[Literal["restart", "none"]]
-    """The action after one of its secrets changes. The default is `restart`."""
+    """What happens when a secret that the app uses gets a new version. With `none`, running instances keep the old value. The default is `restart`."""
 
 class AppDocument(TypedDict):
     """The definition of an app."""
@@ -194,117 +194,117 @@ class AppDocument(TypedDict):
     name: str
     """A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """The role whose resources are used. The default is the only role of the account, or `*`."""
+    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`."""
     backup: NotRequired[BackupSpec]
-    """`{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project."""
+    """Backs up the persistent volumes of an app or of a whole project. The keys are `secret`, `cron`, `timezone`, `keep`, `max_pause` and `exclude`."""
     labels: NotRequired[Mapping[str, str]]
     """Labels of the workload and its tasks."""
     network: NotRequired[str]
-    """`host`, `bridge`, or the name of a CNI network. The default is `bridge` for an image with `ports` and in a `scope`, and otherwise `host`."""
+    """The network to join: `host`, `bridge`, or the name of a CNI network. The default is `bridge` for a workload that has a `scope`, or that has both an image and `ports`. Other workloads use `host` by default."""
     where: NotRequired[Mapping[str, str | list[str] | WhereSpec]]
-    """Selects agents by attribute or `hostname`. A value is text, a list of alternatives, `{not: VALUES}` or `{matches: REGEX}`."""
+    """Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`."""
     spread: NotRequired[str | list[str]]
-    """Spreads the tasks evenly over the values of these attributes, or of `hostname`."""
+    """Spreads the tasks evenly over the values of these agent attributes, such as `rack`. Use `hostname` to spread them over agents."""
     unique: NotRequired[str | UniqueSpec | list[str | UniqueSpec]]
-    """Allows one task for each value of these attributes, or of `hostname`. `{by: rack, max: 2}` allows more."""
+    """Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`."""
     priority: NotRequired[int]
-    """Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is `50`."""
+    """A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is `50`."""
     scope: NotRequired[str]
-    """Apps and jobs with the same role and scope reach those apps by name."""
+    """The name of a network scope. An app or job can reach an app by name if both have the same role and the same `scope`."""
     reaches: NotRequired[list[str]]
-    """Other projects or scopes of the role whose apps it reaches by name."""
+    """Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload."""
     hostname: NotRequired[str]
-    """The host name in the image's container. `{instance}` in it stands for the short id of the instance or run."""
+    """The host name of a container with an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run."""
     host_user: NotRequired[str]
-    """The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use."""
+    """The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as."""
     aliases: NotRequired[list[str]]
-    """Further names of the app in its scope."""
+    """Additional host names by which tasks in the same network scope reach the app."""
     image: NotRequired[str | ImageSpec]
-    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system."""
     cmd: NotRequired[str]
-    """A shell command. Excludes `args`."""
+    """The shell command to run. You cannot set both `cmd` and `args`."""
     args: NotRequired[list[str]]
-    """The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs `entrypoint`."""
+    """The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`."""
     entrypoint: NotRequired[str]
     """Replaces the image's entrypoint with this program."""
     user: NotRequired[str]
-    """The user of the image. In a pod, or without an image, it is a user of the agent's host."""
+    """The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine."""
     cpus: NotRequired[float]
     """The CPUs to reserve. The default is `0.1`."""
     mem: NotRequired[str]
-    """The memory to reserve, which is also the limit unless `limits` has one. The default is `128M`."""
+    """The memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`."""
     disk: NotRequired[str]
-    """The disk space of the sandbox. The default is `0`."""
+    """The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`."""
     gpus: NotRequired[int]
     """The number of GPUs. The default is `0`."""
     limits: NotRequired[LimitsSpec]
-    """`{cpus, mem}`: limits above the reserved amounts. Each may be `unlimited`."""
+    """Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`."""
     env: NotRequired[Mapping[str, str | EnvSpec]]
-    """Environment variables. A value is text, or `{secret: NAME}`."""
+    """The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a secret."""
     files: NotRequired[Mapping[str, FileSpec]]
-    """Files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. Binary content needs `encoding: base64`. A relative path is in the sandbox. `{directory: true}` hides the files that the image has in a directory."""
+    """Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`."""
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
-    """Volumes by mount path. A value is an object, or only a `size`."""
+    """The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
     grace: NotRequired[str]
-    """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
+    """How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
-    """Ports by name. A value is an object, or only the `container` port. The port `http` is in `$PORT_HTTP`. An app may have a list of unnamed ports instead, whose host ports are in `$PORT0` and so on."""
+    """The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program finds the port named `http` in the variable `$PORT_HTTP`. An app may list unnamed ports instead, and then finds their host ports in `$PORT0`, `$PORT1` and so on."""
     health: NotRequired[HealthSpec | bool]
-    """A check with one of `http`, `https`, `tcp` and `cmd`. Without it, an app uses its image's check, which `false` disables. `{grace: unlimited}` alone applies to that check."""
+    """The health check, which sets exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check, or `health: {grace: unlimited}` to give that check unlimited time for its first success."""
     tty: NotRequired[bool]
     """Gives the program a terminal. The default is `false`."""
     image_check: NotRequired[ImageCheckSpec | bool]
-    """`{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check."""
+    """Replaces individual settings of the image's HEALTHCHECK. The keys are `cmd`, `args`, `interval`, `timeout`, `failures`, `grace` and `start_interval`. Set `image_check: false` to remove the image's check."""
     workdir: NotRequired[str]
-    """Replaces the image's working directory. In a job without an image, it is a directory of the agent."""
+    """The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent."""
     groups: NotRequired[list[str]]
-    """Additional groups of the image's user."""
+    """Additional Unix groups for the user that runs the program in the image."""
     init: NotRequired[bool]
-    """Runs an init process as process 1 of the image. The default is `false`."""
+    """Runs a small init process as process 1 of the container. This key requires an image. The default is `false`."""
     stop_signal: NotRequired[str]
-    """Replaces the image's stop signal, as in `SIGQUIT`."""
+    """The signal that asks the program to stop, such as `SIGQUIT`. The default is the image's stop signal."""
     shm_size: NotRequired[str]
-    """The size of the image's `/dev/shm`."""
+    """The size of `/dev/shm` in a container with an image."""
     ulimits: NotRequired[Mapping[str, int | UlimitSpec]]
-    """Limits such as `nofile`. A value is a number or `{soft, hard}`."""
+    """Resource limits of the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`."""
     cap_add: NotRequired[list[str]]
-    """Capabilities to add, such as `NET_ADMIN`."""
+    """The Linux capabilities to add, such as `NET_ADMIN`."""
     cap_drop: NotRequired[list[str]]
-    """Capabilities to remove, or `ALL`."""
+    """The Linux capabilities to remove. `ALL` removes every capability."""
     read_only: NotRequired[bool]
     """Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is `false`."""
     hosts: NotRequired[Mapping[str, str | list[str]]]
-    """Further names for `/etc/hosts`. A value is an address, a list of them, or `host-gateway` for the agent's machine."""
+    """Additional entries for `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine."""
     dns: NotRequired[DnsSpec]
-    """`{servers, search, options}`: lists that replace those of `/etc/resolv.conf`."""
+    """Replaces settings in the container's `/etc/resolv.conf`. Each of the keys `servers`, `search` and `options` takes a list."""
     sysctls: NotRequired[Mapping[str, str]]
     """Kernel parameters of the container's own network, IPC and UTS namespaces, such as `net.core.somaxconn`."""
     instances: NotRequired[int | Literal["all"] | InstancesSpec]
-    """A number, `all` for one on each agent, or `{min, max, cpu}` to autoscale. Without this key, the current setting stays, and a new app has 1."""
+    """The number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance."""
     routes: NotRequired[list[str | RouteSpec]]
-    """The addresses at which an ingress serves it. An item may be only a `url`."""
+    """The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below."""
     request_check: NotRequired[bool]
-    """With `false`, failed requests fail no deployment and are no problem. The default is `true`."""
+    """By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set `false` to turn off both checks. The default is `true`."""
     restart: NotRequired[Literal["always", "on-failure", "never"]]
-    """Whether an instance restarts after it exits. The default is `always`."""
+    """Whether an instance restarts after its program exits. With `on-failure`, an instance that exits with 0 does not restart. The default is `always`."""
     rollout: NotRequired[RolloutSpec]
-    """How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s."""
+    """How an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and the 5s of `drain` apply to every app."""
     marathon: NotRequired[Any]
-    """Settings without a native key, in Marathon's spelling."""
+    """Settings that have no key of their own in this format. Write them with Marathon's key names."""
 
 class ScheduleSpec(TypedDict):
-    """When runs start: an object, only its `cron`, or a list of those. An optional `name` identifies a schedule in commands."""
+    """The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands."""
     cron: str
     """A cron expression such as `"0 2 * * *"`."""
     name: NotRequired[str]
     timezone: NotRequired[str]
     """A time zone such as `Europe/Berlin`. The default is `UTC`."""
     overlap: NotRequired[Literal["allow", "forbid", "replace"]]
-    """What happens if an earlier run is still active. The default is `allow`."""
+    """What happens when a run is due while an earlier run is still active. `allow` starts the new run too, `forbid` skips the new run, and `replace` stops the earlier run. The default is `allow`."""
     catch_up: NotRequired[str]
-    """How late a run may still start. The default is `15m`."""
+    """How late a scheduled run may still start, for example after an outage or in a full cluster. The default is `15m`."""
     enabled: NotRequired[bool]
     """With `false`, the schedule starts no runs. The default is `true`."""
 
@@ -315,144 +315,144 @@ class JobDocument(TypedDict):
     name: NotRequired[str]
     """A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """The role whose resources are used. The default is the only role of the account, or `*`."""
+    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`."""
     labels: NotRequired[Mapping[str, str]]
     """Labels of the workload and its tasks."""
     network: NotRequired[str]
-    """`host`, `bridge`, or the name of a CNI network. The default is `bridge` for an image with `ports` and in a `scope`, and otherwise `host`."""
+    """The network to join: `host`, `bridge`, or the name of a CNI network. The default is `bridge` for a workload that has a `scope`, or that has both an image and `ports`. Other workloads use `host` by default."""
     where: NotRequired[Mapping[str, str | list[str] | WhereSpec]]
-    """Selects agents by attribute or `hostname`. A value is text, a list of alternatives, `{not: VALUES}` or `{matches: REGEX}`."""
+    """Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`."""
     spread: NotRequired[str | list[str]]
-    """Spreads the tasks evenly over the values of these attributes, or of `hostname`."""
+    """Spreads the tasks evenly over the values of these agent attributes, such as `rack`. Use `hostname` to spread them over agents."""
     unique: NotRequired[str | UniqueSpec | list[str | UniqueSpec]]
-    """Allows one task for each value of these attributes, or of `hostname`. `{by: rack, max: 2}` allows more."""
+    """Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`."""
     priority: NotRequired[int]
-    """Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is `50`."""
+    """A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is `50`."""
     scope: NotRequired[str]
-    """Apps and jobs with the same role and scope reach those apps by name."""
+    """The name of a network scope. An app or job can reach an app by name if both have the same role and the same `scope`."""
     reaches: NotRequired[list[str]]
-    """Other projects or scopes of the role whose apps it reaches by name."""
+    """Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload."""
     hostname: NotRequired[str]
-    """The host name in the image's container. `{instance}` in it stands for the short id of the instance or run."""
+    """The host name of a container with an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run."""
     host_user: NotRequired[str]
-    """The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use."""
+    """The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as."""
     image: NotRequired[str | ImageSpec]
-    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system."""
     cmd: NotRequired[str]
-    """A shell command. Excludes `args`."""
+    """The shell command to run. You cannot set both `cmd` and `args`."""
     args: NotRequired[list[str]]
-    """The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs `entrypoint`."""
+    """The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`."""
     entrypoint: NotRequired[str]
     """Replaces the image's entrypoint with this program."""
     user: NotRequired[str]
-    """The user of the image. In a pod, or without an image, it is a user of the agent's host."""
+    """The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine."""
     cpus: NotRequired[float]
     """The CPUs to reserve. The default is `0.1`."""
     mem: NotRequired[str]
-    """The memory to reserve, which is also the limit unless `limits` has one. The default is `128M`."""
+    """The memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`."""
     disk: NotRequired[str]
-    """The disk space of the sandbox. The default is `0`."""
+    """The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`."""
     gpus: NotRequired[int]
     """The number of GPUs. The default is `0`."""
     limits: NotRequired[LimitsSpec]
-    """`{cpus, mem}`: limits above the reserved amounts. Each may be `unlimited`."""
+    """Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`."""
     env: NotRequired[Mapping[str, str | EnvSpec]]
-    """Environment variables. A value is text, or `{secret: NAME}`."""
+    """The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a secret."""
     files: NotRequired[Mapping[str, FileSpec]]
-    """Files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. Binary content needs `encoding: base64`. A relative path is in the sandbox. `{directory: true}` hides the files that the image has in a directory."""
+    """Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`."""
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
-    """Volumes by mount path. A value is an object, or only a `size`."""
+    """The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
     grace: NotRequired[str]
-    """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
+    """How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s."""
     workdir: NotRequired[str]
-    """Replaces the image's working directory. In a job without an image, it is a directory of the agent."""
+    """The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent."""
     groups: NotRequired[list[str]]
-    """Additional groups of the image's user."""
+    """Additional Unix groups for the user that runs the program in the image."""
     init: NotRequired[bool]
-    """Runs an init process as process 1 of the image. The default is `false`."""
+    """Runs a small init process as process 1 of the container. This key requires an image. The default is `false`."""
     stop_signal: NotRequired[str]
-    """Replaces the image's stop signal, as in `SIGQUIT`."""
+    """The signal that asks the program to stop, such as `SIGQUIT`. The default is the image's stop signal."""
     shm_size: NotRequired[str]
-    """The size of the image's `/dev/shm`."""
+    """The size of `/dev/shm` in a container with an image."""
     ulimits: NotRequired[Mapping[str, int | UlimitSpec]]
-    """Limits such as `nofile`. A value is a number or `{soft, hard}`."""
+    """Resource limits of the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`."""
     cap_add: NotRequired[list[str]]
-    """Capabilities to add, such as `NET_ADMIN`."""
+    """The Linux capabilities to add, such as `NET_ADMIN`."""
     cap_drop: NotRequired[list[str]]
-    """Capabilities to remove, or `ALL`."""
+    """The Linux capabilities to remove. `ALL` removes every capability."""
     read_only: NotRequired[bool]
     """Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is `false`."""
     hosts: NotRequired[Mapping[str, str | list[str]]]
-    """Further names for `/etc/hosts`. A value is an address, a list of them, or `host-gateway` for the agent's machine."""
+    """Additional entries for `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine."""
     dns: NotRequired[DnsSpec]
-    """`{servers, search, options}`: lists that replace those of `/etc/resolv.conf`."""
+    """Replaces settings in the container's `/etc/resolv.conf`. Each of the keys `servers`, `search` and `options` takes a list."""
     sysctls: NotRequired[Mapping[str, str]]
     """Kernel parameters of the container's own network, IPC and UTS namespaces, such as `net.core.somaxconn`."""
     schedule: NotRequired[str | ScheduleSpec | list[str | ScheduleSpec]]
-    """When runs start: an object, only its `cron`, or a list of those. An optional `name` identifies a schedule in commands."""
+    """The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands."""
     after: NotRequired[str | list[str]]
-    """Starts a run when all of these jobs have succeeded. Excludes `schedule`."""
+    """Starts a run when all of the listed jobs have succeeded. A job cannot have both `after` and `schedule`."""
     retries: NotRequired[int | Literal["unlimited"]]
-    """The number of further attempts after a failure. The default is `0`."""
+    """How many more attempts a run gets after its first attempt fails. The default is `0`."""
     timeout: NotRequired[str]
-    """The time limit for all attempts of a run together."""
+    """Kills a run when its attempts have taken this long in total. The flag `--timeout` is different: it only makes a command stop waiting."""
     requeue: NotRequired[int]
-    """How often a run returns to the queue at its `timeout`, which then restarts. The default is `0`."""
+    """How many times a run returns to the queue when it reaches the time limit in the key `timeout`. Each time, the run gets the full time limit again. The default is `0`."""
     wait: NotRequired[str]
     """How long a run may wait for resources. The default is `unlimited`."""
     output: NotRequired[str]
-    """The file for stdout and stderr. `%j` is the run, `%a` the index and `%t` the rank."""
+    """The file that receives stdout and stderr. In the file name, `%j` stands for the run ID, `%a` for the array index, and `%t` for the rank in a gang."""
     error: NotRequired[str]
-    """A separate file for stderr, with the symbols of `output`."""
+    """A separate file that receives stderr. The file name can use the same placeholders as `output`."""
     array: NotRequired[str]
-    """Runs a task for each index. `"0-999%50"` runs 50 of 1,000 at a time."""
+    """Runs one task for each index of an array. For example, `"0-999%50"` runs 1,000 tasks, at most 50 at a time."""
     max_failures: NotRequired[int]
     """Stops an array when this many indexes have failed."""
     nodes: NotRequired[int]
-    """Starts this many tasks together, each on its own agent. Excludes `array`."""
+    """Starts a gang of this many tasks together, each on its own agent. A job cannot have both `nodes` and `array`."""
     preemptible: NotRequired[bool]
-    """Lets other work evict its runs, and lowers the default `priority` to 10. The default is `false`."""
+    """Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default `priority` to 10. The default is `false`."""
     metronome: NotRequired[Any]
-    """Settings without a native key, in Metronome's spelling."""
+    """Settings that have no key of their own in this format. Write them with Metronome's key names."""
 
 class ContainerSpec(TypedDict):
-    """The containers by name. They run on one agent and share its network."""
+    """The containers of the pod, by name. All containers of an instance run on one agent and share a network."""
     image: NotRequired[str | ImageSpec]
-    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system."""
     cmd: NotRequired[str]
-    """A shell command. Excludes `args`."""
+    """The shell command to run. You cannot set both `cmd` and `args`."""
     args: NotRequired[list[str]]
-    """The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs `entrypoint`."""
+    """The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`."""
     entrypoint: NotRequired[str]
     """Replaces the image's entrypoint with this program."""
     user: NotRequired[str]
-    """The user of the image. In a pod, or without an image, it is a user of the agent's host."""
+    """The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine."""
     cpus: NotRequired[float]
     """The CPUs to reserve. The default is `0.1`."""
     mem: NotRequired[str]
-    """The memory to reserve, which is also the limit unless `limits` has one. The default is `128M`."""
+    """The memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`."""
     disk: NotRequired[str]
-    """The disk space of the sandbox. The default is `0`."""
+    """The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`."""
     gpus: NotRequired[int]
     """The number of GPUs. The default is `0`."""
     limits: NotRequired[LimitsSpec]
-    """`{cpus, mem}`: limits above the reserved amounts. Each may be `unlimited`."""
+    """Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`."""
     env: NotRequired[Mapping[str, str | EnvSpec]]
-    """Environment variables. A value is text, or `{secret: NAME}`."""
+    """The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a secret."""
     files: NotRequired[Mapping[str, FileSpec]]
-    """Files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. Binary content needs `encoding: base64`. A relative path is in the sandbox. `{directory: true}` hides the files that the image has in a directory."""
+    """Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`."""
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
-    """Volumes by mount path. A value is an object, or only a `size`."""
+    """The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
     grace: NotRequired[str]
-    """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
+    """How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
-    """Ports by name. A value is an object, or only the `container` port. The port `http` is in `$PORT_HTTP`. An app may have a list of unnamed ports instead, whose host ports are in `$PORT0` and so on."""
+    """The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program finds the port named `http` in the variable `$PORT_HTTP`. An app may list unnamed ports instead, and then finds their host ports in `$PORT0`, `$PORT1` and so on."""
     health: NotRequired[HealthSpec | bool]
-    """A check with one of `http`, `https`, `tcp` and `cmd`. Without it, an app uses its image's check, which `false` disables. `{grace: unlimited}` alone applies to that check."""
+    """The health check, which sets exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check, or `health: {grace: unlimited}` to give that check unlimited time for its first success."""
     tty: NotRequired[bool]
     """Gives the program a terminal. The default is `false`."""
 
@@ -463,181 +463,181 @@ class PodDocument(TypedDict):
     name: str
     """A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """The role whose resources are used. The default is the only role of the account, or `*`."""
+    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`."""
     labels: NotRequired[Mapping[str, str]]
     """Labels of the workload and its tasks."""
     network: NotRequired[str]
-    """`host`, `bridge`, or the name of a CNI network. The default is `bridge` for an image with `ports` and in a `scope`, and otherwise `host`."""
+    """The network to join: `host`, `bridge`, or the name of a CNI network. The default is `bridge` for a workload that has a `scope`, or that has both an image and `ports`. Other workloads use `host` by default."""
     where: NotRequired[Mapping[str, str | list[str] | WhereSpec]]
-    """Selects agents by attribute or `hostname`. A value is text, a list of alternatives, `{not: VALUES}` or `{matches: REGEX}`."""
+    """Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`."""
     spread: NotRequired[str | list[str]]
-    """Spreads the tasks evenly over the values of these attributes, or of `hostname`."""
+    """Spreads the tasks evenly over the values of these agent attributes, such as `rack`. Use `hostname` to spread them over agents."""
     unique: NotRequired[str | UniqueSpec | list[str | UniqueSpec]]
-    """Allows one task for each value of these attributes, or of `hostname`. `{by: rack, max: 2}` allows more."""
+    """Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`."""
     priority: NotRequired[int]
-    """Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is `50`."""
+    """A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is `50`."""
     containers: Mapping[str, ContainerSpec]
-    """The containers by name. They run on one agent and share its network."""
+    """The containers of the pod, by name. All containers of an instance run on one agent and share a network."""
     instances: NotRequired[int | Literal["all"] | InstancesSpec]
-    """A number, `all` for one on each agent, or `{min, max, cpu}` to autoscale. Without this key, the current setting stays, and a new app has 1."""
+    """The number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance."""
     routes: NotRequired[list[str | RouteSpec]]
-    """The addresses at which an ingress serves it. An item may be only a `url`."""
+    """The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below."""
     request_check: NotRequired[bool]
-    """With `false`, failed requests fail no deployment and are no problem. The default is `true`."""
+    """By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set `false` to turn off both checks. The default is `true`."""
     restart: NotRequired[Literal["always", "on-failure", "never"]]
-    """Whether an instance restarts after it exits. The default is `always`."""
+    """Whether an instance restarts after its program exits. With `on-failure`, an instance that exits with 0 does not restart. The default is `always`."""
     rollout: NotRequired[RolloutSpec]
-    """How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s."""
+    """How an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and the 5s of `drain` apply to every app."""
     marathon: NotRequired[Any]
-    """Settings without a native key, in Marathon's spelling."""
+    """Settings that have no key of their own in this format. Write them with Marathon's key names."""
 
 class ProjectServiceSpec(TypedDict):
-    """Apps, pods and jobs by name, without the keys `name` and `role`. The default `kind` is `app`. Apps and jobs on the bridge join the project's scope, unless they have another `scope` or `scope: false`."""
+    """The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except `name` and `role`, and its default `kind` is `app`. Apps and jobs on the bridge network join the project's network scope, unless they set another `scope` or `scope: false`."""
     kind: NotRequired[Literal["app", "pod", "job"]]
     """The kind of workload."""
     labels: NotRequired[Mapping[str, str]]
     """Labels of the workload and its tasks."""
     network: NotRequired[str]
-    """`host`, `bridge`, or the name of a CNI network. The default is `bridge` for an image with `ports` and in a `scope`, and otherwise `host`."""
+    """The network to join: `host`, `bridge`, or the name of a CNI network. The default is `bridge` for a workload that has a `scope`, or that has both an image and `ports`. Other workloads use `host` by default."""
     where: NotRequired[Mapping[str, str | list[str] | WhereSpec]]
-    """Selects agents by attribute or `hostname`. A value is text, a list of alternatives, `{not: VALUES}` or `{matches: REGEX}`."""
+    """Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`."""
     spread: NotRequired[str | list[str]]
-    """Spreads the tasks evenly over the values of these attributes, or of `hostname`."""
+    """Spreads the tasks evenly over the values of these agent attributes, such as `rack`. Use `hostname` to spread them over agents."""
     unique: NotRequired[str | UniqueSpec | list[str | UniqueSpec]]
-    """Allows one task for each value of these attributes, or of `hostname`. `{by: rack, max: 2}` allows more."""
+    """Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`."""
     priority: NotRequired[int]
-    """Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is `50`."""
+    """A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is `50`."""
     scope: NotRequired[str | bool]
     reaches: NotRequired[list[str]]
-    """Other projects or scopes of the role whose apps it reaches by name."""
+    """Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload."""
     hostname: NotRequired[str]
-    """The host name in the image's container. `{instance}` in it stands for the short id of the instance or run."""
+    """The host name of a container with an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run."""
     host_user: NotRequired[str]
-    """The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use."""
+    """The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as."""
     aliases: NotRequired[list[str]]
-    """Further names of the app in its scope."""
+    """Additional host names by which tasks in the same network scope reach the app."""
     image: NotRequired[str | ImageSpec]
-    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system."""
     cmd: NotRequired[str]
-    """A shell command. Excludes `args`."""
+    """The shell command to run. You cannot set both `cmd` and `args`."""
     args: NotRequired[list[str]]
-    """The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs `entrypoint`."""
+    """The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`."""
     entrypoint: NotRequired[str]
     """Replaces the image's entrypoint with this program."""
     user: NotRequired[str]
-    """The user of the image. In a pod, or without an image, it is a user of the agent's host."""
+    """The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine."""
     cpus: NotRequired[float]
     """The CPUs to reserve. The default is `0.1`."""
     mem: NotRequired[str]
-    """The memory to reserve, which is also the limit unless `limits` has one. The default is `128M`."""
+    """The memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`."""
     disk: NotRequired[str]
-    """The disk space of the sandbox. The default is `0`."""
+    """The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`."""
     gpus: NotRequired[int]
     """The number of GPUs. The default is `0`."""
     limits: NotRequired[LimitsSpec]
-    """`{cpus, mem}`: limits above the reserved amounts. Each may be `unlimited`."""
+    """Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`."""
     env: NotRequired[Mapping[str, str | EnvSpec]]
-    """Environment variables. A value is text, or `{secret: NAME}`."""
+    """The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a secret."""
     files: NotRequired[Mapping[str, FileSpec]]
-    """Files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. Binary content needs `encoding: base64`. A relative path is in the sandbox. `{directory: true}` hides the files that the image has in a directory."""
+    """Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`."""
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
     grace: NotRequired[str]
-    """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
+    """How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
-    """Ports by name. A value is an object, or only the `container` port. The port `http` is in `$PORT_HTTP`. An app may have a list of unnamed ports instead, whose host ports are in `$PORT0` and so on."""
+    """The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program finds the port named `http` in the variable `$PORT_HTTP`. An app may list unnamed ports instead, and then finds their host ports in `$PORT0`, `$PORT1` and so on."""
     health: NotRequired[HealthSpec | bool]
-    """A check with one of `http`, `https`, `tcp` and `cmd`. Without it, an app uses its image's check, which `false` disables. `{grace: unlimited}` alone applies to that check."""
+    """The health check, which sets exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check, or `health: {grace: unlimited}` to give that check unlimited time for its first success."""
     tty: NotRequired[bool]
     """Gives the program a terminal. The default is `false`."""
     image_check: NotRequired[ImageCheckSpec | bool]
-    """`{cmd, args, interval, timeout, failures, grace, start_interval}`: replaces these settings of the image's check. `false` removes that check."""
+    """Replaces individual settings of the image's HEALTHCHECK. The keys are `cmd`, `args`, `interval`, `timeout`, `failures`, `grace` and `start_interval`. Set `image_check: false` to remove the image's check."""
     workdir: NotRequired[str]
-    """Replaces the image's working directory. In a job without an image, it is a directory of the agent."""
+    """The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent."""
     groups: NotRequired[list[str]]
-    """Additional groups of the image's user."""
+    """Additional Unix groups for the user that runs the program in the image."""
     init: NotRequired[bool]
-    """Runs an init process as process 1 of the image. The default is `false`."""
+    """Runs a small init process as process 1 of the container. This key requires an image. The default is `false`."""
     stop_signal: NotRequired[str]
-    """Replaces the image's stop signal, as in `SIGQUIT`."""
+    """The signal that asks the program to stop, such as `SIGQUIT`. The default is the image's stop signal."""
     shm_size: NotRequired[str]
-    """The size of the image's `/dev/shm`."""
+    """The size of `/dev/shm` in a container with an image."""
     ulimits: NotRequired[Mapping[str, int | UlimitSpec]]
-    """Limits such as `nofile`. A value is a number or `{soft, hard}`."""
+    """Resource limits of the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`."""
     cap_add: NotRequired[list[str]]
-    """Capabilities to add, such as `NET_ADMIN`."""
+    """The Linux capabilities to add, such as `NET_ADMIN`."""
     cap_drop: NotRequired[list[str]]
-    """Capabilities to remove, or `ALL`."""
+    """The Linux capabilities to remove. `ALL` removes every capability."""
     read_only: NotRequired[bool]
     """Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is `false`."""
     hosts: NotRequired[Mapping[str, str | list[str]]]
-    """Further names for `/etc/hosts`. A value is an address, a list of them, or `host-gateway` for the agent's machine."""
+    """Additional entries for `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine."""
     dns: NotRequired[DnsSpec]
-    """`{servers, search, options}`: lists that replace those of `/etc/resolv.conf`."""
+    """Replaces settings in the container's `/etc/resolv.conf`. Each of the keys `servers`, `search` and `options` takes a list."""
     sysctls: NotRequired[Mapping[str, str]]
     """Kernel parameters of the container's own network, IPC and UTS namespaces, such as `net.core.somaxconn`."""
     instances: NotRequired[int | Literal["all"] | InstancesSpec]
-    """A number, `all` for one on each agent, or `{min, max, cpu}` to autoscale. Without this key, the current setting stays, and a new app has 1."""
+    """The number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance."""
     routes: NotRequired[list[str | RouteSpec]]
-    """The addresses at which an ingress serves it. An item may be only a `url`."""
+    """The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below."""
     request_check: NotRequired[bool]
-    """With `false`, failed requests fail no deployment and are no problem. The default is `true`."""
+    """By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set `false` to turn off both checks. The default is `true`."""
     restart: NotRequired[Literal["always", "on-failure", "never"]]
-    """Whether an instance restarts after it exits. The default is `always`."""
+    """Whether an instance restarts after its program exits. With `on-failure`, an instance that exits with 0 does not restart. The default is `always`."""
     rollout: NotRequired[RolloutSpec]
-    """How instances are replaced. Setting any key other than `min_ready` and `max_extra` enables the default of `drain` and, without a health check, makes `min_healthy` default to 10s."""
+    """How an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and the 5s of `drain` apply to every app."""
     marathon: NotRequired[Any]
-    """Settings without a native key, in Marathon's spelling."""
+    """Settings that have no key of their own in this format. Write them with Marathon's key names."""
     needs: NotRequired[Mapping[str, Literal["started", "ready", "succeeded"]]]
-    """Maps other services to `started`, `ready` or `succeeded`. A release changes this service after they have reached that state, and runs each job that is needed."""
+    """The services that this service depends on, each with the state to wait for: `started`, `ready` or `succeeded`. A release changes this service only after the listed services have reached those states. A release also runs every job that a service needs."""
     containers: NotRequired[Mapping[str, ContainerSpec]]
-    """The containers by name. They run on one agent and share its network."""
+    """The containers of the pod, by name. All containers of an instance run on one agent and share a network."""
     schedule: NotRequired[str | ScheduleSpec | list[str | ScheduleSpec]]
-    """When runs start: an object, only its `cron`, or a list of those. An optional `name` identifies a schedule in commands."""
+    """The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands."""
     after: NotRequired[str | list[str]]
-    """Starts a run when all of these jobs have succeeded. Excludes `schedule`."""
+    """Starts a run when all of the listed jobs have succeeded. A job cannot have both `after` and `schedule`."""
     retries: NotRequired[int | Literal["unlimited"]]
-    """The number of further attempts after a failure. The default is `0`."""
+    """How many more attempts a run gets after its first attempt fails. The default is `0`."""
     timeout: NotRequired[str]
-    """The time limit for all attempts of a run together."""
+    """Kills a run when its attempts have taken this long in total. The flag `--timeout` is different: it only makes a command stop waiting."""
     requeue: NotRequired[int]
-    """How often a run returns to the queue at its `timeout`, which then restarts. The default is `0`."""
+    """How many times a run returns to the queue when it reaches the time limit in the key `timeout`. Each time, the run gets the full time limit again. The default is `0`."""
     wait: NotRequired[str]
     """How long a run may wait for resources. The default is `unlimited`."""
     output: NotRequired[str]
-    """The file for stdout and stderr. `%j` is the run, `%a` the index and `%t` the rank."""
+    """The file that receives stdout and stderr. In the file name, `%j` stands for the run ID, `%a` for the array index, and `%t` for the rank in a gang."""
     error: NotRequired[str]
-    """A separate file for stderr, with the symbols of `output`."""
+    """A separate file that receives stderr. The file name can use the same placeholders as `output`."""
     array: NotRequired[str]
-    """Runs a task for each index. `"0-999%50"` runs 50 of 1,000 at a time."""
+    """Runs one task for each index of an array. For example, `"0-999%50"` runs 1,000 tasks, at most 50 at a time."""
     max_failures: NotRequired[int]
     """Stops an array when this many indexes have failed."""
     nodes: NotRequired[int]
-    """Starts this many tasks together, each on its own agent. Excludes `array`."""
+    """Starts a gang of this many tasks together, each on its own agent. A job cannot have both `nodes` and `array`."""
     preemptible: NotRequired[bool]
-    """Lets other work evict its runs, and lowers the default `priority` to 10. The default is `false`."""
+    """Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default `priority` to 10. The default is `false`."""
     metronome: NotRequired[Any]
-    """Settings without a native key, in Metronome's spelling."""
+    """Settings that have no key of their own in this format. Write them with Metronome's key names."""
     irreversible: NotRequired[bool]
-    """Once this job has started, a rollback leaves the services that need it. The default is `false`."""
+    """Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, a rollback does not change the services that need the job. The default is `false`."""
 
 class ProjectVolumeSpec(TypedDict):
-    """Volumes by name. A value is an object, or only a `size`. An app or job mounts one with `volumes: {PATH: NAME}` or `{PATH: {name, read_only}}`."""
+    """The project's volumes, by name. Each volume is an object with the keys below, or just a size such as `10G`. An app or job mounts a volume with `volumes: {PATH: NAME}` or `volumes: {PATH: {name, read_only}}`."""
     size: str
-    """The disk space to reserve. It can grow, but not shrink."""
+    """The disk space to reserve. You can increase the size later, but you cannot reduce it."""
     per_instance: NotRequired[bool]
-    """Gives each instance its own volume. Otherwise the services share one, on one agent. The default is `false`."""
+    """Gives each instance its own volume. By default, all services that mount the volume share one copy, and therefore run on the same agent. The default is `false`."""
     disk: NotRequired[Literal["root", "path", "mount"]]
-    """The type of disk. Needs `per_instance`. The default is `root`."""
+    """The type of disk for the volume. This key requires `per_instance: true`. The default is `root`."""
     fill: NotRequired[bool]
-    """Copies the files that the image has at the mount path into a new volume. The default is `true`."""
+    """Fills a new volume with the files that the image has at the mount path. The default is `true`."""
     rollback: NotRequired[Literal["allow"]]
-    """Lets a rollback run an earlier image on data that a later one has written."""
+    """Allows a rollback to run an earlier image on data that a later image has written. Set this key if no image upgrades the format of the data, as with a directory of uploads."""
 
 _ProjectSecretSpec = TypedDict("_ProjectSecretSpec", {"from": NotRequired[str]})
 class ProjectSecretSpec(_ProjectSecretSpec):
-    """Secrets by name, which services use as `{secret: PROJECT/NAME}`. The command stores the value of `{from: LOCAL_PATH}` or `{env: VARIABLE}`, and sends `{version}`. Services get a new version only with a release."""
+    """The project's secrets, by name. A service uses a secret as `{secret: PROJECT/NAME}`. Write `{from: LOCAL_PATH}` or `{env: VARIABLE}` to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its `{version}` in the release. Services get a new version of a secret only with a new release."""
     env: NotRequired[str]
     version: NotRequired[int]
 
@@ -650,7 +650,7 @@ class ProjectBackupKeepSpec(TypedDict):
     yearly: NotRequired[int]
 
 class ProjectBackupSpec(TypedDict):
-    """`{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project."""
+    """Backs up the persistent volumes of an app or of a whole project. The keys are `secret`, `cron`, `timezone`, `keep`, `max_pause` and `exclude`."""
     secret: str
     cron: NotRequired[str]
     timezone: NotRequired[str]
@@ -659,7 +659,7 @@ class ProjectBackupSpec(TypedDict):
     exclude: NotRequired[list[str]]
 
 class ProjectReleaseSpec(TypedDict):
-    """`{stable_for: 10s, deadline: 10m, on_failure: rollback}`: how long changed services must stay ready, the time limit without progress, and `rollback`, `pause` or `none`."""
+    """Decides when a release succeeds or fails. `stable_for` (default 10s) is how long the changed services must stay ready. `deadline` (default 10m) is how long the release may go without progress. `on_failure` is `rollback` (the default), `pause` or `none`."""
     stable_for: NotRequired[str]
     deadline: NotRequired[str]
     on_failure: NotRequired[Literal["rollback", "pause", "none"]]
@@ -671,23 +671,23 @@ class ProjectDocument(TypedDict):
     name: str
     """A name such as `shop`, which consists of a-z, 0-9 and `-`."""
     role: NotRequired[str]
-    """The role whose resources are used. The default is the only role of the account, or `*`."""
+    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`."""
     labels: NotRequired[Mapping[str, str]]
     """Labels of the workload and its tasks."""
     services: Mapping[str, ProjectServiceSpec]
-    """Apps, pods and jobs by name, without the keys `name` and `role`. The default `kind` is `app`. Apps and jobs on the bridge join the project's scope, unless they have another `scope` or `scope: false`."""
+    """The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except `name` and `role`, and its default `kind` is `app`. Apps and jobs on the bridge network join the project's network scope, unless they set another `scope` or `scope: false`."""
     pull_secret: NotRequired[str]
     """The default for the `pull_secret` of the services' images."""
     private_ports: NotRequired[bool]
-    """Whether ports without `host` or `private` are private. The default is `true`."""
+    """With `true`, a port that sets neither `host` nor `private` accepts connections only from the project's network scope. The default is `true`."""
     volumes: NotRequired[Mapping[str, str | ProjectVolumeSpec]]
-    """Volumes by name. A value is an object, or only a `size`. An app or job mounts one with `volumes: {PATH: NAME}` or `{PATH: {name, read_only}}`."""
+    """The project's volumes, by name. Each volume is an object with the keys below, or just a size such as `10G`. An app or job mounts a volume with `volumes: {PATH: NAME}` or `volumes: {PATH: {name, read_only}}`."""
     secrets: NotRequired[Mapping[str, ProjectSecretSpec]]
-    """Secrets by name, which services use as `{secret: PROJECT/NAME}`. The command stores the value of `{from: LOCAL_PATH}` or `{env: VARIABLE}`, and sends `{version}`. Services get a new version only with a release."""
+    """The project's secrets, by name. A service uses a secret as `{secret: PROJECT/NAME}`. Write `{from: LOCAL_PATH}` or `{env: VARIABLE}` to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its `{version}` in the release. Services get a new version of a secret only with a new release."""
     backup: NotRequired[ProjectBackupSpec]
-    """`{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project."""
+    """Backs up the persistent volumes of an app or of a whole project. The keys are `secret`, `cron`, `timezone`, `keep`, `max_pause` and `exclude`."""
     release: NotRequired[ProjectReleaseSpec]
-    """`{stable_for: 10s, deadline: 10m, on_failure: rollback}`: how long changed services must stay ready, the time limit without progress, and `rollback`, `pause` or `none`."""
+    """Decides when a release succeeds or fails. `stable_for` (default 10s) is how long the changed services must stay ready. `deadline` (default 10m) is how long the release may go without progress. `on_failure` is `rollback` (the default), `pause` or `none`."""
 
 AnyDocument: TypeAlias = AppDocument | JobDocument | PodDocument | ProjectDocument
 """A project, app, pod or job in the native format. Without `kind`, an app, pod, group or job in the older format."""
@@ -1574,107 +1574,107 @@ class RunDocument(TypedDict):
     name: NotRequired[str]
     """A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """The role whose resources are used. The default is the only role of the account, or `*`."""
+    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`."""
     labels: NotRequired[Mapping[str, str]]
     """Labels of the workload and its tasks."""
     network: NotRequired[str]
-    """`host`, `bridge`, or the name of a CNI network. The default is `bridge` for an image with `ports` and in a `scope`, and otherwise `host`."""
+    """The network to join: `host`, `bridge`, or the name of a CNI network. The default is `bridge` for a workload that has a `scope`, or that has both an image and `ports`. Other workloads use `host` by default."""
     where: NotRequired[Mapping[str, str | list[str] | WhereSpec]]
-    """Selects agents by attribute or `hostname`. A value is text, a list of alternatives, `{not: VALUES}` or `{matches: REGEX}`."""
+    """Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`."""
     spread: NotRequired[str | list[str]]
-    """Spreads the tasks evenly over the values of these attributes, or of `hostname`."""
+    """Spreads the tasks evenly over the values of these agent attributes, such as `rack`. Use `hostname` to spread them over agents."""
     unique: NotRequired[str | UniqueSpec | list[str | UniqueSpec]]
-    """Allows one task for each value of these attributes, or of `hostname`. `{by: rack, max: 2}` allows more."""
+    """Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`."""
     priority: NotRequired[int]
-    """Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is `50`."""
+    """A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is `50`."""
     scope: NotRequired[str]
-    """Apps and jobs with the same role and scope reach those apps by name."""
+    """The name of a network scope. An app or job can reach an app by name if both have the same role and the same `scope`."""
     reaches: NotRequired[list[str]]
-    """Other projects or scopes of the role whose apps it reaches by name."""
+    """Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload."""
     hostname: NotRequired[str]
-    """The host name in the image's container. `{instance}` in it stands for the short id of the instance or run."""
+    """The host name of a container with an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run."""
     host_user: NotRequired[str]
-    """The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use."""
+    """The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as."""
     image: NotRequired[str | ImageSpec]
-    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system."""
     cmd: NotRequired[str]
-    """A shell command. Excludes `args`."""
+    """The shell command to run. You cannot set both `cmd` and `args`."""
     args: NotRequired[list[str]]
-    """The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs `entrypoint`."""
+    """The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`."""
     entrypoint: NotRequired[str]
     """Replaces the image's entrypoint with this program."""
     user: NotRequired[str]
-    """The user of the image. In a pod, or without an image, it is a user of the agent's host."""
+    """The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine."""
     cpus: NotRequired[float]
     """The CPUs to reserve. The default is `0.1`."""
     mem: NotRequired[str]
-    """The memory to reserve, which is also the limit unless `limits` has one. The default is `128M`."""
+    """The memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`."""
     disk: NotRequired[str]
-    """The disk space of the sandbox. The default is `0`."""
+    """The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`."""
     gpus: NotRequired[int]
     """The number of GPUs. The default is `0`."""
     limits: NotRequired[LimitsSpec]
-    """`{cpus, mem}`: limits above the reserved amounts. Each may be `unlimited`."""
+    """Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`."""
     env: NotRequired[Mapping[str, str | EnvSpec]]
-    """Environment variables. A value is text, or `{secret: NAME}`."""
+    """The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a secret."""
     files: NotRequired[Mapping[str, FileSpec]]
-    """Files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. Binary content needs `encoding: base64`. A relative path is in the sandbox. `{directory: true}` hides the files that the image has in a directory."""
+    """Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`."""
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
-    """Volumes by mount path. A value is an object, or only a `size`."""
+    """The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Files to download into the sandbox. An item has or is a `url`, which may be a path on the agent. `cache: true` uses the agent's download cache."""
+    """Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
     grace: NotRequired[str]
-    """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
+    """How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s."""
     workdir: NotRequired[str]
-    """Replaces the image's working directory. In a job without an image, it is a directory of the agent."""
+    """The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent."""
     groups: NotRequired[list[str]]
-    """Additional groups of the image's user."""
+    """Additional Unix groups for the user that runs the program in the image."""
     init: NotRequired[bool]
-    """Runs an init process as process 1 of the image. The default is `false`."""
+    """Runs a small init process as process 1 of the container. This key requires an image. The default is `false`."""
     stop_signal: NotRequired[str]
-    """Replaces the image's stop signal, as in `SIGQUIT`."""
+    """The signal that asks the program to stop, such as `SIGQUIT`. The default is the image's stop signal."""
     shm_size: NotRequired[str]
-    """The size of the image's `/dev/shm`."""
+    """The size of `/dev/shm` in a container with an image."""
     ulimits: NotRequired[Mapping[str, int | UlimitSpec]]
-    """Limits such as `nofile`. A value is a number or `{soft, hard}`."""
+    """Resource limits of the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`."""
     cap_add: NotRequired[list[str]]
-    """Capabilities to add, such as `NET_ADMIN`."""
+    """The Linux capabilities to add, such as `NET_ADMIN`."""
     cap_drop: NotRequired[list[str]]
-    """Capabilities to remove, or `ALL`."""
+    """The Linux capabilities to remove. `ALL` removes every capability."""
     read_only: NotRequired[bool]
     """Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is `false`."""
     hosts: NotRequired[Mapping[str, str | list[str]]]
-    """Further names for `/etc/hosts`. A value is an address, a list of them, or `host-gateway` for the agent's machine."""
+    """Additional entries for `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine."""
     dns: NotRequired[DnsSpec]
-    """`{servers, search, options}`: lists that replace those of `/etc/resolv.conf`."""
+    """Replaces settings in the container's `/etc/resolv.conf`. Each of the keys `servers`, `search` and `options` takes a list."""
     sysctls: NotRequired[Mapping[str, str]]
     """Kernel parameters of the container's own network, IPC and UTS namespaces, such as `net.core.somaxconn`."""
     schedule: NotRequired[str | ScheduleSpec | list[str | ScheduleSpec]]
-    """When runs start: an object, only its `cron`, or a list of those. An optional `name` identifies a schedule in commands."""
+    """The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands."""
     after: NotRequired[str | list[str]]
-    """Starts a run when all of these jobs have succeeded. Excludes `schedule`."""
+    """Starts a run when all of the listed jobs have succeeded. A job cannot have both `after` and `schedule`."""
     retries: NotRequired[int | Literal["unlimited"]]
-    """The number of further attempts after a failure. The default is `0`."""
+    """How many more attempts a run gets after its first attempt fails. The default is `0`."""
     timeout: NotRequired[str]
-    """The time limit for all attempts of a run together."""
+    """Kills a run when its attempts have taken this long in total. The flag `--timeout` is different: it only makes a command stop waiting."""
     requeue: NotRequired[int]
-    """How often a run returns to the queue at its `timeout`, which then restarts. The default is `0`."""
+    """How many times a run returns to the queue when it reaches the time limit in the key `timeout`. Each time, the run gets the full time limit again. The default is `0`."""
     wait: NotRequired[str]
     """How long a run may wait for resources. The default is `unlimited`."""
     output: NotRequired[str]
-    """The file for stdout and stderr. `%j` is the run, `%a` the index and `%t` the rank."""
+    """The file that receives stdout and stderr. In the file name, `%j` stands for the run ID, `%a` for the array index, and `%t` for the rank in a gang."""
     error: NotRequired[str]
-    """A separate file for stderr, with the symbols of `output`."""
+    """A separate file that receives stderr. The file name can use the same placeholders as `output`."""
     array: NotRequired[str]
-    """Runs a task for each index. `"0-999%50"` runs 50 of 1,000 at a time."""
+    """Runs one task for each index of an array. For example, `"0-999%50"` runs 1,000 tasks, at most 50 at a time."""
     max_failures: NotRequired[int]
     """Stops an array when this many indexes have failed."""
     nodes: NotRequired[int]
-    """Starts this many tasks together, each on its own agent. Excludes `array`."""
+    """Starts a gang of this many tasks together, each on its own agent. A job cannot have both `nodes` and `array`."""
     preemptible: NotRequired[bool]
-    """Lets other work evict its runs, and lowers the default `priority` to 10. The default is `false`."""
+    """Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default `priority` to 10. The default is `false`."""
     metronome: NotRequired[Any]
-    """Settings without a native key, in Metronome's spelling."""
+    """Settings that have no key of their own in this format. Write them with Metronome's key names."""
 
 class ApplyOptions(TypedDict):
     """Fields of `ApplyRequest`, all optional."""

@@ -31,7 +31,7 @@ public final class Types {
     public BackupKeepSpec yearly(long value) { set("yearly", value); return this; }
   }
 
-  /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
+  /** Backs up the persistent volumes of an app or of a whole project. The keys are <code>secret</code>, <code>cron</code>, <code>timezone</code>, <code>keep</code>, <code>max_pause</code> and <code>exclude</code>. */
   public static final class BackupSpec extends JsonObject {
     public BackupSpec() { }
     public BackupSpec(ObjectNode json) { super(json); }
@@ -50,7 +50,7 @@ public final class Types {
     public BackupSpec addExclude(String value) { appendItem("exclude", value); return this; }
   }
 
-  /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+  /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
   public static final class WhereSpec extends JsonObject {
     public WhereSpec() { }
     public WhereSpec(ObjectNode json) { super(json); }
@@ -62,7 +62,7 @@ public final class Types {
     public WhereSpec matches(String value) { set("matches", value); return this; }
   }
 
-  /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+  /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
   public static final class UniqueSpec extends JsonObject {
     public UniqueSpec() { }
     public UniqueSpec(ObjectNode json) { super(json); }
@@ -72,7 +72,7 @@ public final class Types {
     public UniqueSpec max(long value) { set("max", value); return this; }
   }
 
-  /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+  /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
   public static final class ImageSpec extends JsonObject {
     public ImageSpec() { }
     public ImageSpec(ObjectNode json) { super(json); }
@@ -82,13 +82,13 @@ public final class Types {
     public String pullSecret() { return readField("pull_secret", STRING); }
     /** The secret that holds the registry's credentials. */
     public ImageSpec pullSecret(String value) { set("pull_secret", value); return this; }
-    /** With <code>always</code>, each deployment resolves the tag again. A job outside a project does so at each run. The default is <code>missing</code>. */
+    /** With <code>missing</code>, mesoctl looks up the digest of the tag once and keeps using that digest. With <code>always</code>, each deployment looks up the tag again, and a job outside a project does so at each run. The default is <code>missing</code>. */
     public String pull() { return readField("pull", STRING); }
-    /** With <code>always</code>, each deployment resolves the tag again. A job outside a project does so at each run. The default is <code>missing</code>. Values: <code>missing</code>, <code>always</code>. */
+    /** With <code>missing</code>, mesoctl looks up the digest of the tag once and keeps using that digest. With <code>always</code>, each deployment looks up the tag again, and a job outside a project does so at each run. The default is <code>missing</code>. Values: <code>missing</code>, <code>always</code>. */
     public ImageSpec pull(String value) { set("pull", value); return this; }
   }
 
-  /** <code>{cpus, mem}</code>: limits above the reserved amounts. Each may be <code>unlimited</code>. */
+  /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
   public static final class LimitsSpec extends JsonObject {
     public LimitsSpec() { }
     public LimitsSpec(ObjectNode json) { super(json); }
@@ -100,7 +100,7 @@ public final class Types {
     public LimitsSpec mem(String value) { set("mem", value); return this; }
   }
 
-  /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+  /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
   public static final class EnvSpec extends JsonObject {
     public EnvSpec() { }
     public EnvSpec(ObjectNode json) { super(json); }
@@ -108,7 +108,7 @@ public final class Types {
     public EnvSpec secret(String value) { set("secret", value); return this; }
   }
 
-  /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+  /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
   public static final class FileSpec extends JsonObject {
     public FileSpec() { }
     public FileSpec(ObjectNode json) { super(json); }
@@ -133,7 +133,7 @@ public final class Types {
     public FileSpec writable(boolean value) { set("writable", value); return this; }
   }
 
-  /** Mounts an empty file system in memory, whose content counts against <code>mem</code>: <code>true</code>, a size, or <code>{size, mode, uid, gid, exec}</code>. Needs an image. Not in pods. */
+  /** Mounts an empty file system that is held in memory. Its content counts against <code>mem</code>. The value is <code>true</code>, a size, or <code>{size, mode, uid, gid, exec}</code>. This key requires an image, and pods cannot use it. */
   public static final class VolumeTmpfsSpec extends JsonObject {
     public VolumeTmpfsSpec() { }
     public VolumeTmpfsSpec(ObjectNode json) { super(json); }
@@ -149,40 +149,40 @@ public final class Types {
     public VolumeTmpfsSpec exec(boolean value) { set("exec", value); return this; }
   }
 
-  /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+  /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
   public static final class VolumeSpec extends JsonObject {
     public VolumeSpec() { }
     public VolumeSpec(ObjectNode json) { super(json); }
-    /** Creates a persistent volume for each instance. Not in jobs. */
+    /** Creates a persistent volume of this size for each instance. Jobs cannot use this key. */
     public String size() { return readField("size", STRING); }
-    /** Creates a persistent volume for each instance. Not in jobs. */
+    /** Creates a persistent volume of this size for each instance. Jobs cannot use this key. */
     public VolumeSpec size(String value) { set("size", value); return this; }
-    /** Identifies the volume, and defaults to its path with <code>-</code> for <code>/</code>. A pod's containers share a volume of the same name, which is temporary unless it has a <code>size</code>. */
+    /** The name of the volume. The default is the mount path, with each <code>/</code> replaced by <code>-</code>. In a pod, containers that use the same name share one volume, which is temporary unless it has a <code>size</code>. */
     public String name() { return readField("name", STRING); }
-    /** Identifies the volume, and defaults to its path with <code>-</code> for <code>/</code>. A pod's containers share a volume of the same name, which is temporary unless it has a <code>size</code>. */
+    /** The name of the volume. The default is the mount path, with each <code>/</code> replaced by <code>-</code>. In a pod, containers that use the same name share one volume, which is temporary unless it has a <code>size</code>. */
     public VolumeSpec name(String value) { set("name", value); return this; }
     /** The type of disk for a persistent volume. The default is <code>root</code>. */
     public String disk() { return readField("disk", STRING); }
     /** The type of disk for a persistent volume. The default is <code>root</code>. Values: <code>root</code>, <code>path</code>, <code>mount</code>. */
     public VolumeSpec disk(String value) { set("disk", value); return this; }
-    /** Mounts this path of the agent. */
+    /** Mounts this path of the agent's file system in the container. */
     public String host() { return readField("host", STRING); }
-    /** Mounts this path of the agent. */
+    /** Mounts this path of the agent's file system in the container. */
     public VolumeSpec host(String value) { set("host", value); return this; }
-    /** Mounts the volume <code>name</code> of this Docker volume driver, with the map <code>options</code>. Only in apps. */
+    /** The Docker volume driver that provides the volume. The driver receives the volume's <code>name</code> and the map <code>options</code>. Only apps can use this key. */
     public String driver() { return readField("driver", STRING); }
-    /** Mounts the volume <code>name</code> of this Docker volume driver, with the map <code>options</code>. Only in apps. */
+    /** The Docker volume driver that provides the volume. The driver receives the volume's <code>name</code> and the map <code>options</code>. Only apps can use this key. */
     public VolumeSpec driver(String value) { set("driver", value); return this; }
     public Map<String, String> options() { return readField("options", mapOf(STRING)); }
     public VolumeSpec options(Map<String, String> value) { set("options", value); return this; }
     public VolumeSpec putOptions(String key, String value) { setEntry("options", key, value); return this; }
-    /** Mounts an empty file system in memory, whose content counts against <code>mem</code>: <code>true</code>, a size, or <code>{size, mode, uid, gid, exec}</code>. Needs an image. Not in pods. */
+    /** Mounts an empty file system that is held in memory. Its content counts against <code>mem</code>. The value is <code>true</code>, a size, or <code>{size, mode, uid, gid, exec}</code>. This key requires an image, and pods cannot use it. */
     public JsonNode tmpfs() { return readField("tmpfs", NODE); }
-    /** Mounts an empty file system in memory, whose content counts against <code>mem</code>: <code>true</code>, a size, or <code>{size, mode, uid, gid, exec}</code>. Needs an image. Not in pods. */
+    /** Mounts an empty file system that is held in memory. Its content counts against <code>mem</code>. The value is <code>true</code>, a size, or <code>{size, mode, uid, gid, exec}</code>. This key requires an image, and pods cannot use it. */
     public VolumeSpec tmpfs(boolean value) { set("tmpfs", value); return this; }
-    /** Mounts an empty file system in memory, whose content counts against <code>mem</code>: <code>true</code>, a size, or <code>{size, mode, uid, gid, exec}</code>. Needs an image. Not in pods. */
+    /** Mounts an empty file system that is held in memory. Its content counts against <code>mem</code>. The value is <code>true</code>, a size, or <code>{size, mode, uid, gid, exec}</code>. This key requires an image, and pods cannot use it. */
     public VolumeSpec tmpfs(String value) { set("tmpfs", value); return this; }
-    /** Mounts an empty file system in memory, whose content counts against <code>mem</code>: <code>true</code>, a size, or <code>{size, mode, uid, gid, exec}</code>. Needs an image. Not in pods. */
+    /** Mounts an empty file system that is held in memory. Its content counts against <code>mem</code>. The value is <code>true</code>, a size, or <code>{size, mode, uid, gid, exec}</code>. This key requires an image, and pods cannot use it. */
     public VolumeSpec tmpfs(VolumeTmpfsSpec value) { set("tmpfs", value); return this; }
     /** Mounts the volume read-only. The default is <code>false</code>. */
     public Boolean readOnly() { return readField("read_only", BOOLEAN); }
@@ -190,7 +190,7 @@ public final class Types {
     public VolumeSpec readOnly(boolean value) { set("read_only", value); return this; }
   }
 
-  /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+  /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
   public static final class FetchSpec extends JsonObject {
     public FetchSpec() { }
     public FetchSpec(ObjectNode json) { super(json); }
@@ -200,9 +200,9 @@ public final class Types {
     public String path() { return readField("path", STRING); }
     /** The file's path in the sandbox. The default is the last part of the URL. */
     public FetchSpec path(String value) { set("path", value); return this; }
-    /** Unpacks an archive. <code>executable: true</code> makes the file executable instead. The default is <code>true</code>. */
+    /** Unpacks the file if it is an archive. Set <code>executable: true</code> to make the file executable instead of unpacking it. The default is <code>true</code>. */
     public Boolean extract() { return readField("extract", BOOLEAN); }
-    /** Unpacks an archive. <code>executable: true</code> makes the file executable instead. The default is <code>true</code>. */
+    /** Unpacks the file if it is an archive. Set <code>executable: true</code> to make the file executable instead of unpacking it. The default is <code>true</code>. */
     public FetchSpec extract(boolean value) { set("extract", value); return this; }
     public Boolean executable() { return readField("executable", BOOLEAN); }
     public FetchSpec executable(boolean value) { set("executable", value); return this; }
@@ -212,7 +212,7 @@ public final class Types {
     public FetchSpec cache(boolean value) { set("cache", value); return this; }
   }
 
-  /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+  /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
   public static final class PortSpec extends JsonObject {
     public PortSpec() { }
     public PortSpec(ObjectNode json) { super(json); }
@@ -220,61 +220,61 @@ public final class Types {
     public Long container() { return readField("container", LONG); }
     /** The port that the program listens on. 0 means any free port. The default is <code>0</code>. */
     public PortSpec container(long value) { set("container", value); return this; }
-    /** The port on the agent. On the bridge, the default is any free port. On a CNI network, it is none. */
+    /** The port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default. */
     public Long host() { return readField("host", LONG); }
-    /** The port on the agent. On the bridge, the default is any free port. On a CNI network, it is none. */
+    /** The port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default. */
     public PortSpec host(long value) { set("host", value); return this; }
     /** The transport protocol. The default is <code>tcp</code>. */
     public String protocol() { return readField("protocol", STRING); }
     /** The transport protocol. The default is <code>tcp</code>. Values: <code>tcp</code>, <code>udp</code>, <code>udp,tcp</code>. */
     public PortSpec protocol(String value) { set("protocol", value); return this; }
-    /** Accepts connections only from the app's <code>scope</code>. It is the default in a project, unless the port has <code>host</code>. Not in pods. */
+    /** With <code>true</code>, the port accepts connections only from tasks in the app's <code>scope</code>. In a project, a port is private by default unless it sets <code>host</code>. Pods cannot use this key. */
     public Boolean privateValue() { return readField("private", BOOLEAN); }
-    /** Accepts connections only from the app's <code>scope</code>. It is the default in a project, unless the port has <code>host</code>. Not in pods. */
+    /** With <code>true</code>, the port accepts connections only from tasks in the app's <code>scope</code>. In a project, a port is private by default unless it sets <code>host</code>. Pods cannot use this key. */
     public PortSpec privateValue(boolean value) { set("private", value); return this; }
   }
 
-  /** A check with one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. Without it, an app uses its image's check, which <code>false</code> disables. <code>{grace: unlimited}</code> alone applies to that check. */
+  /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
   public static final class HealthSpec extends JsonObject {
     public HealthSpec() { }
     public HealthSpec(ObjectNode json) { super(json); }
-    /** Requests this path, and passes on 200 to 399. <code>https</code> uses TLS, and <code>tcp: true</code> only connects. */
+    /** Requests this path over HTTP. The check passes if the response status is from 200 to 399. Use <code>https</code> instead for a request over TLS, or <code>tcp: true</code> to test only that the port accepts connections. */
     public String http() { return readField("http", STRING); }
-    /** Requests this path, and passes on 200 to 399. <code>https</code> uses TLS, and <code>tcp: true</code> only connects. */
+    /** Requests this path over HTTP. The check passes if the response status is from 200 to 399. Use <code>https</code> instead for a request over TLS, or <code>tcp: true</code> to test only that the port accepts connections. */
     public HealthSpec http(String value) { set("http", value); return this; }
     public String https() { return readField("https", STRING); }
     public HealthSpec https(String value) { set("https", value); return this; }
     public Boolean tcp() { return readField("tcp", BOOLEAN); }
     public HealthSpec tcp(boolean value) { set("tcp", value); return this; }
-    /** Runs this shell command in the container, and passes if it exits with 0. */
+    /** Runs this shell command in the container. The check passes if the command exits with 0. */
     public String cmd() { return readField("cmd", STRING); }
-    /** Runs this shell command in the container, and passes if it exits with 0. */
+    /** Runs this shell command in the container. The check passes if the command exits with 0. */
     public HealthSpec cmd(String value) { set("cmd", value); return this; }
-    /** The name or number of the port. The default is the first port. */
+    /** The name or number of the port to check. The default is the first port. */
     public JsonNode port() { return readField("port", NODE); }
-    /** The name or number of the port. The default is the first port. */
+    /** The name or number of the port to check. The default is the first port. */
     public HealthSpec port(long value) { set("port", value); return this; }
-    /** The name or number of the port. The default is the first port. */
+    /** The name or number of the port to check. The default is the first port. */
     public HealthSpec port(String value) { set("port", value); return this; }
     /** The time between checks. The default is <code>10s</code>. */
     public String interval() { return readField("interval", STRING); }
     /** The time between checks. The default is <code>10s</code>. */
     public HealthSpec interval(String value) { set("interval", value); return this; }
-    /** The time limit of one check. In a pod it must be less than <code>interval</code>, or 1s, and the default is shortened to fit. The default is <code>20s</code>. */
+    /** A check fails if it takes longer than this time. In a pod, the time must be 1s or shorter than <code>interval</code>, and mesoctl shortens the default to fit. The default is <code>20s</code>. */
     public String timeout() { return readField("timeout", STRING); }
-    /** The time limit of one check. In a pod it must be less than <code>interval</code>, or 1s, and the default is shortened to fit. The default is <code>20s</code>. */
+    /** A check fails if it takes longer than this time. In a pod, the time must be 1s or shorter than <code>interval</code>, and mesoctl shortens the default to fit. The default is <code>20s</code>. */
     public HealthSpec timeout(String value) { set("timeout", value); return this; }
-    /** The limit of consecutive failures, which replaces the instance. 0 means no limit. The default is <code>3</code>. */
+    /** The number of checks that may fail in a row before mesoctl replaces the instance. With 0, failed checks never replace the instance. The default is <code>3</code>. */
     public Long failures() { return readField("failures", LONG); }
-    /** The limit of consecutive failures, which replaces the instance. 0 means no limit. The default is <code>3</code>. */
+    /** The number of checks that may fail in a row before mesoctl replaces the instance. With 0, failed checks never replace the instance. The default is <code>3</code>. */
     public HealthSpec failures(long value) { set("failures", value); return this; }
-    /** The time after the start in which failures before the first success do not count. With <code>unlimited</code>, they never replace the instance. The default is <code>5m</code>. */
+    /** The time that a new instance has to start up. Failed checks are ignored until this time has passed or one check has succeeded. With <code>unlimited</code>, failed checks are ignored until one succeeds. The default is <code>5m</code>. */
     public String grace() { return readField("grace", STRING); }
-    /** The time after the start in which failures before the first success do not count. With <code>unlimited</code>, they never replace the instance. The default is <code>5m</code>. */
+    /** The time that a new instance has to start up. Failed checks are ignored until this time has passed or one check has succeeded. With <code>unlimited</code>, failed checks are ignored until one succeeds. The default is <code>5m</code>. */
     public HealthSpec grace(String value) { set("grace", value); return this; }
   }
 
-  /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+  /** Replaces individual settings of the image's HEALTHCHECK. The keys are <code>cmd</code>, <code>args</code>, <code>interval</code>, <code>timeout</code>, <code>failures</code>, <code>grace</code> and <code>start_interval</code>. Set <code>image_check: false</code> to remove the image's check. */
   public static final class ImageCheckSpec extends JsonObject {
     public ImageCheckSpec() { }
     public ImageCheckSpec(ObjectNode json) { super(json); }
@@ -295,7 +295,7 @@ public final class Types {
     public ImageCheckSpec startInterval(String value) { set("start_interval", value); return this; }
   }
 
-  /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+  /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
   public static final class UlimitSpec extends JsonObject {
     public UlimitSpec() { }
     public UlimitSpec(ObjectNode json) { super(json); }
@@ -305,7 +305,7 @@ public final class Types {
     public UlimitSpec hard(long value) { set("hard", value); return this; }
   }
 
-  /** <code>{servers, search, options}</code>: lists that replace those of <code>/etc/resolv.conf</code>. */
+  /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
   public static final class DnsSpec extends JsonObject {
     public DnsSpec() { }
     public DnsSpec(ObjectNode json) { super(json); }
@@ -320,7 +320,7 @@ public final class Types {
     public DnsSpec addOptions(String value) { appendItem("options", value); return this; }
   }
 
-  /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. */
+  /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
   public static final class InstancesSpec extends JsonObject {
     public InstancesSpec() { }
     public InstancesSpec(ObjectNode json) { super(json); }
@@ -332,7 +332,7 @@ public final class Types {
     public InstancesSpec cpu(String value) { set("cpu", value); return this; }
   }
 
-  /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+  /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
   public static final class RouteSpec extends JsonObject {
     public RouteSpec() { }
     public RouteSpec(ObjectNode json) { super(json); }
@@ -340,65 +340,65 @@ public final class Types {
     public String url() { return readField("url", STRING); }
     /** An address such as <code>https://shop.example.com/api</code>. */
     public RouteSpec url(String value) { set("url", value); return this; }
-    /** A TCP port of the ingress. Excludes <code>url</code>. */
+    /** A port on which the ingress accepts plain TCP connections for the app. A route cannot have both <code>listen</code> and <code>url</code>. */
     public Long listen() { return readField("listen", LONG); }
-    /** A TCP port of the ingress. Excludes <code>url</code>. */
+    /** A port on which the ingress accepts plain TCP connections for the app. A route cannot have both <code>listen</code> and <code>url</code>. */
     public RouteSpec listen(long value) { set("listen", value); return this; }
-    /** The name or number of the port. The default is the first TCP port. */
+    /** The name or number of the app's port that receives the traffic. The default is the first TCP port. */
     public JsonNode port() { return readField("port", NODE); }
-    /** The name or number of the port. The default is the first TCP port. */
+    /** The name or number of the app's port that receives the traffic. The default is the first TCP port. */
     public RouteSpec port(long value) { set("port", value); return this; }
-    /** The name or number of the port. The default is the first TCP port. */
+    /** The name or number of the app's port that receives the traffic. The default is the first TCP port. */
     public RouteSpec port(String value) { set("port", value); return this; }
-    /** Removes the route's path from requests. The default is <code>false</code>. */
+    /** Removes the route's path from each request before the request reaches the app. The default is <code>false</code>. */
     public Boolean stripPath() { return readField("strip_path", BOOLEAN); }
-    /** Removes the route's path from requests. The default is <code>false</code>. */
+    /** Removes the route's path from each request before the request reaches the app. The default is <code>false</code>. */
     public RouteSpec stripPath(boolean value) { set("strip_path", value); return this; }
-    /** The names of middlewares of the ingress. */
+    /** The Traefik middlewares to apply to requests, by the names that the ingress defines. */
     public List<String> middlewares() { return readField("middlewares", listOf(STRING)); }
-    /** The names of middlewares of the ingress. */
+    /** The Traefik middlewares to apply to requests, by the names that the ingress defines. */
     public RouteSpec middlewares(List<String> value) { set("middlewares", value); return this; }
-    /** The names of middlewares of the ingress. */
+    /** The Traefik middlewares to apply to requests, by the names that the ingress defines. */
     public RouteSpec addMiddlewares(String value) { appendItem("middlewares", value); return this; }
   }
 
-  /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
+  /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
   public static final class RolloutSpec extends JsonObject {
     public RolloutSpec() { }
     public RolloutSpec(ObjectNode json) { super(json); }
-    /** The share of instances that stays ready. It is 50% with a volume of its own. The default is <code>100%</code>. */
+    /** The percentage of the instances that must stay ready during an update. If each instance has its own persistent volume, the default is 50%. The default is <code>100%</code>. */
     public String minReady() { return readField("min_ready", STRING); }
-    /** The share of instances that stays ready. It is 50% with a volume of its own. The default is <code>100%</code>. */
+    /** The percentage of the instances that must stay ready during an update. If each instance has its own persistent volume, the default is 50%. The default is <code>100%</code>. */
     public RolloutSpec minReady(String value) { set("min_ready", value); return this; }
-    /** The share of additional instances. It is 0% with a volume of its own. The default is <code>100%</code>. */
+    /** How many additional instances may run during an update, as a percentage of <code>instances</code>. If each instance has its own persistent volume, the value is 0%. The default is <code>100%</code>. */
     public String maxExtra() { return readField("max_extra", STRING); }
-    /** The share of additional instances. It is 0% with a volume of its own. The default is <code>100%</code>. */
+    /** How many additional instances may run during an update, as a percentage of <code>instances</code>. If each instance has its own persistent volume, the value is 0%. The default is <code>100%</code>. */
     public RolloutSpec maxExtra(String value) { set("max_extra", value); return this; }
-    /** New instances that run beside all old ones until promoted, by you or <code>auto_promote: true</code>. The default is <code>0</code>. */
+    /** The number of canaries, which are new instances that start while all old instances keep running. The update then waits for <code>mesoctl app promote</code>, unless you set <code>auto_promote: true</code>. The default is <code>0</code>. */
     public Long canary() { return readField("canary", LONG); }
-    /** New instances that run beside all old ones until promoted, by you or <code>auto_promote: true</code>. The default is <code>0</code>. */
+    /** The number of canaries, which are new instances that start while all old instances keep running. The update then waits for <code>mesoctl app promote</code>, unless you set <code>auto_promote: true</code>. The default is <code>0</code>. */
     public RolloutSpec canary(long value) { set("canary", value); return this; }
     public Boolean autoPromote() { return readField("auto_promote", BOOLEAN); }
     public RolloutSpec autoPromote(boolean value) { set("auto_promote", value); return this; }
-    /** How long a new instance must stay healthy. <code>rollout</code> says when it is 10s. The default is <code>0s</code>. */
+    /** How long a new instance must stay healthy before it counts as ready. For an app without a health check, the default becomes 10s if the app has <code>instances: all</code>, or if you set a <code>rollout</code> key other than <code>min_ready</code> and <code>max_extra</code>. The default is <code>0s</code>. */
     public String minHealthy() { return readField("min_healthy", STRING); }
-    /** How long a new instance must stay healthy. <code>rollout</code> says when it is 10s. The default is <code>0s</code>. */
+    /** How long a new instance must stay healthy before it counts as ready. For an app without a health check, the default becomes 10s if the app has <code>instances: all</code>, or if you set a <code>rollout</code> key other than <code>min_ready</code> and <code>max_extra</code>. The default is <code>0s</code>. */
     public RolloutSpec minHealthy(String value) { set("min_healthy", value); return this; }
-    /** Fails the update if no new instance becomes ready for this long. */
+    /** The update fails if no new instance becomes ready for this long. */
     public String deadline() { return readField("deadline", STRING); }
-    /** Fails the update if no new instance becomes ready for this long. */
+    /** The update fails if no new instance becomes ready for this long. */
     public RolloutSpec deadline(String value) { set("deadline", value); return this; }
-    /** The time between the end of traffic and the stop signal. The default is <code>5s</code>. */
+    /** How long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. Two kinds of app skip this wait by default: an app without ports, and a single instance without routes or a <code>scope</code> that must stop before its replacement starts. The default is <code>5s</code>. */
     public String drain() { return readField("drain", STRING); }
-    /** The time between the end of traffic and the stop signal. The default is <code>5s</code>. */
+    /** How long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. Two kinds of app skip this wait by default: an app without ports, and a single instance without routes or a <code>scope</code> that must stop before its replacement starts. The default is <code>5s</code>. */
     public RolloutSpec drain(String value) { set("drain", value); return this; }
-    /** The action after a failed update. Without it, only a crash loop is rolled back. */
+    /** What mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop. */
     public String onFailure() { return readField("on_failure", STRING); }
-    /** The action after a failed update. Without it, only a crash loop is rolled back. Values: <code>none</code>, <code>pause</code>, <code>rollback</code>. */
+    /** What mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop. Values: <code>none</code>, <code>pause</code>, <code>rollback</code>. */
     public RolloutSpec onFailure(String value) { set("on_failure", value); return this; }
-    /** The action after one of its secrets changes. The default is <code>restart</code>. */
+    /** What happens when a secret that the app uses gets a new version. With <code>none</code>, running instances keep the old value. The default is <code>restart</code>. */
     public String onSecretChange() { return readField("on_secret_change", STRING); }
-    /** The action after one of its secrets changes. The default is <code>restart</code>. Values: <code>restart</code>, <code>none</code>. */
+    /** What happens when a secret that the app uses gets a new version. With <code>none</code>, running instances keep the old value. The default is <code>restart</code>. Values: <code>restart</code>, <code>none</code>. */
     public RolloutSpec onSecretChange(String value) { set("on_secret_change", value); return this; }
   }
 
@@ -412,13 +412,13 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
     public AppDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources are used. The default is the only role of the account, or <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources are used. The default is the only role of the account, or <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
     public AppDocument role(String value) { set("role", value); return this; }
-    /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
+    /** Backs up the persistent volumes of an app or of a whole project. The keys are <code>secret</code>, <code>cron</code>, <code>timezone</code>, <code>keep</code>, <code>max_pause</code> and <code>exclude</code>. */
     public BackupSpec backup() { return readField("backup", objectOf(BackupSpec::new)); }
-    /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
+    /** Backs up the persistent volumes of an app or of a whole project. The keys are <code>secret</code>, <code>cron</code>, <code>timezone</code>, <code>keep</code>, <code>max_pause</code> and <code>exclude</code>. */
     public AppDocument backup(BackupSpec value) { set("backup", value); return this; }
     /** Labels of the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
@@ -426,233 +426,233 @@ public final class Types {
     public AppDocument labels(Map<String, String> value) { set("labels", value); return this; }
     /** Labels of the workload and its tasks. */
     public AppDocument putLabels(String key, String value) { setEntry("labels", key, value); return this; }
-    /** <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for an image with <code>ports</code> and in a <code>scope</code>, and otherwise <code>host</code>. */
+    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
     public String network() { return readField("network", STRING); }
-    /** <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for an image with <code>ports</code> and in a <code>scope</code>, and otherwise <code>host</code>. */
+    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
     public AppDocument network(String value) { set("network", value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public Map<String, JsonNode> where() { return readField("where", mapOf(NODE)); }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public AppDocument where(Map<String, ?> value) { set("where", value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public AppDocument putWhere(String key, String value) { setEntry("where", key, value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public AppDocument putWhere(String key, List<String> value) { setEntry("where", key, value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public AppDocument putWhere(String key, WhereSpec value) { setEntry("where", key, value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JsonNode spread() { return readField("spread", NODE); }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public AppDocument spread(String value) { set("spread", value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public AppDocument spread(List<String> value) { set("spread", value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public AppDocument addSpread(String value) { appendItem("spread", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public JsonNode unique() { return readField("unique", NODE); }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public AppDocument unique(String value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public AppDocument unique(UniqueSpec value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public AppDocument unique(List<?> value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public AppDocument addUnique(String value) { appendItem("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public AppDocument addUnique(UniqueSpec value) { appendItem("unique", value); return this; }
-    /** Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is <code>50</code>. */
+    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
     public Long priority() { return readField("priority", LONG); }
-    /** Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is <code>50</code>. */
+    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
     public AppDocument priority(long value) { set("priority", value); return this; }
-    /** Apps and jobs with the same role and scope reach those apps by name. */
+    /** The name of a network scope. An app or job can reach an app by name if both have the same role and the same <code>scope</code>. */
     public String scope() { return readField("scope", STRING); }
-    /** Apps and jobs with the same role and scope reach those apps by name. */
+    /** The name of a network scope. An app or job can reach an app by name if both have the same role and the same <code>scope</code>. */
     public AppDocument scope(String value) { set("scope", value); return this; }
-    /** Other projects or scopes of the role whose apps it reaches by name. */
+    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
     public List<String> reaches() { return readField("reaches", listOf(STRING)); }
-    /** Other projects or scopes of the role whose apps it reaches by name. */
+    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
     public AppDocument reaches(List<String> value) { set("reaches", value); return this; }
-    /** Other projects or scopes of the role whose apps it reaches by name. */
+    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
     public AppDocument addReaches(String value) { appendItem("reaches", value); return this; }
-    /** The host name in the image's container. <code>{instance}</code> in it stands for the short id of the instance or run. */
+    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public String hostname() { return readField("hostname", STRING); }
-    /** The host name in the image's container. <code>{instance}</code> in it stands for the short id of the instance or run. */
+    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public AppDocument hostname(String value) { set("hostname", value); return this; }
-    /** The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use. */
+    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
     public String hostUser() { return readField("host_user", STRING); }
-    /** The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use. */
+    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
     public AppDocument hostUser(String value) { set("host_user", value); return this; }
-    /** Further names of the app in its scope. */
+    /** Additional host names by which tasks in the same network scope reach the app. */
     public List<String> aliases() { return readField("aliases", listOf(STRING)); }
-    /** Further names of the app in its scope. */
+    /** Additional host names by which tasks in the same network scope reach the app. */
     public AppDocument aliases(List<String> value) { set("aliases", value); return this; }
-    /** Further names of the app in its scope. */
+    /** Additional host names by which tasks in the same network scope reach the app. */
     public AppDocument addAliases(String value) { appendItem("aliases", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public AppDocument image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public AppDocument image(ImageSpec value) { set("image", value); return this; }
-    /** A shell command. Excludes <code>args</code>. */
+    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
-    /** A shell command. Excludes <code>args</code>. */
+    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public AppDocument cmd(String value) { set("cmd", value); return this; }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public List<String> args() { return readField("args", listOf(STRING)); }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public AppDocument args(List<String> value) { set("args", value); return this; }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public AppDocument addArgs(String value) { appendItem("args", value); return this; }
     /** Replaces the image's entrypoint with this program. */
     public String entrypoint() { return readField("entrypoint", STRING); }
     /** Replaces the image's entrypoint with this program. */
     public AppDocument entrypoint(String value) { set("entrypoint", value); return this; }
-    /** The user of the image. In a pod, or without an image, it is a user of the agent's host. */
+    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
     public String user() { return readField("user", STRING); }
-    /** The user of the image. In a pod, or without an image, it is a user of the agent's host. */
+    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
     public AppDocument user(String value) { set("user", value); return this; }
     /** The CPUs to reserve. The default is <code>0.1</code>. */
     public Double cpus() { return readField("cpus", DOUBLE); }
     /** The CPUs to reserve. The default is <code>0.1</code>. */
     public AppDocument cpus(double value) { set("cpus", value); return this; }
-    /** The memory to reserve, which is also the limit unless <code>limits</code> has one. The default is <code>128M</code>. */
+    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public String mem() { return readField("mem", STRING); }
-    /** The memory to reserve, which is also the limit unless <code>limits</code> has one. The default is <code>128M</code>. */
+    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public AppDocument mem(String value) { set("mem", value); return this; }
-    /** The disk space of the sandbox. The default is <code>0</code>. */
+    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public String disk() { return readField("disk", STRING); }
-    /** The disk space of the sandbox. The default is <code>0</code>. */
+    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public AppDocument disk(String value) { set("disk", value); return this; }
     /** The number of GPUs. The default is <code>0</code>. */
     public Long gpus() { return readField("gpus", LONG); }
     /** The number of GPUs. The default is <code>0</code>. */
     public AppDocument gpus(long value) { set("gpus", value); return this; }
-    /** <code>{cpus, mem}</code>: limits above the reserved amounts. Each may be <code>unlimited</code>. */
+    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
-    /** <code>{cpus, mem}</code>: limits above the reserved amounts. Each may be <code>unlimited</code>. */
+    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public AppDocument limits(LimitsSpec value) { set("limits", value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public Map<String, JsonNode> env() { return readField("env", mapOf(NODE)); }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public AppDocument env(Map<String, ?> value) { set("env", value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public AppDocument putEnv(String key, String value) { setEntry("env", key, value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public AppDocument putEnv(String key, EnvSpec value) { setEntry("env", key, value); return this; }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public Map<String, FileSpec> files() { return readField("files", mapOf(objectOf(FileSpec::new))); }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public AppDocument files(Map<String, FileSpec> value) { set("files", value); return this; }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public AppDocument putFiles(String key, FileSpec value) { setEntry("files", key, value); return this; }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public Map<String, JsonNode> volumes() { return readField("volumes", mapOf(NODE)); }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public AppDocument volumes(Map<String, ?> value) { set("volumes", value); return this; }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public AppDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public AppDocument putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public AppDocument fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public AppDocument addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public AppDocument addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
-    /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
+    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
-    /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
+    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public AppDocument grace(String value) { set("grace", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public JsonNode ports() { return readField("ports", NODE); }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument ports(Map<String, ?> value) { set("ports", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument putPorts(String key, long value) { setEntry("ports", key, value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument putPorts(String key, PortSpec value) { setEntry("ports", key, value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument ports(List<?> value) { set("ports", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument addPorts(long value) { appendItem("ports", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument addPorts(PortSpec value) { appendItem("ports", value); return this; }
-    /** A check with one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. Without it, an app uses its image's check, which <code>false</code> disables. <code>{grace: unlimited}</code> alone applies to that check. */
+    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
     public JsonNode health() { return readField("health", NODE); }
-    /** A check with one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. Without it, an app uses its image's check, which <code>false</code> disables. <code>{grace: unlimited}</code> alone applies to that check. */
+    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
     public AppDocument health(HealthSpec value) { set("health", value); return this; }
-    /** A check with one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. Without it, an app uses its image's check, which <code>false</code> disables. <code>{grace: unlimited}</code> alone applies to that check. */
+    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
     public AppDocument health(boolean value) { set("health", value); return this; }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public Boolean tty() { return readField("tty", BOOLEAN); }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public AppDocument tty(boolean value) { set("tty", value); return this; }
-    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    /** Replaces individual settings of the image's HEALTHCHECK. The keys are <code>cmd</code>, <code>args</code>, <code>interval</code>, <code>timeout</code>, <code>failures</code>, <code>grace</code> and <code>start_interval</code>. Set <code>image_check: false</code> to remove the image's check. */
     public JsonNode imageCheck() { return readField("image_check", NODE); }
-    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    /** Replaces individual settings of the image's HEALTHCHECK. The keys are <code>cmd</code>, <code>args</code>, <code>interval</code>, <code>timeout</code>, <code>failures</code>, <code>grace</code> and <code>start_interval</code>. Set <code>image_check: false</code> to remove the image's check. */
     public AppDocument imageCheck(ImageCheckSpec value) { set("image_check", value); return this; }
-    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    /** Replaces individual settings of the image's HEALTHCHECK. The keys are <code>cmd</code>, <code>args</code>, <code>interval</code>, <code>timeout</code>, <code>failures</code>, <code>grace</code> and <code>start_interval</code>. Set <code>image_check: false</code> to remove the image's check. */
     public AppDocument imageCheck(boolean value) { set("image_check", value); return this; }
-    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
+    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
     public String workdir() { return readField("workdir", STRING); }
-    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
+    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
     public AppDocument workdir(String value) { set("workdir", value); return this; }
-    /** Additional groups of the image's user. */
+    /** Additional Unix groups for the user that runs the program in the image. */
     public List<String> groups() { return readField("groups", listOf(STRING)); }
-    /** Additional groups of the image's user. */
+    /** Additional Unix groups for the user that runs the program in the image. */
     public AppDocument groups(List<String> value) { set("groups", value); return this; }
-    /** Additional groups of the image's user. */
+    /** Additional Unix groups for the user that runs the program in the image. */
     public AppDocument addGroups(String value) { appendItem("groups", value); return this; }
-    /** Runs an init process as process 1 of the image. The default is <code>false</code>. */
+    /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public Boolean init() { return readField("init", BOOLEAN); }
-    /** Runs an init process as process 1 of the image. The default is <code>false</code>. */
+    /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public AppDocument init(boolean value) { set("init", value); return this; }
-    /** Replaces the image's stop signal, as in <code>SIGQUIT</code>. */
+    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public String stopSignal() { return readField("stop_signal", STRING); }
-    /** Replaces the image's stop signal, as in <code>SIGQUIT</code>. */
+    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public AppDocument stopSignal(String value) { set("stop_signal", value); return this; }
-    /** The size of the image's <code>/dev/shm</code>. */
+    /** The size of <code>/dev/shm</code> in a container with an image. */
     public String shmSize() { return readField("shm_size", STRING); }
-    /** The size of the image's <code>/dev/shm</code>. */
+    /** The size of <code>/dev/shm</code> in a container with an image. */
     public AppDocument shmSize(String value) { set("shm_size", value); return this; }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public Map<String, JsonNode> ulimits() { return readField("ulimits", mapOf(NODE)); }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public AppDocument ulimits(Map<String, ?> value) { set("ulimits", value); return this; }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public AppDocument putUlimits(String key, long value) { setEntry("ulimits", key, value); return this; }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public AppDocument putUlimits(String key, UlimitSpec value) { setEntry("ulimits", key, value); return this; }
-    /** Capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
     public List<String> capAdd() { return readField("cap_add", listOf(STRING)); }
-    /** Capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
     public AppDocument capAdd(List<String> value) { set("cap_add", value); return this; }
-    /** Capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
     public AppDocument addCapAdd(String value) { appendItem("cap_add", value); return this; }
-    /** Capabilities to remove, or <code>ALL</code>. */
+    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
     public List<String> capDrop() { return readField("cap_drop", listOf(STRING)); }
-    /** Capabilities to remove, or <code>ALL</code>. */
+    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
     public AppDocument capDrop(List<String> value) { set("cap_drop", value); return this; }
-    /** Capabilities to remove, or <code>ALL</code>. */
+    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
     public AppDocument addCapDrop(String value) { appendItem("cap_drop", value); return this; }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public Boolean readOnly() { return readField("read_only", BOOLEAN); }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public AppDocument readOnly(boolean value) { set("read_only", value); return this; }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public Map<String, JsonNode> hosts() { return readField("hosts", mapOf(NODE)); }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public AppDocument hosts(Map<String, ?> value) { set("hosts", value); return this; }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public AppDocument putHosts(String key, String value) { setEntry("hosts", key, value); return this; }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public AppDocument putHosts(String key, List<String> value) { setEntry("hosts", key, value); return this; }
-    /** <code>{servers, search, options}</code>: lists that replace those of <code>/etc/resolv.conf</code>. */
+    /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public DnsSpec dns() { return readField("dns", objectOf(DnsSpec::new)); }
-    /** <code>{servers, search, options}</code>: lists that replace those of <code>/etc/resolv.conf</code>. */
+    /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public AppDocument dns(DnsSpec value) { set("dns", value); return this; }
     /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
     public Map<String, String> sysctls() { return readField("sysctls", mapOf(STRING)); }
@@ -660,41 +660,41 @@ public final class Types {
     public AppDocument sysctls(Map<String, String> value) { set("sysctls", value); return this; }
     /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
     public AppDocument putSysctls(String key, String value) { setEntry("sysctls", key, value); return this; }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public JsonNode instances() { return readField("instances", NODE); }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public AppDocument instances(long value) { set("instances", value); return this; }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. Values: <code>all</code>. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. Values: <code>all</code>. */
     public AppDocument instances(String value) { set("instances", value); return this; }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public AppDocument instances(InstancesSpec value) { set("instances", value); return this; }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public List<JsonNode> routes() { return readField("routes", listOf(NODE)); }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public AppDocument routes(List<?> value) { set("routes", value); return this; }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public AppDocument addRoutes(String value) { appendItem("routes", value); return this; }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public AppDocument addRoutes(RouteSpec value) { appendItem("routes", value); return this; }
-    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public Boolean requestCheck() { return readField("request_check", BOOLEAN); }
-    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public AppDocument requestCheck(boolean value) { set("request_check", value); return this; }
-    /** Whether an instance restarts after it exits. The default is <code>always</code>. */
+    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. */
     public String restart() { return readField("restart", STRING); }
-    /** Whether an instance restarts after it exits. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
+    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
     public AppDocument restart(String value) { set("restart", value); return this; }
-    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
+    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
     public RolloutSpec rollout() { return readField("rollout", objectOf(RolloutSpec::new)); }
-    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
+    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
     public AppDocument rollout(RolloutSpec value) { set("rollout", value); return this; }
-    /** Settings without a native key, in Marathon's spelling. */
+    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
     public JsonNode marathon() { return readField("marathon", NODE); }
-    /** Settings without a native key, in Marathon's spelling. */
+    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
     public AppDocument marathon(Object value) { set("marathon", value); return this; }
   }
 
-  /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+  /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
   public static final class ScheduleSpec extends JsonObject {
     public ScheduleSpec() { }
     public ScheduleSpec(ObjectNode json) { super(json); }
@@ -708,13 +708,13 @@ public final class Types {
     public String timezone() { return readField("timezone", STRING); }
     /** A time zone such as <code>Europe/Berlin</code>. The default is <code>UTC</code>. */
     public ScheduleSpec timezone(String value) { set("timezone", value); return this; }
-    /** What happens if an earlier run is still active. The default is <code>allow</code>. */
+    /** What happens when a run is due while an earlier run is still active. <code>allow</code> starts the new run too, <code>forbid</code> skips the new run, and <code>replace</code> stops the earlier run. The default is <code>allow</code>. */
     public String overlap() { return readField("overlap", STRING); }
-    /** What happens if an earlier run is still active. The default is <code>allow</code>. Values: <code>allow</code>, <code>forbid</code>, <code>replace</code>. */
+    /** What happens when a run is due while an earlier run is still active. <code>allow</code> starts the new run too, <code>forbid</code> skips the new run, and <code>replace</code> stops the earlier run. The default is <code>allow</code>. Values: <code>allow</code>, <code>forbid</code>, <code>replace</code>. */
     public ScheduleSpec overlap(String value) { set("overlap", value); return this; }
-    /** How late a run may still start. The default is <code>15m</code>. */
+    /** How late a scheduled run may still start, for example after an outage or in a full cluster. The default is <code>15m</code>. */
     public String catchUp() { return readField("catch_up", STRING); }
-    /** How late a run may still start. The default is <code>15m</code>. */
+    /** How late a scheduled run may still start, for example after an outage or in a full cluster. The default is <code>15m</code>. */
     public ScheduleSpec catchUp(String value) { set("catch_up", value); return this; }
     /** With <code>false</code>, the schedule starts no runs. The default is <code>true</code>. */
     public Boolean enabled() { return readField("enabled", BOOLEAN); }
@@ -732,9 +732,9 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
     public JobDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources are used. The default is the only role of the account, or <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources are used. The default is the only role of the account, or <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
     public JobDocument role(String value) { set("role", value); return this; }
     /** Labels of the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
@@ -742,197 +742,197 @@ public final class Types {
     public JobDocument labels(Map<String, String> value) { set("labels", value); return this; }
     /** Labels of the workload and its tasks. */
     public JobDocument putLabels(String key, String value) { setEntry("labels", key, value); return this; }
-    /** <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for an image with <code>ports</code> and in a <code>scope</code>, and otherwise <code>host</code>. */
+    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
     public String network() { return readField("network", STRING); }
-    /** <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for an image with <code>ports</code> and in a <code>scope</code>, and otherwise <code>host</code>. */
+    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
     public JobDocument network(String value) { set("network", value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public Map<String, JsonNode> where() { return readField("where", mapOf(NODE)); }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public JobDocument where(Map<String, ?> value) { set("where", value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public JobDocument putWhere(String key, String value) { setEntry("where", key, value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public JobDocument putWhere(String key, List<String> value) { setEntry("where", key, value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public JobDocument putWhere(String key, WhereSpec value) { setEntry("where", key, value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JsonNode spread() { return readField("spread", NODE); }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JobDocument spread(String value) { set("spread", value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JobDocument spread(List<String> value) { set("spread", value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JobDocument addSpread(String value) { appendItem("spread", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public JsonNode unique() { return readField("unique", NODE); }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public JobDocument unique(String value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public JobDocument unique(UniqueSpec value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public JobDocument unique(List<?> value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public JobDocument addUnique(String value) { appendItem("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public JobDocument addUnique(UniqueSpec value) { appendItem("unique", value); return this; }
-    /** Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is <code>50</code>. */
+    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
     public Long priority() { return readField("priority", LONG); }
-    /** Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is <code>50</code>. */
+    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
     public JobDocument priority(long value) { set("priority", value); return this; }
-    /** Apps and jobs with the same role and scope reach those apps by name. */
+    /** The name of a network scope. An app or job can reach an app by name if both have the same role and the same <code>scope</code>. */
     public String scope() { return readField("scope", STRING); }
-    /** Apps and jobs with the same role and scope reach those apps by name. */
+    /** The name of a network scope. An app or job can reach an app by name if both have the same role and the same <code>scope</code>. */
     public JobDocument scope(String value) { set("scope", value); return this; }
-    /** Other projects or scopes of the role whose apps it reaches by name. */
+    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
     public List<String> reaches() { return readField("reaches", listOf(STRING)); }
-    /** Other projects or scopes of the role whose apps it reaches by name. */
+    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
     public JobDocument reaches(List<String> value) { set("reaches", value); return this; }
-    /** Other projects or scopes of the role whose apps it reaches by name. */
+    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
     public JobDocument addReaches(String value) { appendItem("reaches", value); return this; }
-    /** The host name in the image's container. <code>{instance}</code> in it stands for the short id of the instance or run. */
+    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public String hostname() { return readField("hostname", STRING); }
-    /** The host name in the image's container. <code>{instance}</code> in it stands for the short id of the instance or run. */
+    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public JobDocument hostname(String value) { set("hostname", value); return this; }
-    /** The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use. */
+    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
     public String hostUser() { return readField("host_user", STRING); }
-    /** The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use. */
+    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
     public JobDocument hostUser(String value) { set("host_user", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public JobDocument image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public JobDocument image(ImageSpec value) { set("image", value); return this; }
-    /** A shell command. Excludes <code>args</code>. */
+    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
-    /** A shell command. Excludes <code>args</code>. */
+    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public JobDocument cmd(String value) { set("cmd", value); return this; }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public List<String> args() { return readField("args", listOf(STRING)); }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public JobDocument args(List<String> value) { set("args", value); return this; }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public JobDocument addArgs(String value) { appendItem("args", value); return this; }
     /** Replaces the image's entrypoint with this program. */
     public String entrypoint() { return readField("entrypoint", STRING); }
     /** Replaces the image's entrypoint with this program. */
     public JobDocument entrypoint(String value) { set("entrypoint", value); return this; }
-    /** The user of the image. In a pod, or without an image, it is a user of the agent's host. */
+    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
     public String user() { return readField("user", STRING); }
-    /** The user of the image. In a pod, or without an image, it is a user of the agent's host. */
+    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
     public JobDocument user(String value) { set("user", value); return this; }
     /** The CPUs to reserve. The default is <code>0.1</code>. */
     public Double cpus() { return readField("cpus", DOUBLE); }
     /** The CPUs to reserve. The default is <code>0.1</code>. */
     public JobDocument cpus(double value) { set("cpus", value); return this; }
-    /** The memory to reserve, which is also the limit unless <code>limits</code> has one. The default is <code>128M</code>. */
+    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public String mem() { return readField("mem", STRING); }
-    /** The memory to reserve, which is also the limit unless <code>limits</code> has one. The default is <code>128M</code>. */
+    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public JobDocument mem(String value) { set("mem", value); return this; }
-    /** The disk space of the sandbox. The default is <code>0</code>. */
+    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public String disk() { return readField("disk", STRING); }
-    /** The disk space of the sandbox. The default is <code>0</code>. */
+    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public JobDocument disk(String value) { set("disk", value); return this; }
     /** The number of GPUs. The default is <code>0</code>. */
     public Long gpus() { return readField("gpus", LONG); }
     /** The number of GPUs. The default is <code>0</code>. */
     public JobDocument gpus(long value) { set("gpus", value); return this; }
-    /** <code>{cpus, mem}</code>: limits above the reserved amounts. Each may be <code>unlimited</code>. */
+    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
-    /** <code>{cpus, mem}</code>: limits above the reserved amounts. Each may be <code>unlimited</code>. */
+    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public JobDocument limits(LimitsSpec value) { set("limits", value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public Map<String, JsonNode> env() { return readField("env", mapOf(NODE)); }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public JobDocument env(Map<String, ?> value) { set("env", value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public JobDocument putEnv(String key, String value) { setEntry("env", key, value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public JobDocument putEnv(String key, EnvSpec value) { setEntry("env", key, value); return this; }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public Map<String, FileSpec> files() { return readField("files", mapOf(objectOf(FileSpec::new))); }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public JobDocument files(Map<String, FileSpec> value) { set("files", value); return this; }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public JobDocument putFiles(String key, FileSpec value) { setEntry("files", key, value); return this; }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public Map<String, JsonNode> volumes() { return readField("volumes", mapOf(NODE)); }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public JobDocument volumes(Map<String, ?> value) { set("volumes", value); return this; }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public JobDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public JobDocument putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public JobDocument fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public JobDocument addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public JobDocument addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
-    /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
+    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
-    /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
+    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public JobDocument grace(String value) { set("grace", value); return this; }
-    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
+    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
     public String workdir() { return readField("workdir", STRING); }
-    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
+    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
     public JobDocument workdir(String value) { set("workdir", value); return this; }
-    /** Additional groups of the image's user. */
+    /** Additional Unix groups for the user that runs the program in the image. */
     public List<String> groups() { return readField("groups", listOf(STRING)); }
-    /** Additional groups of the image's user. */
+    /** Additional Unix groups for the user that runs the program in the image. */
     public JobDocument groups(List<String> value) { set("groups", value); return this; }
-    /** Additional groups of the image's user. */
+    /** Additional Unix groups for the user that runs the program in the image. */
     public JobDocument addGroups(String value) { appendItem("groups", value); return this; }
-    /** Runs an init process as process 1 of the image. The default is <code>false</code>. */
+    /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public Boolean init() { return readField("init", BOOLEAN); }
-    /** Runs an init process as process 1 of the image. The default is <code>false</code>. */
+    /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public JobDocument init(boolean value) { set("init", value); return this; }
-    /** Replaces the image's stop signal, as in <code>SIGQUIT</code>. */
+    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public String stopSignal() { return readField("stop_signal", STRING); }
-    /** Replaces the image's stop signal, as in <code>SIGQUIT</code>. */
+    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public JobDocument stopSignal(String value) { set("stop_signal", value); return this; }
-    /** The size of the image's <code>/dev/shm</code>. */
+    /** The size of <code>/dev/shm</code> in a container with an image. */
     public String shmSize() { return readField("shm_size", STRING); }
-    /** The size of the image's <code>/dev/shm</code>. */
+    /** The size of <code>/dev/shm</code> in a container with an image. */
     public JobDocument shmSize(String value) { set("shm_size", value); return this; }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public Map<String, JsonNode> ulimits() { return readField("ulimits", mapOf(NODE)); }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public JobDocument ulimits(Map<String, ?> value) { set("ulimits", value); return this; }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public JobDocument putUlimits(String key, long value) { setEntry("ulimits", key, value); return this; }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public JobDocument putUlimits(String key, UlimitSpec value) { setEntry("ulimits", key, value); return this; }
-    /** Capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
     public List<String> capAdd() { return readField("cap_add", listOf(STRING)); }
-    /** Capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
     public JobDocument capAdd(List<String> value) { set("cap_add", value); return this; }
-    /** Capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
     public JobDocument addCapAdd(String value) { appendItem("cap_add", value); return this; }
-    /** Capabilities to remove, or <code>ALL</code>. */
+    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
     public List<String> capDrop() { return readField("cap_drop", listOf(STRING)); }
-    /** Capabilities to remove, or <code>ALL</code>. */
+    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
     public JobDocument capDrop(List<String> value) { set("cap_drop", value); return this; }
-    /** Capabilities to remove, or <code>ALL</code>. */
+    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
     public JobDocument addCapDrop(String value) { appendItem("cap_drop", value); return this; }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public Boolean readOnly() { return readField("read_only", BOOLEAN); }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public JobDocument readOnly(boolean value) { set("read_only", value); return this; }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public Map<String, JsonNode> hosts() { return readField("hosts", mapOf(NODE)); }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public JobDocument hosts(Map<String, ?> value) { set("hosts", value); return this; }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public JobDocument putHosts(String key, String value) { setEntry("hosts", key, value); return this; }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public JobDocument putHosts(String key, List<String> value) { setEntry("hosts", key, value); return this; }
-    /** <code>{servers, search, options}</code>: lists that replace those of <code>/etc/resolv.conf</code>. */
+    /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public DnsSpec dns() { return readField("dns", objectOf(DnsSpec::new)); }
-    /** <code>{servers, search, options}</code>: lists that replace those of <code>/etc/resolv.conf</code>. */
+    /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public JobDocument dns(DnsSpec value) { set("dns", value); return this; }
     /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
     public Map<String, String> sysctls() { return readField("sysctls", mapOf(STRING)); }
@@ -940,175 +940,175 @@ public final class Types {
     public JobDocument sysctls(Map<String, String> value) { set("sysctls", value); return this; }
     /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
     public JobDocument putSysctls(String key, String value) { setEntry("sysctls", key, value); return this; }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JsonNode schedule() { return readField("schedule", NODE); }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JobDocument schedule(String value) { set("schedule", value); return this; }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JobDocument schedule(ScheduleSpec value) { set("schedule", value); return this; }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JobDocument schedule(List<?> value) { set("schedule", value); return this; }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JobDocument addSchedule(String value) { appendItem("schedule", value); return this; }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JobDocument addSchedule(ScheduleSpec value) { appendItem("schedule", value); return this; }
-    /** Starts a run when all of these jobs have succeeded. Excludes <code>schedule</code>. */
+    /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public JsonNode after() { return readField("after", NODE); }
-    /** Starts a run when all of these jobs have succeeded. Excludes <code>schedule</code>. */
+    /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public JobDocument after(String value) { set("after", value); return this; }
-    /** Starts a run when all of these jobs have succeeded. Excludes <code>schedule</code>. */
+    /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public JobDocument after(List<String> value) { set("after", value); return this; }
-    /** Starts a run when all of these jobs have succeeded. Excludes <code>schedule</code>. */
+    /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public JobDocument addAfter(String value) { appendItem("after", value); return this; }
-    /** The number of further attempts after a failure. The default is <code>0</code>. */
+    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. */
     public JsonNode retries() { return readField("retries", NODE); }
-    /** The number of further attempts after a failure. The default is <code>0</code>. */
+    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. */
     public JobDocument retries(long value) { set("retries", value); return this; }
-    /** The number of further attempts after a failure. The default is <code>0</code>. Values: <code>unlimited</code>. */
+    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. Values: <code>unlimited</code>. */
     public JobDocument retries(String value) { set("retries", value); return this; }
-    /** The time limit for all attempts of a run together. */
+    /** Kills a run when its attempts have taken this long in total. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
     public String timeout() { return readField("timeout", STRING); }
-    /** The time limit for all attempts of a run together. */
+    /** Kills a run when its attempts have taken this long in total. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
     public JobDocument timeout(String value) { set("timeout", value); return this; }
-    /** How often a run returns to the queue at its <code>timeout</code>, which then restarts. The default is <code>0</code>. */
+    /** How many times a run returns to the queue when it reaches the time limit in the key <code>timeout</code>. Each time, the run gets the full time limit again. The default is <code>0</code>. */
     public Long requeue() { return readField("requeue", LONG); }
-    /** How often a run returns to the queue at its <code>timeout</code>, which then restarts. The default is <code>0</code>. */
+    /** How many times a run returns to the queue when it reaches the time limit in the key <code>timeout</code>. Each time, the run gets the full time limit again. The default is <code>0</code>. */
     public JobDocument requeue(long value) { set("requeue", value); return this; }
     /** How long a run may wait for resources. The default is <code>unlimited</code>. */
     public String waitFor() { return readField("wait", STRING); }
     /** How long a run may wait for resources. The default is <code>unlimited</code>. */
     public JobDocument waitFor(String value) { set("wait", value); return this; }
-    /** The file for stdout and stderr. <code>%j</code> is the run, <code>%a</code> the index and <code>%t</code> the rank. */
+    /** The file that receives stdout and stderr. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the rank in a gang. */
     public String output() { return readField("output", STRING); }
-    /** The file for stdout and stderr. <code>%j</code> is the run, <code>%a</code> the index and <code>%t</code> the rank. */
+    /** The file that receives stdout and stderr. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the rank in a gang. */
     public JobDocument output(String value) { set("output", value); return this; }
-    /** A separate file for stderr, with the symbols of <code>output</code>. */
+    /** A separate file that receives stderr. The file name can use the same placeholders as <code>output</code>. */
     public String error() { return readField("error", STRING); }
-    /** A separate file for stderr, with the symbols of <code>output</code>. */
+    /** A separate file that receives stderr. The file name can use the same placeholders as <code>output</code>. */
     public JobDocument error(String value) { set("error", value); return this; }
-    /** Runs a task for each index. <code>"0-999%50"</code> runs 50 of 1,000 at a time. */
+    /** Runs one task for each index of an array. For example, <code>"0-999%50"</code> runs 1,000 tasks, at most 50 at a time. */
     public String array() { return readField("array", STRING); }
-    /** Runs a task for each index. <code>"0-999%50"</code> runs 50 of 1,000 at a time. */
+    /** Runs one task for each index of an array. For example, <code>"0-999%50"</code> runs 1,000 tasks, at most 50 at a time. */
     public JobDocument array(String value) { set("array", value); return this; }
     /** Stops an array when this many indexes have failed. */
     public Long maxFailures() { return readField("max_failures", LONG); }
     /** Stops an array when this many indexes have failed. */
     public JobDocument maxFailures(long value) { set("max_failures", value); return this; }
-    /** Starts this many tasks together, each on its own agent. Excludes <code>array</code>. */
+    /** Starts a gang of this many tasks together, each on its own agent. A job cannot have both <code>nodes</code> and <code>array</code>. */
     public Long nodes() { return readField("nodes", LONG); }
-    /** Starts this many tasks together, each on its own agent. Excludes <code>array</code>. */
+    /** Starts a gang of this many tasks together, each on its own agent. A job cannot have both <code>nodes</code> and <code>array</code>. */
     public JobDocument nodes(long value) { set("nodes", value); return this; }
-    /** Lets other work evict its runs, and lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
+    /** Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
     public Boolean preemptible() { return readField("preemptible", BOOLEAN); }
-    /** Lets other work evict its runs, and lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
+    /** Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
     public JobDocument preemptible(boolean value) { set("preemptible", value); return this; }
-    /** Settings without a native key, in Metronome's spelling. */
+    /** Settings that have no key of their own in this format. Write them with Metronome's key names. */
     public JsonNode metronome() { return readField("metronome", NODE); }
-    /** Settings without a native key, in Metronome's spelling. */
+    /** Settings that have no key of their own in this format. Write them with Metronome's key names. */
     public JobDocument metronome(Object value) { set("metronome", value); return this; }
   }
 
-  /** The containers by name. They run on one agent and share its network. */
+  /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
   public static final class ContainerSpec extends JsonObject {
     public ContainerSpec() { }
     public ContainerSpec(ObjectNode json) { super(json); }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public ContainerSpec image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public ContainerSpec image(ImageSpec value) { set("image", value); return this; }
-    /** A shell command. Excludes <code>args</code>. */
+    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
-    /** A shell command. Excludes <code>args</code>. */
+    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public ContainerSpec cmd(String value) { set("cmd", value); return this; }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public List<String> args() { return readField("args", listOf(STRING)); }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public ContainerSpec args(List<String> value) { set("args", value); return this; }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public ContainerSpec addArgs(String value) { appendItem("args", value); return this; }
     /** Replaces the image's entrypoint with this program. */
     public String entrypoint() { return readField("entrypoint", STRING); }
     /** Replaces the image's entrypoint with this program. */
     public ContainerSpec entrypoint(String value) { set("entrypoint", value); return this; }
-    /** The user of the image. In a pod, or without an image, it is a user of the agent's host. */
+    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
     public String user() { return readField("user", STRING); }
-    /** The user of the image. In a pod, or without an image, it is a user of the agent's host. */
+    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
     public ContainerSpec user(String value) { set("user", value); return this; }
     /** The CPUs to reserve. The default is <code>0.1</code>. */
     public Double cpus() { return readField("cpus", DOUBLE); }
     /** The CPUs to reserve. The default is <code>0.1</code>. */
     public ContainerSpec cpus(double value) { set("cpus", value); return this; }
-    /** The memory to reserve, which is also the limit unless <code>limits</code> has one. The default is <code>128M</code>. */
+    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public String mem() { return readField("mem", STRING); }
-    /** The memory to reserve, which is also the limit unless <code>limits</code> has one. The default is <code>128M</code>. */
+    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public ContainerSpec mem(String value) { set("mem", value); return this; }
-    /** The disk space of the sandbox. The default is <code>0</code>. */
+    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public String disk() { return readField("disk", STRING); }
-    /** The disk space of the sandbox. The default is <code>0</code>. */
+    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public ContainerSpec disk(String value) { set("disk", value); return this; }
     /** The number of GPUs. The default is <code>0</code>. */
     public Long gpus() { return readField("gpus", LONG); }
     /** The number of GPUs. The default is <code>0</code>. */
     public ContainerSpec gpus(long value) { set("gpus", value); return this; }
-    /** <code>{cpus, mem}</code>: limits above the reserved amounts. Each may be <code>unlimited</code>. */
+    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
-    /** <code>{cpus, mem}</code>: limits above the reserved amounts. Each may be <code>unlimited</code>. */
+    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public ContainerSpec limits(LimitsSpec value) { set("limits", value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public Map<String, JsonNode> env() { return readField("env", mapOf(NODE)); }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ContainerSpec env(Map<String, ?> value) { set("env", value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ContainerSpec putEnv(String key, String value) { setEntry("env", key, value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ContainerSpec putEnv(String key, EnvSpec value) { setEntry("env", key, value); return this; }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public Map<String, FileSpec> files() { return readField("files", mapOf(objectOf(FileSpec::new))); }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public ContainerSpec files(Map<String, FileSpec> value) { set("files", value); return this; }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public ContainerSpec putFiles(String key, FileSpec value) { setEntry("files", key, value); return this; }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public Map<String, JsonNode> volumes() { return readField("volumes", mapOf(NODE)); }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public ContainerSpec volumes(Map<String, ?> value) { set("volumes", value); return this; }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public ContainerSpec putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
-    /** Volumes by mount path. A value is an object, or only a <code>size</code>. */
+    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public ContainerSpec putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ContainerSpec fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ContainerSpec addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ContainerSpec addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
-    /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
+    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
-    /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
+    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public ContainerSpec grace(String value) { set("grace", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public JsonNode ports() { return readField("ports", NODE); }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec ports(Map<String, ?> value) { set("ports", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec putPorts(String key, long value) { setEntry("ports", key, value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec putPorts(String key, PortSpec value) { setEntry("ports", key, value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec ports(List<?> value) { set("ports", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec addPorts(long value) { appendItem("ports", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec addPorts(PortSpec value) { appendItem("ports", value); return this; }
-    /** A check with one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. Without it, an app uses its image's check, which <code>false</code> disables. <code>{grace: unlimited}</code> alone applies to that check. */
+    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
     public JsonNode health() { return readField("health", NODE); }
-    /** A check with one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. Without it, an app uses its image's check, which <code>false</code> disables. <code>{grace: unlimited}</code> alone applies to that check. */
+    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
     public ContainerSpec health(HealthSpec value) { set("health", value); return this; }
-    /** A check with one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. Without it, an app uses its image's check, which <code>false</code> disables. <code>{grace: unlimited}</code> alone applies to that check. */
+    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
     public ContainerSpec health(boolean value) { set("health", value); return this; }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public Boolean tty() { return readField("tty", BOOLEAN); }
@@ -1126,9 +1126,9 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
     public PodDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources are used. The default is the only role of the account, or <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources are used. The default is the only role of the account, or <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
     public PodDocument role(String value) { set("role", value); return this; }
     /** Labels of the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
@@ -1136,85 +1136,85 @@ public final class Types {
     public PodDocument labels(Map<String, String> value) { set("labels", value); return this; }
     /** Labels of the workload and its tasks. */
     public PodDocument putLabels(String key, String value) { setEntry("labels", key, value); return this; }
-    /** <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for an image with <code>ports</code> and in a <code>scope</code>, and otherwise <code>host</code>. */
+    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
     public String network() { return readField("network", STRING); }
-    /** <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for an image with <code>ports</code> and in a <code>scope</code>, and otherwise <code>host</code>. */
+    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
     public PodDocument network(String value) { set("network", value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public Map<String, JsonNode> where() { return readField("where", mapOf(NODE)); }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public PodDocument where(Map<String, ?> value) { set("where", value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public PodDocument putWhere(String key, String value) { setEntry("where", key, value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public PodDocument putWhere(String key, List<String> value) { setEntry("where", key, value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public PodDocument putWhere(String key, WhereSpec value) { setEntry("where", key, value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JsonNode spread() { return readField("spread", NODE); }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public PodDocument spread(String value) { set("spread", value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public PodDocument spread(List<String> value) { set("spread", value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public PodDocument addSpread(String value) { appendItem("spread", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public JsonNode unique() { return readField("unique", NODE); }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public PodDocument unique(String value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public PodDocument unique(UniqueSpec value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public PodDocument unique(List<?> value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public PodDocument addUnique(String value) { appendItem("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public PodDocument addUnique(UniqueSpec value) { appendItem("unique", value); return this; }
-    /** Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is <code>50</code>. */
+    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
     public Long priority() { return readField("priority", LONG); }
-    /** Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is <code>50</code>. */
+    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
     public PodDocument priority(long value) { set("priority", value); return this; }
-    /** The containers by name. They run on one agent and share its network. */
+    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
     public Map<String, ContainerSpec> containers() { return readField("containers", mapOf(objectOf(ContainerSpec::new))); }
-    /** The containers by name. They run on one agent and share its network. */
+    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
     public PodDocument containers(Map<String, ContainerSpec> value) { set("containers", value); return this; }
-    /** The containers by name. They run on one agent and share its network. */
+    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
     public PodDocument putContainers(String key, ContainerSpec value) { setEntry("containers", key, value); return this; }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public JsonNode instances() { return readField("instances", NODE); }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public PodDocument instances(long value) { set("instances", value); return this; }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. Values: <code>all</code>. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. Values: <code>all</code>. */
     public PodDocument instances(String value) { set("instances", value); return this; }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public PodDocument instances(InstancesSpec value) { set("instances", value); return this; }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public List<JsonNode> routes() { return readField("routes", listOf(NODE)); }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public PodDocument routes(List<?> value) { set("routes", value); return this; }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public PodDocument addRoutes(String value) { appendItem("routes", value); return this; }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public PodDocument addRoutes(RouteSpec value) { appendItem("routes", value); return this; }
-    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public Boolean requestCheck() { return readField("request_check", BOOLEAN); }
-    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public PodDocument requestCheck(boolean value) { set("request_check", value); return this; }
-    /** Whether an instance restarts after it exits. The default is <code>always</code>. */
+    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. */
     public String restart() { return readField("restart", STRING); }
-    /** Whether an instance restarts after it exits. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
+    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
     public PodDocument restart(String value) { set("restart", value); return this; }
-    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
+    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
     public RolloutSpec rollout() { return readField("rollout", objectOf(RolloutSpec::new)); }
-    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
+    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
     public PodDocument rollout(RolloutSpec value) { set("rollout", value); return this; }
-    /** Settings without a native key, in Marathon's spelling. */
+    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
     public JsonNode marathon() { return readField("marathon", NODE); }
-    /** Settings without a native key, in Marathon's spelling. */
+    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
     public PodDocument marathon(Object value) { set("marathon", value); return this; }
   }
 
-  /** Apps, pods and jobs by name, without the keys <code>name</code> and <code>role</code>. The default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge join the project's scope, unless they have another <code>scope</code> or <code>scope: false</code>. */
+  /** The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except <code>name</code> and <code>role</code>, and its default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
   public static final class ProjectServiceSpec extends JsonObject {
     public ProjectServiceSpec() { }
     public ProjectServiceSpec(ObjectNode json) { super(json); }
@@ -1228,228 +1228,228 @@ public final class Types {
     public ProjectServiceSpec labels(Map<String, String> value) { set("labels", value); return this; }
     /** Labels of the workload and its tasks. */
     public ProjectServiceSpec putLabels(String key, String value) { setEntry("labels", key, value); return this; }
-    /** <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for an image with <code>ports</code> and in a <code>scope</code>, and otherwise <code>host</code>. */
+    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
     public String network() { return readField("network", STRING); }
-    /** <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for an image with <code>ports</code> and in a <code>scope</code>, and otherwise <code>host</code>. */
+    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
     public ProjectServiceSpec network(String value) { set("network", value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public Map<String, JsonNode> where() { return readField("where", mapOf(NODE)); }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public ProjectServiceSpec where(Map<String, ?> value) { set("where", value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public ProjectServiceSpec putWhere(String key, String value) { setEntry("where", key, value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public ProjectServiceSpec putWhere(String key, List<String> value) { setEntry("where", key, value); return this; }
-    /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public ProjectServiceSpec putWhere(String key, WhereSpec value) { setEntry("where", key, value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JsonNode spread() { return readField("spread", NODE); }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public ProjectServiceSpec spread(String value) { set("spread", value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public ProjectServiceSpec spread(List<String> value) { set("spread", value); return this; }
-    /** Spreads the tasks evenly over the values of these attributes, or of <code>hostname</code>. */
+    /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public ProjectServiceSpec addSpread(String value) { appendItem("spread", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public JsonNode unique() { return readField("unique", NODE); }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public ProjectServiceSpec unique(String value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public ProjectServiceSpec unique(UniqueSpec value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public ProjectServiceSpec unique(List<?> value) { set("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public ProjectServiceSpec addUnique(String value) { appendItem("unique", value); return this; }
-    /** Allows one task for each value of these attributes, or of <code>hostname</code>. <code>{by: rack, max: 2}</code> allows more. */
+    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
     public ProjectServiceSpec addUnique(UniqueSpec value) { appendItem("unique", value); return this; }
-    /** Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is <code>50</code>. */
+    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
     public Long priority() { return readField("priority", LONG); }
-    /** Orders the waiting work of the role, from 1 to 100. Higher goes first. The default is <code>50</code>. */
+    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
     public ProjectServiceSpec priority(long value) { set("priority", value); return this; }
     public JsonNode scope() { return readField("scope", NODE); }
     public ProjectServiceSpec scope(String value) { set("scope", value); return this; }
     public ProjectServiceSpec scope(boolean value) { set("scope", value); return this; }
-    /** Other projects or scopes of the role whose apps it reaches by name. */
+    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
     public List<String> reaches() { return readField("reaches", listOf(STRING)); }
-    /** Other projects or scopes of the role whose apps it reaches by name. */
+    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
     public ProjectServiceSpec reaches(List<String> value) { set("reaches", value); return this; }
-    /** Other projects or scopes of the role whose apps it reaches by name. */
+    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
     public ProjectServiceSpec addReaches(String value) { appendItem("reaches", value); return this; }
-    /** The host name in the image's container. <code>{instance}</code> in it stands for the short id of the instance or run. */
+    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public String hostname() { return readField("hostname", STRING); }
-    /** The host name in the image's container. <code>{instance}</code> in it stands for the short id of the instance or run. */
+    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public ProjectServiceSpec hostname(String value) { set("hostname", value); return this; }
-    /** The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use. */
+    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
     public String hostUser() { return readField("host_user", STRING); }
-    /** The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use. */
+    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
     public ProjectServiceSpec hostUser(String value) { set("host_user", value); return this; }
-    /** Further names of the app in its scope. */
+    /** Additional host names by which tasks in the same network scope reach the app. */
     public List<String> aliases() { return readField("aliases", listOf(STRING)); }
-    /** Further names of the app in its scope. */
+    /** Additional host names by which tasks in the same network scope reach the app. */
     public ProjectServiceSpec aliases(List<String> value) { set("aliases", value); return this; }
-    /** Further names of the app in its scope. */
+    /** Additional host names by which tasks in the same network scope reach the app. */
     public ProjectServiceSpec addAliases(String value) { appendItem("aliases", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public ProjectServiceSpec image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
     public ProjectServiceSpec image(ImageSpec value) { set("image", value); return this; }
-    /** A shell command. Excludes <code>args</code>. */
+    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
-    /** A shell command. Excludes <code>args</code>. */
+    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public ProjectServiceSpec cmd(String value) { set("cmd", value); return this; }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public List<String> args() { return readField("args", listOf(STRING)); }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public ProjectServiceSpec args(List<String> value) { set("args", value); return this; }
-    /** The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs <code>entrypoint</code>. */
+    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public ProjectServiceSpec addArgs(String value) { appendItem("args", value); return this; }
     /** Replaces the image's entrypoint with this program. */
     public String entrypoint() { return readField("entrypoint", STRING); }
     /** Replaces the image's entrypoint with this program. */
     public ProjectServiceSpec entrypoint(String value) { set("entrypoint", value); return this; }
-    /** The user of the image. In a pod, or without an image, it is a user of the agent's host. */
+    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
     public String user() { return readField("user", STRING); }
-    /** The user of the image. In a pod, or without an image, it is a user of the agent's host. */
+    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
     public ProjectServiceSpec user(String value) { set("user", value); return this; }
     /** The CPUs to reserve. The default is <code>0.1</code>. */
     public Double cpus() { return readField("cpus", DOUBLE); }
     /** The CPUs to reserve. The default is <code>0.1</code>. */
     public ProjectServiceSpec cpus(double value) { set("cpus", value); return this; }
-    /** The memory to reserve, which is also the limit unless <code>limits</code> has one. The default is <code>128M</code>. */
+    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public String mem() { return readField("mem", STRING); }
-    /** The memory to reserve, which is also the limit unless <code>limits</code> has one. The default is <code>128M</code>. */
+    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public ProjectServiceSpec mem(String value) { set("mem", value); return this; }
-    /** The disk space of the sandbox. The default is <code>0</code>. */
+    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public String disk() { return readField("disk", STRING); }
-    /** The disk space of the sandbox. The default is <code>0</code>. */
+    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public ProjectServiceSpec disk(String value) { set("disk", value); return this; }
     /** The number of GPUs. The default is <code>0</code>. */
     public Long gpus() { return readField("gpus", LONG); }
     /** The number of GPUs. The default is <code>0</code>. */
     public ProjectServiceSpec gpus(long value) { set("gpus", value); return this; }
-    /** <code>{cpus, mem}</code>: limits above the reserved amounts. Each may be <code>unlimited</code>. */
+    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
-    /** <code>{cpus, mem}</code>: limits above the reserved amounts. Each may be <code>unlimited</code>. */
+    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public ProjectServiceSpec limits(LimitsSpec value) { set("limits", value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public Map<String, JsonNode> env() { return readField("env", mapOf(NODE)); }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ProjectServiceSpec env(Map<String, ?> value) { set("env", value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ProjectServiceSpec putEnv(String key, String value) { setEntry("env", key, value); return this; }
-    /** Environment variables. A value is text, or <code>{secret: NAME}</code>. */
+    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ProjectServiceSpec putEnv(String key, EnvSpec value) { setEntry("env", key, value); return this; }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public Map<String, FileSpec> files() { return readField("files", mapOf(objectOf(FileSpec::new))); }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public ProjectServiceSpec files(Map<String, FileSpec> value) { set("files", value); return this; }
-    /** Files by path. A value is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, optionally with <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. Binary content needs <code>encoding: base64</code>. A relative path is in the sandbox. <code>{directory: true}</code> hides the files that the image has in a directory. */
+    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
     public ProjectServiceSpec putFiles(String key, FileSpec value) { setEntry("files", key, value); return this; }
     public Map<String, JsonNode> volumes() { return readField("volumes", mapOf(NODE)); }
     public ProjectServiceSpec volumes(Map<String, ?> value) { set("volumes", value); return this; }
     public ProjectServiceSpec putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     public ProjectServiceSpec putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ProjectServiceSpec fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ProjectServiceSpec addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox. An item has or is a <code>url</code>, which may be a path on the agent. <code>cache: true</code> uses the agent's download cache. */
+    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ProjectServiceSpec addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
-    /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
+    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
-    /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
+    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public ProjectServiceSpec grace(String value) { set("grace", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public JsonNode ports() { return readField("ports", NODE); }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec ports(Map<String, ?> value) { set("ports", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec putPorts(String key, long value) { setEntry("ports", key, value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec putPorts(String key, PortSpec value) { setEntry("ports", key, value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec ports(List<?> value) { set("ports", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec addPorts(long value) { appendItem("ports", value); return this; }
-    /** Ports by name. A value is an object, or only the <code>container</code> port. The port <code>http</code> is in <code>$PORT_HTTP</code>. An app may have a list of unnamed ports instead, whose host ports are in <code>$PORT0</code> and so on. */
+    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec addPorts(PortSpec value) { appendItem("ports", value); return this; }
-    /** A check with one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. Without it, an app uses its image's check, which <code>false</code> disables. <code>{grace: unlimited}</code> alone applies to that check. */
+    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
     public JsonNode health() { return readField("health", NODE); }
-    /** A check with one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. Without it, an app uses its image's check, which <code>false</code> disables. <code>{grace: unlimited}</code> alone applies to that check. */
+    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
     public ProjectServiceSpec health(HealthSpec value) { set("health", value); return this; }
-    /** A check with one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. Without it, an app uses its image's check, which <code>false</code> disables. <code>{grace: unlimited}</code> alone applies to that check. */
+    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
     public ProjectServiceSpec health(boolean value) { set("health", value); return this; }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public Boolean tty() { return readField("tty", BOOLEAN); }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public ProjectServiceSpec tty(boolean value) { set("tty", value); return this; }
-    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    /** Replaces individual settings of the image's HEALTHCHECK. The keys are <code>cmd</code>, <code>args</code>, <code>interval</code>, <code>timeout</code>, <code>failures</code>, <code>grace</code> and <code>start_interval</code>. Set <code>image_check: false</code> to remove the image's check. */
     public JsonNode imageCheck() { return readField("image_check", NODE); }
-    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    /** Replaces individual settings of the image's HEALTHCHECK. The keys are <code>cmd</code>, <code>args</code>, <code>interval</code>, <code>timeout</code>, <code>failures</code>, <code>grace</code> and <code>start_interval</code>. Set <code>image_check: false</code> to remove the image's check. */
     public ProjectServiceSpec imageCheck(ImageCheckSpec value) { set("image_check", value); return this; }
-    /** <code>{cmd, args, interval, timeout, failures, grace, start_interval}</code>: replaces these settings of the image's check. <code>false</code> removes that check. */
+    /** Replaces individual settings of the image's HEALTHCHECK. The keys are <code>cmd</code>, <code>args</code>, <code>interval</code>, <code>timeout</code>, <code>failures</code>, <code>grace</code> and <code>start_interval</code>. Set <code>image_check: false</code> to remove the image's check. */
     public ProjectServiceSpec imageCheck(boolean value) { set("image_check", value); return this; }
-    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
+    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
     public String workdir() { return readField("workdir", STRING); }
-    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
+    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
     public ProjectServiceSpec workdir(String value) { set("workdir", value); return this; }
-    /** Additional groups of the image's user. */
+    /** Additional Unix groups for the user that runs the program in the image. */
     public List<String> groups() { return readField("groups", listOf(STRING)); }
-    /** Additional groups of the image's user. */
+    /** Additional Unix groups for the user that runs the program in the image. */
     public ProjectServiceSpec groups(List<String> value) { set("groups", value); return this; }
-    /** Additional groups of the image's user. */
+    /** Additional Unix groups for the user that runs the program in the image. */
     public ProjectServiceSpec addGroups(String value) { appendItem("groups", value); return this; }
-    /** Runs an init process as process 1 of the image. The default is <code>false</code>. */
+    /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public Boolean init() { return readField("init", BOOLEAN); }
-    /** Runs an init process as process 1 of the image. The default is <code>false</code>. */
+    /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public ProjectServiceSpec init(boolean value) { set("init", value); return this; }
-    /** Replaces the image's stop signal, as in <code>SIGQUIT</code>. */
+    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public String stopSignal() { return readField("stop_signal", STRING); }
-    /** Replaces the image's stop signal, as in <code>SIGQUIT</code>. */
+    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public ProjectServiceSpec stopSignal(String value) { set("stop_signal", value); return this; }
-    /** The size of the image's <code>/dev/shm</code>. */
+    /** The size of <code>/dev/shm</code> in a container with an image. */
     public String shmSize() { return readField("shm_size", STRING); }
-    /** The size of the image's <code>/dev/shm</code>. */
+    /** The size of <code>/dev/shm</code> in a container with an image. */
     public ProjectServiceSpec shmSize(String value) { set("shm_size", value); return this; }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public Map<String, JsonNode> ulimits() { return readField("ulimits", mapOf(NODE)); }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public ProjectServiceSpec ulimits(Map<String, ?> value) { set("ulimits", value); return this; }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public ProjectServiceSpec putUlimits(String key, long value) { setEntry("ulimits", key, value); return this; }
-    /** Limits such as <code>nofile</code>. A value is a number or <code>{soft, hard}</code>. */
+    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public ProjectServiceSpec putUlimits(String key, UlimitSpec value) { setEntry("ulimits", key, value); return this; }
-    /** Capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
     public List<String> capAdd() { return readField("cap_add", listOf(STRING)); }
-    /** Capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
     public ProjectServiceSpec capAdd(List<String> value) { set("cap_add", value); return this; }
-    /** Capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
     public ProjectServiceSpec addCapAdd(String value) { appendItem("cap_add", value); return this; }
-    /** Capabilities to remove, or <code>ALL</code>. */
+    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
     public List<String> capDrop() { return readField("cap_drop", listOf(STRING)); }
-    /** Capabilities to remove, or <code>ALL</code>. */
+    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
     public ProjectServiceSpec capDrop(List<String> value) { set("cap_drop", value); return this; }
-    /** Capabilities to remove, or <code>ALL</code>. */
+    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
     public ProjectServiceSpec addCapDrop(String value) { appendItem("cap_drop", value); return this; }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public Boolean readOnly() { return readField("read_only", BOOLEAN); }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public ProjectServiceSpec readOnly(boolean value) { set("read_only", value); return this; }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public Map<String, JsonNode> hosts() { return readField("hosts", mapOf(NODE)); }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public ProjectServiceSpec hosts(Map<String, ?> value) { set("hosts", value); return this; }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public ProjectServiceSpec putHosts(String key, String value) { setEntry("hosts", key, value); return this; }
-    /** Further names for <code>/etc/hosts</code>. A value is an address, a list of them, or <code>host-gateway</code> for the agent's machine. */
+    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public ProjectServiceSpec putHosts(String key, List<String> value) { setEntry("hosts", key, value); return this; }
-    /** <code>{servers, search, options}</code>: lists that replace those of <code>/etc/resolv.conf</code>. */
+    /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public DnsSpec dns() { return readField("dns", objectOf(DnsSpec::new)); }
-    /** <code>{servers, search, options}</code>: lists that replace those of <code>/etc/resolv.conf</code>. */
+    /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public ProjectServiceSpec dns(DnsSpec value) { set("dns", value); return this; }
     /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
     public Map<String, String> sysctls() { return readField("sysctls", mapOf(STRING)); }
@@ -1457,149 +1457,149 @@ public final class Types {
     public ProjectServiceSpec sysctls(Map<String, String> value) { set("sysctls", value); return this; }
     /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
     public ProjectServiceSpec putSysctls(String key, String value) { setEntry("sysctls", key, value); return this; }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public JsonNode instances() { return readField("instances", NODE); }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public ProjectServiceSpec instances(long value) { set("instances", value); return this; }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. Values: <code>all</code>. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. Values: <code>all</code>. */
     public ProjectServiceSpec instances(String value) { set("instances", value); return this; }
-    /** A number, <code>all</code> for one on each agent, or <code>{min, max, cpu}</code> to autoscale. Without this key, the current setting stays, and a new app has 1. */
+    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public ProjectServiceSpec instances(InstancesSpec value) { set("instances", value); return this; }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public List<JsonNode> routes() { return readField("routes", listOf(NODE)); }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public ProjectServiceSpec routes(List<?> value) { set("routes", value); return this; }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public ProjectServiceSpec addRoutes(String value) { appendItem("routes", value); return this; }
-    /** The addresses at which an ingress serves it. An item may be only a <code>url</code>. */
+    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public ProjectServiceSpec addRoutes(RouteSpec value) { appendItem("routes", value); return this; }
-    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public Boolean requestCheck() { return readField("request_check", BOOLEAN); }
-    /** With <code>false</code>, failed requests fail no deployment and are no problem. The default is <code>true</code>. */
+    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public ProjectServiceSpec requestCheck(boolean value) { set("request_check", value); return this; }
-    /** Whether an instance restarts after it exits. The default is <code>always</code>. */
+    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. */
     public String restart() { return readField("restart", STRING); }
-    /** Whether an instance restarts after it exits. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
+    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
     public ProjectServiceSpec restart(String value) { set("restart", value); return this; }
-    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
+    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
     public RolloutSpec rollout() { return readField("rollout", objectOf(RolloutSpec::new)); }
-    /** How instances are replaced. Setting any key other than <code>min_ready</code> and <code>max_extra</code> enables the default of <code>drain</code> and, without a health check, makes <code>min_healthy</code> default to 10s. */
+    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
     public ProjectServiceSpec rollout(RolloutSpec value) { set("rollout", value); return this; }
-    /** Settings without a native key, in Marathon's spelling. */
+    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
     public JsonNode marathon() { return readField("marathon", NODE); }
-    /** Settings without a native key, in Marathon's spelling. */
+    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
     public ProjectServiceSpec marathon(Object value) { set("marathon", value); return this; }
-    /** Maps other services to <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service after they have reached that state, and runs each job that is needed. */
+    /** The services that this service depends on, each with the state to wait for: <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service only after the listed services have reached those states. A release also runs every job that a service needs. */
     public Map<String, String> needs() { return readField("needs", mapOf(STRING)); }
-    /** Maps other services to <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service after they have reached that state, and runs each job that is needed. */
+    /** The services that this service depends on, each with the state to wait for: <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service only after the listed services have reached those states. A release also runs every job that a service needs. */
     public ProjectServiceSpec needs(Map<String, String> value) { set("needs", value); return this; }
-    /** Maps other services to <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service after they have reached that state, and runs each job that is needed. */
+    /** The services that this service depends on, each with the state to wait for: <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service only after the listed services have reached those states. A release also runs every job that a service needs. */
     public ProjectServiceSpec putNeeds(String key, String value) { setEntry("needs", key, value); return this; }
-    /** The containers by name. They run on one agent and share its network. */
+    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
     public Map<String, ContainerSpec> containers() { return readField("containers", mapOf(objectOf(ContainerSpec::new))); }
-    /** The containers by name. They run on one agent and share its network. */
+    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
     public ProjectServiceSpec containers(Map<String, ContainerSpec> value) { set("containers", value); return this; }
-    /** The containers by name. They run on one agent and share its network. */
+    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
     public ProjectServiceSpec putContainers(String key, ContainerSpec value) { setEntry("containers", key, value); return this; }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JsonNode schedule() { return readField("schedule", NODE); }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public ProjectServiceSpec schedule(String value) { set("schedule", value); return this; }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public ProjectServiceSpec schedule(ScheduleSpec value) { set("schedule", value); return this; }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public ProjectServiceSpec schedule(List<?> value) { set("schedule", value); return this; }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public ProjectServiceSpec addSchedule(String value) { appendItem("schedule", value); return this; }
-    /** When runs start: an object, only its <code>cron</code>, or a list of those. An optional <code>name</code> identifies a schedule in commands. */
+    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public ProjectServiceSpec addSchedule(ScheduleSpec value) { appendItem("schedule", value); return this; }
-    /** Starts a run when all of these jobs have succeeded. Excludes <code>schedule</code>. */
+    /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public JsonNode after() { return readField("after", NODE); }
-    /** Starts a run when all of these jobs have succeeded. Excludes <code>schedule</code>. */
+    /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public ProjectServiceSpec after(String value) { set("after", value); return this; }
-    /** Starts a run when all of these jobs have succeeded. Excludes <code>schedule</code>. */
+    /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public ProjectServiceSpec after(List<String> value) { set("after", value); return this; }
-    /** Starts a run when all of these jobs have succeeded. Excludes <code>schedule</code>. */
+    /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public ProjectServiceSpec addAfter(String value) { appendItem("after", value); return this; }
-    /** The number of further attempts after a failure. The default is <code>0</code>. */
+    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. */
     public JsonNode retries() { return readField("retries", NODE); }
-    /** The number of further attempts after a failure. The default is <code>0</code>. */
+    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. */
     public ProjectServiceSpec retries(long value) { set("retries", value); return this; }
-    /** The number of further attempts after a failure. The default is <code>0</code>. Values: <code>unlimited</code>. */
+    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. Values: <code>unlimited</code>. */
     public ProjectServiceSpec retries(String value) { set("retries", value); return this; }
-    /** The time limit for all attempts of a run together. */
+    /** Kills a run when its attempts have taken this long in total. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
     public String timeout() { return readField("timeout", STRING); }
-    /** The time limit for all attempts of a run together. */
+    /** Kills a run when its attempts have taken this long in total. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
     public ProjectServiceSpec timeout(String value) { set("timeout", value); return this; }
-    /** How often a run returns to the queue at its <code>timeout</code>, which then restarts. The default is <code>0</code>. */
+    /** How many times a run returns to the queue when it reaches the time limit in the key <code>timeout</code>. Each time, the run gets the full time limit again. The default is <code>0</code>. */
     public Long requeue() { return readField("requeue", LONG); }
-    /** How often a run returns to the queue at its <code>timeout</code>, which then restarts. The default is <code>0</code>. */
+    /** How many times a run returns to the queue when it reaches the time limit in the key <code>timeout</code>. Each time, the run gets the full time limit again. The default is <code>0</code>. */
     public ProjectServiceSpec requeue(long value) { set("requeue", value); return this; }
     /** How long a run may wait for resources. The default is <code>unlimited</code>. */
     public String waitFor() { return readField("wait", STRING); }
     /** How long a run may wait for resources. The default is <code>unlimited</code>. */
     public ProjectServiceSpec waitFor(String value) { set("wait", value); return this; }
-    /** The file for stdout and stderr. <code>%j</code> is the run, <code>%a</code> the index and <code>%t</code> the rank. */
+    /** The file that receives stdout and stderr. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the rank in a gang. */
     public String output() { return readField("output", STRING); }
-    /** The file for stdout and stderr. <code>%j</code> is the run, <code>%a</code> the index and <code>%t</code> the rank. */
+    /** The file that receives stdout and stderr. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the rank in a gang. */
     public ProjectServiceSpec output(String value) { set("output", value); return this; }
-    /** A separate file for stderr, with the symbols of <code>output</code>. */
+    /** A separate file that receives stderr. The file name can use the same placeholders as <code>output</code>. */
     public String error() { return readField("error", STRING); }
-    /** A separate file for stderr, with the symbols of <code>output</code>. */
+    /** A separate file that receives stderr. The file name can use the same placeholders as <code>output</code>. */
     public ProjectServiceSpec error(String value) { set("error", value); return this; }
-    /** Runs a task for each index. <code>"0-999%50"</code> runs 50 of 1,000 at a time. */
+    /** Runs one task for each index of an array. For example, <code>"0-999%50"</code> runs 1,000 tasks, at most 50 at a time. */
     public String array() { return readField("array", STRING); }
-    /** Runs a task for each index. <code>"0-999%50"</code> runs 50 of 1,000 at a time. */
+    /** Runs one task for each index of an array. For example, <code>"0-999%50"</code> runs 1,000 tasks, at most 50 at a time. */
     public ProjectServiceSpec array(String value) { set("array", value); return this; }
     /** Stops an array when this many indexes have failed. */
     public Long maxFailures() { return readField("max_failures", LONG); }
     /** Stops an array when this many indexes have failed. */
     public ProjectServiceSpec maxFailures(long value) { set("max_failures", value); return this; }
-    /** Starts this many tasks together, each on its own agent. Excludes <code>array</code>. */
+    /** Starts a gang of this many tasks together, each on its own agent. A job cannot have both <code>nodes</code> and <code>array</code>. */
     public Long nodes() { return readField("nodes", LONG); }
-    /** Starts this many tasks together, each on its own agent. Excludes <code>array</code>. */
+    /** Starts a gang of this many tasks together, each on its own agent. A job cannot have both <code>nodes</code> and <code>array</code>. */
     public ProjectServiceSpec nodes(long value) { set("nodes", value); return this; }
-    /** Lets other work evict its runs, and lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
+    /** Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
     public Boolean preemptible() { return readField("preemptible", BOOLEAN); }
-    /** Lets other work evict its runs, and lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
+    /** Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
     public ProjectServiceSpec preemptible(boolean value) { set("preemptible", value); return this; }
-    /** Settings without a native key, in Metronome's spelling. */
+    /** Settings that have no key of their own in this format. Write them with Metronome's key names. */
     public JsonNode metronome() { return readField("metronome", NODE); }
-    /** Settings without a native key, in Metronome's spelling. */
+    /** Settings that have no key of their own in this format. Write them with Metronome's key names. */
     public ProjectServiceSpec metronome(Object value) { set("metronome", value); return this; }
-    /** Once this job has started, a rollback leaves the services that need it. The default is <code>false</code>. */
+    /** Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, a rollback does not change the services that need the job. The default is <code>false</code>. */
     public Boolean irreversible() { return readField("irreversible", BOOLEAN); }
-    /** Once this job has started, a rollback leaves the services that need it. The default is <code>false</code>. */
+    /** Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, a rollback does not change the services that need the job. The default is <code>false</code>. */
     public ProjectServiceSpec irreversible(boolean value) { set("irreversible", value); return this; }
   }
 
-  /** Volumes by name. A value is an object, or only a <code>size</code>. An app or job mounts one with <code>volumes: {PATH: NAME}</code> or <code>{PATH: {name, read_only}}</code>. */
+  /** The project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
   public static final class ProjectVolumeSpec extends JsonObject {
     public ProjectVolumeSpec() { }
     public ProjectVolumeSpec(ObjectNode json) { super(json); }
-    /** The disk space to reserve. It can grow, but not shrink. */
+    /** The disk space to reserve. You can increase the size later, but you cannot reduce it. */
     public String size() { return readField("size", STRING); }
-    /** The disk space to reserve. It can grow, but not shrink. */
+    /** The disk space to reserve. You can increase the size later, but you cannot reduce it. */
     public ProjectVolumeSpec size(String value) { set("size", value); return this; }
-    /** Gives each instance its own volume. Otherwise the services share one, on one agent. The default is <code>false</code>. */
+    /** Gives each instance its own volume. By default, all services that mount the volume share one copy, and therefore run on the same agent. The default is <code>false</code>. */
     public Boolean perInstance() { return readField("per_instance", BOOLEAN); }
-    /** Gives each instance its own volume. Otherwise the services share one, on one agent. The default is <code>false</code>. */
+    /** Gives each instance its own volume. By default, all services that mount the volume share one copy, and therefore run on the same agent. The default is <code>false</code>. */
     public ProjectVolumeSpec perInstance(boolean value) { set("per_instance", value); return this; }
-    /** The type of disk. Needs <code>per_instance</code>. The default is <code>root</code>. */
+    /** The type of disk for the volume. This key requires <code>per_instance: true</code>. The default is <code>root</code>. */
     public String disk() { return readField("disk", STRING); }
-    /** The type of disk. Needs <code>per_instance</code>. The default is <code>root</code>. Values: <code>root</code>, <code>path</code>, <code>mount</code>. */
+    /** The type of disk for the volume. This key requires <code>per_instance: true</code>. The default is <code>root</code>. Values: <code>root</code>, <code>path</code>, <code>mount</code>. */
     public ProjectVolumeSpec disk(String value) { set("disk", value); return this; }
-    /** Copies the files that the image has at the mount path into a new volume. The default is <code>true</code>. */
+    /** Fills a new volume with the files that the image has at the mount path. The default is <code>true</code>. */
     public Boolean fill() { return readField("fill", BOOLEAN); }
-    /** Copies the files that the image has at the mount path into a new volume. The default is <code>true</code>. */
+    /** Fills a new volume with the files that the image has at the mount path. The default is <code>true</code>. */
     public ProjectVolumeSpec fill(boolean value) { set("fill", value); return this; }
-    /** Lets a rollback run an earlier image on data that a later one has written. */
+    /** Allows a rollback to run an earlier image on data that a later image has written. Set this key if no image upgrades the format of the data, as with a directory of uploads. */
     public String rollback() { return readField("rollback", STRING); }
-    /** Lets a rollback run an earlier image on data that a later one has written. Values: <code>allow</code>. */
+    /** Allows a rollback to run an earlier image on data that a later image has written. Set this key if no image upgrades the format of the data, as with a directory of uploads. Values: <code>allow</code>. */
     public ProjectVolumeSpec rollback(String value) { set("rollback", value); return this; }
   }
 
-  /** Secrets by name, which services use as <code>{secret: PROJECT/NAME}</code>. The command stores the value of <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code>, and sends <code>{version}</code>. Services get a new version only with a release. */
+  /** The project's secrets, by name. A service uses a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its <code>{version}</code> in the release. Services get a new version of a secret only with a new release. */
   public static final class ProjectSecretSpec extends JsonObject {
     public ProjectSecretSpec() { }
     public ProjectSecretSpec(ObjectNode json) { super(json); }
@@ -1628,7 +1628,7 @@ public final class Types {
     public ProjectBackupKeepSpec yearly(long value) { set("yearly", value); return this; }
   }
 
-  /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
+  /** Backs up the persistent volumes of an app or of a whole project. The keys are <code>secret</code>, <code>cron</code>, <code>timezone</code>, <code>keep</code>, <code>max_pause</code> and <code>exclude</code>. */
   public static final class ProjectBackupSpec extends JsonObject {
     public ProjectBackupSpec() { }
     public ProjectBackupSpec(ObjectNode json) { super(json); }
@@ -1647,7 +1647,7 @@ public final class Types {
     public ProjectBackupSpec addExclude(String value) { appendItem("exclude", value); return this; }
   }
 
-  /** <code>{stable_for: 10s, deadline: 10m, on_failure: rollback}</code>: how long changed services must stay ready, the time limit without progress, and <code>rollback</code>, <code>pause</code> or <code>none</code>. */
+  /** Decides when a release succeeds or fails. <code>stable_for</code> (default 10s) is how long the changed services must stay ready. <code>deadline</code> (default 10m) is how long the release may go without progress. <code>on_failure</code> is <code>rollback</code> (the default), <code>pause</code> or <code>none</code>. */
   public static final class ProjectReleaseSpec extends JsonObject {
     public ProjectReleaseSpec() { }
     public ProjectReleaseSpec(ObjectNode json) { super(json); }
@@ -1670,9 +1670,9 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** A name such as <code>shop</code>, which consists of a-z, 0-9 and <code>-</code>. */
     public ProjectDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources are used. The default is the only role of the account, or <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources are used. The default is the only role of the account, or <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
     public ProjectDocument role(String value) { set("role", value); return this; }
     /** Labels of the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
@@ -1680,41 +1680,41 @@ public final class Types {
     public ProjectDocument labels(Map<String, String> value) { set("labels", value); return this; }
     /** Labels of the workload and its tasks. */
     public ProjectDocument putLabels(String key, String value) { setEntry("labels", key, value); return this; }
-    /** Apps, pods and jobs by name, without the keys <code>name</code> and <code>role</code>. The default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge join the project's scope, unless they have another <code>scope</code> or <code>scope: false</code>. */
+    /** The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except <code>name</code> and <code>role</code>, and its default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
     public Map<String, ProjectServiceSpec> services() { return readField("services", mapOf(objectOf(ProjectServiceSpec::new))); }
-    /** Apps, pods and jobs by name, without the keys <code>name</code> and <code>role</code>. The default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge join the project's scope, unless they have another <code>scope</code> or <code>scope: false</code>. */
+    /** The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except <code>name</code> and <code>role</code>, and its default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
     public ProjectDocument services(Map<String, ProjectServiceSpec> value) { set("services", value); return this; }
-    /** Apps, pods and jobs by name, without the keys <code>name</code> and <code>role</code>. The default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge join the project's scope, unless they have another <code>scope</code> or <code>scope: false</code>. */
+    /** The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except <code>name</code> and <code>role</code>, and its default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
     public ProjectDocument putServices(String key, ProjectServiceSpec value) { setEntry("services", key, value); return this; }
     /** The default for the <code>pull_secret</code> of the services' images. */
     public String pullSecret() { return readField("pull_secret", STRING); }
     /** The default for the <code>pull_secret</code> of the services' images. */
     public ProjectDocument pullSecret(String value) { set("pull_secret", value); return this; }
-    /** Whether ports without <code>host</code> or <code>private</code> are private. The default is <code>true</code>. */
+    /** With <code>true</code>, a port that sets neither <code>host</code> nor <code>private</code> accepts connections only from the project's network scope. The default is <code>true</code>. */
     public Boolean privatePorts() { return readField("private_ports", BOOLEAN); }
-    /** Whether ports without <code>host</code> or <code>private</code> are private. The default is <code>true</code>. */
+    /** With <code>true</code>, a port that sets neither <code>host</code> nor <code>private</code> accepts connections only from the project's network scope. The default is <code>true</code>. */
     public ProjectDocument privatePorts(boolean value) { set("private_ports", value); return this; }
-    /** Volumes by name. A value is an object, or only a <code>size</code>. An app or job mounts one with <code>volumes: {PATH: NAME}</code> or <code>{PATH: {name, read_only}}</code>. */
+    /** The project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
     public Map<String, JsonNode> volumes() { return readField("volumes", mapOf(NODE)); }
-    /** Volumes by name. A value is an object, or only a <code>size</code>. An app or job mounts one with <code>volumes: {PATH: NAME}</code> or <code>{PATH: {name, read_only}}</code>. */
+    /** The project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
     public ProjectDocument volumes(Map<String, ?> value) { set("volumes", value); return this; }
-    /** Volumes by name. A value is an object, or only a <code>size</code>. An app or job mounts one with <code>volumes: {PATH: NAME}</code> or <code>{PATH: {name, read_only}}</code>. */
+    /** The project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
     public ProjectDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
-    /** Volumes by name. A value is an object, or only a <code>size</code>. An app or job mounts one with <code>volumes: {PATH: NAME}</code> or <code>{PATH: {name, read_only}}</code>. */
+    /** The project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
     public ProjectDocument putVolumes(String key, ProjectVolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Secrets by name, which services use as <code>{secret: PROJECT/NAME}</code>. The command stores the value of <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code>, and sends <code>{version}</code>. Services get a new version only with a release. */
+    /** The project's secrets, by name. A service uses a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its <code>{version}</code> in the release. Services get a new version of a secret only with a new release. */
     public Map<String, ProjectSecretSpec> secrets() { return readField("secrets", mapOf(objectOf(ProjectSecretSpec::new))); }
-    /** Secrets by name, which services use as <code>{secret: PROJECT/NAME}</code>. The command stores the value of <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code>, and sends <code>{version}</code>. Services get a new version only with a release. */
+    /** The project's secrets, by name. A service uses a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its <code>{version}</code> in the release. Services get a new version of a secret only with a new release. */
     public ProjectDocument secrets(Map<String, ProjectSecretSpec> value) { set("secrets", value); return this; }
-    /** Secrets by name, which services use as <code>{secret: PROJECT/NAME}</code>. The command stores the value of <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code>, and sends <code>{version}</code>. Services get a new version only with a release. */
+    /** The project's secrets, by name. A service uses a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its <code>{version}</code> in the release. Services get a new version of a secret only with a new release. */
     public ProjectDocument putSecrets(String key, ProjectSecretSpec value) { setEntry("secrets", key, value); return this; }
-    /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
+    /** Backs up the persistent volumes of an app or of a whole project. The keys are <code>secret</code>, <code>cron</code>, <code>timezone</code>, <code>keep</code>, <code>max_pause</code> and <code>exclude</code>. */
     public ProjectBackupSpec backup() { return readField("backup", objectOf(ProjectBackupSpec::new)); }
-    /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
+    /** Backs up the persistent volumes of an app or of a whole project. The keys are <code>secret</code>, <code>cron</code>, <code>timezone</code>, <code>keep</code>, <code>max_pause</code> and <code>exclude</code>. */
     public ProjectDocument backup(ProjectBackupSpec value) { set("backup", value); return this; }
-    /** <code>{stable_for: 10s, deadline: 10m, on_failure: rollback}</code>: how long changed services must stay ready, the time limit without progress, and <code>rollback</code>, <code>pause</code> or <code>none</code>. */
+    /** Decides when a release succeeds or fails. <code>stable_for</code> (default 10s) is how long the changed services must stay ready. <code>deadline</code> (default 10m) is how long the release may go without progress. <code>on_failure</code> is <code>rollback</code> (the default), <code>pause</code> or <code>none</code>. */
     public ProjectReleaseSpec release() { return readField("release", objectOf(ProjectReleaseSpec::new)); }
-    /** <code>{stable_for: 10s, deadline: 10m, on_failure: rollback}</code>: how long changed services must stay ready, the time limit without progress, and <code>rollback</code>, <code>pause</code> or <code>none</code>. */
+    /** Decides when a release succeeds or fails. <code>stable_for</code> (default 10s) is how long the changed services must stay ready. <code>deadline</code> (default 10m) is how long the release may go without progress. <code>on_failure</code> is <code>rollback</code> (the default), <code>pause</code> or <code>none</code>. */
     public ProjectDocument release(ProjectReleaseSpec value) { set("release", value); return this; }
   }
 

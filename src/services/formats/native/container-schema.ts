@@ -1,0 +1,258 @@
+/** Schemas of the keys that describe a container in a native document. `document-schema.ts` combines them. Pure. */
+import { z } from 'zod';
+import {
+  count,
+  flag,
+  mapSchema,
+  nonEmptyText,
+  nonNegativeNumber,
+  port,
+  portName,
+  stringMap,
+  text,
+} from '../../spec/schemas/schema.js';
+import { imageRunOptionSchemas, nativeImageOptionSchemas, tmpfsOptionSchemas } from '../marathon/file-schemas.js';
+import { filesSchema } from '../marathon/files-schema.js';
+import { duration, fields, key, size, textIn } from './key-schemas.js';
+import { DURATION, SIZE } from './units.js';
+
+const image = fields({
+  name: nonEmptyText,
+  pull_secret: key(nonEmptyText, "The secret that holds the registry's credentials."),
+  pull: key(
+    z.enum(['missing', 'always']),
+    'With `missing`, mesoctl looks up the digest of the tag once and keeps using that digest. With `always`, each deployment looks up the tag again, and a job outside a project does so at each run.',
+    'missing',
+  ),
+});
+
+const buildSecret = fields({ from: nonEmptyText.optional(), env: nonEmptyText.optional() }).refine(
+  (source) => Object.keys(source).length === 1,
+  'needs exactly one of "from" and "env"',
+);
+
+/** Schema of the `build` object (docs/apps/from-source.md). The key names follow the Compose Build Specification. */
+export const build = fields({
+  context: nonEmptyText.optional(),
+  dockerfile: nonEmptyText.optional(),
+  dockerfile_inline: nonEmptyText.optional(),
+  target: nonEmptyText.optional(),
+  args: stringMap.optional(),
+  labels: stringMap.optional(),
+  additional_contexts: stringMap.optional(),
+  secrets: mapSchema(buildSecret).optional(),
+  ssh: z.array(nonEmptyText).optional(),
+  platforms: z.array(nonEmptyText).optional(),
+  network: nonEmptyText.optional(),
+  extra_hosts: z.array(nonEmptyText).optional(),
+  shm_size: size.optional(),
+  ulimits: imageRunOptionSchemas.ulimits.optional(),
+  cache_from: z.array(nonEmptyText).optional(),
+  no_cache: flag.optional(),
+  pull: flag.optional(),
+}).refine(
+  ({ dockerfile, dockerfile_inline }) => dockerfile === undefined || dockerfile_inline === undefined,
+  '"dockerfile" cannot be combined with "dockerfile_inline": remove one of them',
+);
+
+export const buildSchema = z.union([nonEmptyText, build]);
+
+export const volume = fields({
+  size: key(
+    size,
+    'Creates a [persistent volume](docs/apps/keep-data.md) of this size for each instance. Jobs cannot use this key.',
+  ),
+  name: key(
+    nonEmptyText,
+    'The name of the volume. The default is the mount path, with each `/` replaced by `-`. In a pod, containers that use the same name share one volume, which is temporary unless it has a `size`.',
+  ),
+  disk: key(z.enum(['root', 'path', 'mount']), 'The type of disk for a persistent volume.', 'root'),
+  host: key(
+    text.startsWith('/', 'must be an absolute path on the agent'),
+    "Mounts this path of the agent's file system in the container.",
+  ),
+  driver: key(
+    nonEmptyText,
+    "The Docker volume driver that provides the volume. The driver receives the volume's `name` and the map `options`. Only apps can use this key.",
+  ),
+  options: stringMap.optional(),
+  tmpfs: key(
+    z.union([z.literal(true), size, fields({ size: size.optional(), ...tmpfsOptionSchemas })], {
+      error: 'must be true, a size such as 64M, or an object such as {size: 64M, mode: "1777"}',
+    }),
+    'Mounts an empty file system that is held in memory. Its content counts against `mem`. The value is `true`, a size, or `{size, mode, uid, gid, exec}`. This key requires an image, and pods cannot use it.',
+  ),
+  read_only: key(flag, 'Mounts the volume read-only.', false),
+});
+
+export const portEntry = z.union(
+  [
+    port,
+    fields({
+      container: key(port, 'The port that the program listens on. 0 means any free port.', 0),
+      host: key(
+        port,
+        'The port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default.',
+      ),
+      protocol: key(z.enum(['tcp', 'udp', 'udp,tcp']), 'The transport protocol.', 'tcp'),
+      private: key(
+        flag,
+        "With `true`, the port accepts connections only from tasks in the app's `scope`. In a project, a port is private by default unless it sets `host`. Pods cannot use this key.",
+      ),
+    }),
+  ],
+  { error: 'must be a port number, or an object such as {container: 80, host: 31080}' },
+);
+
+export const health = fields({
+  http: key(
+    text,
+    'Requests this path over HTTP. The check passes if the response status is from 200 to 399. Use `https` instead for a request over TLS, or `tcp: true` to test only that the port accepts connections.',
+  ),
+  https: text.optional(),
+  tcp: flag.optional(),
+  cmd: key(nonEmptyText, 'Runs this shell command in the container. The check passes if the command exits with 0.'),
+  port: key(
+    z.union([port.min(1), portName]),
+    'The name or number of the port to check. The default is the first port.',
+  ),
+  interval: key(duration, 'The time between checks.', '10s'),
+  timeout: key(
+    duration,
+    'A check fails if it takes longer than this time. In a pod, the time must be 1s or shorter than `interval`, and mesoctl shortens the default to fit.',
+    '20s',
+  ),
+  failures: key(
+    count,
+    'The number of checks that may fail in a row before mesoctl [replaces the instance](docs/apps/health-checks.md). With 0, failed checks never replace the instance.',
+    3,
+  ),
+  grace: key(
+    textIn(DURATION, 'duration', 'unlimited'),
+    'The time that a new instance has to start up. Failed checks are ignored until this time has passed or one check has succeeded. With `unlimited`, failed checks are ignored until one succeeds.',
+    '5m',
+  ),
+});
+
+export const imageCheck = fields({
+  ...{ cmd: nonEmptyText.optional(), args: z.array(text).min(1).optional(), failures: count.min(1).optional() },
+  ...{ interval: duration.optional(), timeout: duration.optional() },
+  ...{ grace: duration.optional(), start_interval: duration.optional() },
+}).refine(({ args, cmd }) => !(args && cmd), '"cmd" cannot be combined with "args": remove one of them');
+
+const download = fields({
+  url: nonEmptyText,
+  path: key(nonEmptyText.max(1024), "The file's path in the sandbox. The default is the last part of the URL."),
+  extract: key(
+    flag,
+    'Unpacks the file if it is an archive. Set `executable: true` to make the file executable instead of unpacking it.',
+    true,
+  ),
+  executable: flag.optional(),
+  cache: flag.optional().meta({ default: false }),
+});
+
+/** The keys common to the containers of apps, jobs and pods. */
+export const containerKeys = {
+  image: key(
+    z.union([nonEmptyText, image]),
+    "An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system.",
+  ),
+  build: key(
+    buildSchema,
+    'A directory with a Dockerfile, or [an object with build options](docs/apps/from-source.md). The deploy command builds the image, pushes it, and deploys the result as `image`.',
+  ),
+  cmd: key(
+    z.string({ error: 'must be one shell command. For a list of words, use "args"' }).min(1),
+    'The shell command to run. You cannot set both `cmd` and `args`.',
+  ),
+  args: key(
+    z.array(text),
+    'The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`.',
+  ),
+  entrypoint: key(text, "Replaces the image's entrypoint with this program."),
+  user: key(
+    nonEmptyText,
+    "The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine.",
+  ),
+  cpus: key(nonNegativeNumber, 'The CPUs to reserve.', 0.1),
+  mem: key(size, 'The memory to reserve. This amount is also the memory limit, unless you set `limits.mem`.', '128M'),
+  disk: key(size, "The disk space to reserve for the sandbox, which is the task's own directory on the agent.", '0'),
+  gpus: key(count, 'The number of GPUs.', 0),
+  limits: key(
+    fields({
+      cpus: z.union([nonNegativeNumber, z.literal('unlimited')]).optional(),
+      mem: textIn(SIZE, 'size', 'unlimited').optional(),
+    }),
+    'Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`.',
+  ),
+  env: key(
+    mapSchema(z.union([text, fields({ secret: nonEmptyText })])),
+    'The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a [secret](docs/apps/secrets.md).',
+  ),
+  files: key(
+    filesSchema,
+    'Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`.',
+  ),
+  volumes: key(
+    mapSchema(z.union([size, volume]), nonEmptyText),
+    'The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.',
+  ),
+  fetch: key(
+    z.array(z.union([nonEmptyText, download])),
+    'Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.',
+  ),
+  grace: key(
+    duration,
+    'How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.',
+  ),
+};
+
+/** The container keys that jobs lack. */
+export const serverKeys = {
+  ports: key(
+    z.union([mapSchema(portEntry, portName), z.array(portEntry)], {
+      error: 'must be a map of names to ports, such as {http: 8000}',
+    }),
+    'The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program finds the port named `http` in the variable `$PORT_HTTP`. An app may list unnamed ports instead, and then finds their host ports in `$PORT0`, `$PORT1` and so on.',
+  ),
+  health: key(
+    z.union([health, z.literal(false)], { error: 'must be an object such as {http: /health}, or false' }),
+    "The health check, which sets exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check, or `health: {grace: unlimited}` to give that check unlimited time for its first success.",
+  ),
+  tty: key(flag, 'Gives the program a terminal.', false),
+};
+
+/** The container keys that pods lack, because their images do not run as under Docker. */
+export const imageKeys = {
+  workdir: key(
+    text,
+    "The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent.",
+  ),
+  groups: key(z.array(nonEmptyText), 'Additional Unix groups for the user that runs the program in the image.'),
+  init: key(flag, 'Runs a small init process as process 1 of the container. This key requires an image.', false),
+  stop_signal: key(
+    text,
+    "The signal that asks the program to stop, such as `SIGQUIT`. The default is the image's stop signal.",
+  ),
+  shm_size: key(size, 'The size of `/dev/shm` in a container with an image.'),
+  ulimits: key(
+    imageRunOptionSchemas.ulimits,
+    "Resource limits of the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`.",
+  ),
+  cap_add: key(z.array(text), 'The Linux capabilities to add, such as `NET_ADMIN`.'),
+  cap_drop: key(z.array(text), 'The Linux capabilities to remove. `ALL` removes every capability.'),
+  read_only: key(flag, "Makes the image's file system read-only. Volumes and the sandbox stay writable.", false),
+  hosts: key(
+    nativeImageOptionSchemas.hosts,
+    "Additional entries for `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine.",
+  ),
+  dns: key(
+    nativeImageOptionSchemas.dns,
+    "Replaces settings in the container's `/etc/resolv.conf`. Each of the keys `servers`, `search` and `options` takes a list.",
+  ),
+  sysctls: key(
+    nativeImageOptionSchemas.sysctls,
+    "Kernel parameters of the container's own network, IPC and UTS namespaces, such as `net.core.somaxconn`.",
+  ),
+};
