@@ -110,6 +110,9 @@ const FLAGS_TOPIC: HelpTopic = {
       ],
     },
     {
+      text: '--timeout only stops the command from waiting: it never kills a task or undoes a change. To kill a task or run that takes too long, use --kill-after, or the key "timeout" in the file of a job.',
+    },
+    {
       text: 'Durations are written 500ms, 15secs or 15s, 10mins or 10m, 2hrs or 2h, 1days or 1d, 2weeks. Task sizes are written 512 (MB), 512M or 2G. Daemon flags take sizes such as 64MB or 2GB.',
     },
   ],

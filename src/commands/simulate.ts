@@ -32,7 +32,7 @@ export default class Simulate extends BaseCommand {
     master: Flags.string({ summary: 'copy agents, weights and quotas from this cluster', helpValue: 'HOST:PORT,...' }),
     context: Flags.string({ char: 'c', summary: 'like --master, but by context name', helpValue: 'CONTEXT' }),
     timeout: Flags.string({
-      summary: 'how long to wait for the cluster to respond',
+      summary: 'stop waiting for the cluster to respond after this time',
       helpValue: 'DURATION',
       default: '30secs',
     }),

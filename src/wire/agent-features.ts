@@ -23,7 +23,7 @@ const ISOLATOR = {
   isIsolator: true,
   remedy: 'run "mesoctl doctor" on its host and restart it with that isolator in --isolation, or remove that setting',
 };
-const BRIDGE = { remedy: 'run a current release as root (locally: sudo mesoctl dev) with the built-in bridge' };
+const BRIDGE = { remedy: 'run a current version as root (locally: sudo mesoctl dev) with the built-in bridge' };
 const SINCE_0_3 = {
   link: 'container_settings',
   api: 'container_settings',

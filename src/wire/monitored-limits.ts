@@ -104,9 +104,9 @@ export const MONITORED_LIMITS = {
   },
   store: {
     ...SHARED,
-    summary: "The scheduler's store",
+    summary: "The built-in scheduler's key-value store",
     format: formatBytes,
-    title: () => 'the store for apps and jobs is filling up',
+    title: () => 'the key-value store for apps and jobs is filling up',
     remedy: 'Delete apps or jobs, or raise --store-limit on all masters.',
   },
   'shared-limit': {
@@ -117,11 +117,11 @@ export const MONITORED_LIMITS = {
     remedy: 'Delete those that are unused.',
   },
   'team-share': {
-    summary: "A team's share of a limit",
+    summary: "A team's allowance of a limit",
     cause: 'OTHER',
     format: formatCount,
     warnAt: 0.8,
-    title: ({ item, name }) => `team ${name} is near its share of ${item}`,
+    title: ({ item, name }) => `team ${name} is near its allowance of ${item}`,
     remedy: 'Delete what the team no longer needs, or have an administrator raise its "share".',
   },
   token: {

@@ -98,7 +98,7 @@ test('job run --after creates no job on a scheduler of an earlier release', asyn
   old.hasNativeApi = false;
   old.jobs.set('clean', jobOf('clean', 'succeeded', 0));
   const { status, stderr } = await mesoctl(`job run new -d --after clean --services ${old.address}`, 'true');
-  expect([status, stderr, old.changes]).toEqual([6, expect.stringContaining('earlier release'), []]);
+  expect([status, stderr, old.changes]).toEqual([6, expect.stringContaining('earlier version'), []]);
 });
 
 test('an array exits as its lowest failed index did, and job retry repeats only the failed indexes', async () => {

@@ -155,7 +155,7 @@ describe('a client-only installation with a secured cluster', () => {
   });
 
   it('saves a registry snapshot', async () => {
-    expect(await must('master', 'snapshot', 'save', 'registry.snapshot')).toMatch(/^Saved the registry/);
+    expect(await must('master', 'snapshot', 'save', 'registry.snapshot')).toMatch(/^Saved the cluster state/);
   });
 
   it('shows top on a terminal', async () => {

@@ -113,7 +113,7 @@ describe('master snapshot', () => {
     const file = join(scratch, 'registry.snapshot');
     const saved = await run('master', 'snapshot', 'save', file);
     expect(saved).toMatchObject({ status: 0, stderr: '' });
-    expect(saved.stdout).toMatch(/^Saved the registry to .*, up to log index 2\n$/);
+    expect(saved.stdout).toMatch(/^Saved the cluster state to .*, up to log index 2\n$/);
     const again = await run('master', 'snapshot', 'save', file, '--force', '--json');
     expect(schemaErrors('master-snapshot-save', JSON.parse(again.stdout))).toEqual([]);
     const restore = ['master', 'snapshot', 'restore', file, '--work-dir', join(scratch, 'work'), '--name', 'm9'];

@@ -181,7 +181,7 @@ test('a dry run works in a cluster without the services scheduler, and a real im
     mesoctl(['app', 'import', login(), '--only', 'host', ...flags], { MESOCTL_MASTER: master.address });
   const [dry, real] = await Promise.all([run('--dry-run'), run()]);
   expect(dry).toMatchObject({ status: 0, stdout: 'app host: new, 1 instance.\n' });
-  expect(dry.stderr).toContain('No services scheduler is running');
+  expect(dry.stderr).toContain('The built-in scheduler is not running');
   expect(real.status).toBe(5);
 });
 

@@ -49,14 +49,14 @@ test('a full store refuses new apps, and the scheduler still replaces tasks and 
     apps: Array.from({ length: count }, (_, at) => largeApp(`a${at}`)),
   });
   await expect(requestApi(api, '/v2/groups/shop', group(30), 'PUT')).rejects.toThrow(
-    '409 {"message":"The store is full',
+    '409 {"message":"The key-value store is full',
   );
   expect(await appIds()).toEqual(['/web']);
 
   // These need more than one write.
   await requestApi(api, '/v2/groups/shop', group(11), 'PUT');
   const more = ['/b0', '/b1', '/b2'].map(largeApp);
-  await expect(requestApi(api, '/v2/apps', more, 'PUT')).rejects.toThrow('The store is full');
+  await expect(requestApi(api, '/v2/apps', more, 'PUT')).rejects.toThrow('The key-value store is full');
   await requestApi(api, `/v2/apps/web/tasks/${first}`, undefined, 'DELETE');
   await until('another task runs', async () => !idsOf(await running(api, '/web', 1)).includes(first ?? ''), API_POLL);
 

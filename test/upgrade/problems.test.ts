@@ -32,7 +32,7 @@ test("lists an older leader's apps, and finds their cause once the master is upg
     return stderr + stdout;
   };
   await agents[0]?.kill();
-  await expect.poll(list, POLL).toMatch(/^The leader runs an earlier release.*\nCRITICAL +app \/web is down/);
+  await expect.poll(list, POLL).toMatch(/^The leader runs an earlier version.*\nCRITICAL +app \/web is down/);
   master.binPath = mesoctlPath;
   await master.restart();
   await expect.poll(list, POLL).toMatch(/^CRITICAL +agent \S+ is missing.*Affects 1 app/s);

@@ -26,7 +26,7 @@ describeRollingUpgrade(buildBeforeAll(RELEASE_0_2), ({ cluster, step, shutdown }
         .masters.filter((master) => cluster().ageOf(master) === 'old')
         .map(({ name }) => name);
       await expect(cluster().callExtension('SET_SECRET', SECRET)).rejects.toThrow(
-        new RegExp(`409: .*master (${older.join('|')}) runs a release without secrets`),
+        new RegExp(`409: .*master (${older.join('|')}) runs a (release|version) without secrets`),
       );
     }),
   );
@@ -58,7 +58,7 @@ describeRollingUpgrade(buildBeforeAll(RELEASE_0_2), ({ cluster, step, shutdown }
       rmSync(join(master.workDir, 'registry'), { recursive: true });
       // The refusal can arrive before or after the master reports that it is ready.
       await master.restart().catch(() => undefined);
-      await until('the leader refuses the master', () => master.log().includes("cannot read this cluster's registry"), {
+      await until('the leader refuses the master', () => master.log().includes("cannot read this cluster's"), {
         explain: () => master.log(),
       });
       await cluster().replace(master, 'new');

@@ -5,7 +5,7 @@ import { buildListColumnsHelp } from '../../cli/shared/list/list-columns.js';
 export default class AgentList extends BaseCommand {
   static override summary = 'List agents: state, tasks, and allocated and total resources.';
   static override description =
-    'A VERSION column appears when any agent runs a different release from the leading master.';
+    'A VERSION column appears when any agent runs a different version from the leading master.';
   static override examples = [
     'mesoctl agent list',
     "mesoctl agent list --filter '!state=ACTIVE'          agents that are not active",

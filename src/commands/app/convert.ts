@@ -15,7 +15,7 @@ export default class AppConvert extends BaseCommand {
     'mesoctl app convert marathon.json > web.yaml',
     'mesoctl app convert compose.yaml --offline | mesoctl app convert -',
   ];
-  static override helpExtras = { next: 'mesoctl app deploy FILE', exits: '2 bad file · 5 no services' };
+  static override helpExtras = { next: 'mesoctl app deploy FILE', exits: '2 bad file · 5 no built-in scheduler' };
   static override baseFlags = servicesFlags;
   static override args = {
     file: Args.string({ description: 'file to convert; - reads stdin', required: true }),
@@ -24,7 +24,7 @@ export default class AppConvert extends BaseCommand {
     ...composeFlags,
     offline: Flags.boolean({ summary: 'contact no cluster, and omit the ports that only an image declares' }),
     timeout: Flags.string({
-      summary: 'time to wait for each image',
+      summary: 'stop waiting for each image after this time',
       helpValue: 'DURATION',
       default: '5mins',
       helpGroup: 'GLOBAL',

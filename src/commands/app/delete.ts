@@ -14,7 +14,7 @@ export default class AppDelete extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app list',
     exits:
-      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such app, or ambiguous · 5 no services · 7 not stopped within --timeout',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such app, or ambiguous · 5 no built-in scheduler · 7 not stopped within --timeout',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

@@ -24,7 +24,7 @@ export default class AppDeploy extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app show APP · mesoctl app rollback APP',
     exits:
-      '1 failed or rolled back · 2 bad file · 3 no such secret · 5 no services · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
+      '1 failed or rolled back · 2 bad file · 3 no such secret · 5 no built-in scheduler · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;

@@ -20,7 +20,7 @@ export default class AppExec extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app logs -f APP',
     exits:
-      "the command's exit status · 128+n killed by signal n · 3 no such app or instance, or ambiguous · 5 no services, or its agent is unreachable · 6 not running · 125 could not be run",
+      "the command's exit status · 128+n killed by signal n · 3 no such app or instance, or ambiguous · 5 no built-in scheduler, or its agent is unreachable · 6 not running · 125 could not be run",
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

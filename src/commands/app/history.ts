@@ -12,7 +12,7 @@ export default class AppHistory extends BaseCommand {
   static override examples = ['mesoctl app history web', "mesoctl app history web --json | jq '.[1].definition'"];
   static override helpExtras = {
     next: 'mesoctl app rollback APP VERSION',
-    exits: '3 no such app, or ambiguous · 5 no services',
+    exits: '3 no such app, or ambiguous · 5 no built-in scheduler',
   };
   static override baseFlags = servicesFlags;
   static override args = appArgs;

@@ -20,7 +20,7 @@ export default class AppImport extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app list · mesoctl why app APP',
     exits:
-      '2 invalid source data · 3 no such definition · 4 source authentication failed · 5 source unreachable, or no services · 6 import incomplete',
+      '2 invalid source data · 3 no such definition · 4 source authentication failed · 5 source unreachable, or no built-in scheduler · 6 import incomplete',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;

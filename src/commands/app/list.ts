@@ -8,7 +8,7 @@ export default class AppList extends BaseCommand {
   static override description = [
     'CPU and MEM are totals for all desired instances. STATE is deploying, failing (tasks keep exiting), waiting',
     '(no matching offer), suspended (scaled to 0), degraded (fewer ready than desired), down (none is ready) or running.',
-    'VERDICT is the reason, such as ready, crash-loop or unplaced. CPU and MEM are reservations, not limits. CPU USED and MEM USED are measured totals.',
+    'VERDICT is the app\'s status, such as ready, crash-loop or unplaced. CPU and MEM are reservations, not limits. CPU USED and MEM USED are measured totals.',
   ].join('\n');
   static override examples = [
     'mesoctl app list',
@@ -16,7 +16,7 @@ export default class AppList extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl app show APP · mesoctl why app APP',
-    exits: '0 even if the list is empty · 5 no services · 7 no response within --timeout',
+    exits: '0 even if the list is empty · 5 no built-in scheduler · 7 no response within --timeout',
     columns: APP_COLUMNS.map(({ key }) => key),
   };
   static override baseFlags = servicesFlags;

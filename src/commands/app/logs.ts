@@ -16,7 +16,7 @@ export default class AppLogs extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl app show APP',
-    exits: '3 no such app, instance or task · 5 no services, or an agent is unreachable · 130 Ctrl-C',
+    exits: '3 no such app, instance or task · 5 no built-in scheduler, or an agent is unreachable · 130 Ctrl-C',
   };
   static override baseFlags = servicesFlags;
   static override args = { app: Args.string({ description: 'APP, or APP/INSTANCE', required: true }) };

@@ -7,7 +7,7 @@ export default class AppRestart extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app show APP',
     exits:
-      '3 no such app, or ambiguous · 5 no services · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
+      '3 no such app, or ambiguous · 5 no built-in scheduler · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

@@ -3,12 +3,12 @@ import { Args, Flags } from '../../cli/oclif.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppRollback extends BaseCommand {
-  static override summary = 'Restore the last healthy release of an app, and keep its instance count.';
+  static override summary = 'Restore the last healthy version of an app, and keep its instance count.';
   static override examples = ['mesoctl app rollback web', 'mesoctl app rollback web 3'];
   static override helpExtras = {
     next: 'mesoctl app show APP',
     exits:
-      '3 no such app or version · 5 no services · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
+      '3 no such app or version · 5 no built-in scheduler · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

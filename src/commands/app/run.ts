@@ -26,7 +26,7 @@ export default class AppRun extends BaseCommand {
     commonFlags: ['image', 'port', 'route', 'instances', 'cpus', 'mem', 'env', 'secret', 'volume', 'health-http'],
     next: 'mesoctl app logs -f NAME · mesoctl app scale NAME N · mesoctl app delete NAME',
     exits:
-      '1 it never ran, or keeps exiting · 2 bad flag · 3 no such secret · 5 no services · 6 the name is taken · 7 not placed or not ready within --timeout (the rollout continues)',
+      '1 it never ran, or keeps exiting · 2 bad flag · 3 no such secret · 5 no built-in scheduler · 6 the name is taken · 7 not placed or not ready within --timeout (the rollout continues)',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

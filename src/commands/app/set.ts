@@ -26,7 +26,7 @@ export default class AppSet extends BaseCommand {
     commonFlags: ['image', 'cpus', 'mem', 'env', 'secret', 'route', 'volume', 'min-healthy', 'message', 'dry-run'],
     next: 'mesoctl app history APP · mesoctl app rollback APP',
     exits:
-      '1 failed or rolled back · 2 bad flag · 3 no such app or secret, or ambiguous · 5 no services · 6 another rollout is in progress, or a pod got a flag other than --user · 7 not ready within --timeout (the rollout continues)',
+      '1 failed or rolled back · 2 bad flag · 3 no such app or secret, or ambiguous · 5 no built-in scheduler · 6 another rollout is in progress, or a pod got a flag other than --user · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;

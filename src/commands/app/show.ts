@@ -11,7 +11,7 @@ export default class AppShow extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl app logs APP · mesoctl why app APP',
-    exits: '3 no such app, or ambiguous · 5 no services',
+    exits: '3 no such app, or ambiguous · 5 no built-in scheduler',
   };
   static override baseFlags = servicesFlags;
   static override args = appArgs;

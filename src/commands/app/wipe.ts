@@ -12,7 +12,7 @@ export default class AppWipe extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app show APP',
     exits:
-      '1 confirmation did not match · 2 cannot prompt for confirmation · 3 no such instance, or ambiguous · 5 no services',
+      '1 confirmation did not match · 2 cannot prompt for confirmation · 3 no such instance, or ambiguous · 5 no built-in scheduler',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

@@ -18,7 +18,7 @@ export default class ImagePull extends BaseCommand {
   static override baseFlags = {
     ...longTimeoutFlags,
     timeout: Flags.string({
-      summary: 'how long to wait for the pull to finish',
+      summary: 'stop waiting for the pull after this time',
       helpValue: 'DURATION',
       default: '30mins',
       helpGroup: 'GLOBAL',

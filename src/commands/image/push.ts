@@ -28,7 +28,7 @@ export default class ImagePush extends BaseCommand {
     ...builderFlag,
     role: Flags.string({
       summary:
-        "roles that may run the repository's images (unchanged; if new, the role of its project or team, your own, or * and marathon)",
+        "roles that may run the repository's images (unchanged; if new, the role of its project or team, your own, or * and marathon, the built-in scheduler's role)",
       helpValue: 'ROLE,...',
       multiple: true,
       multipleNonGreedy: true,

@@ -16,7 +16,7 @@ export default class IngressStart extends BaseCommand {
   static override examples = [
     "mesoctl ingress start --acme-email ops@example.com          ports 80 and 443, with Let's Encrypt",
     'mesoctl ingress start --http-port 8000 --https-port 8443    without root',
-    'mesoctl ingress start --judge-releases                      fail releases that answer with errors',
+    'mesoctl ingress start --judge-releases                      fail updates that answer with errors',
     'mesoctl ingress start --cert-dir /etc/letsencrypt/live --listen 5432 -- --accesslog',
   ];
   static override helpExtras = {
@@ -62,7 +62,7 @@ export default class IngressStart extends BaseCommand {
       helpValue: 'DIR',
       exclusive: ['traefik', 'extra-config', 'acme-directory'],
     }),
-    'judge-releases': Flags.boolean({ summary: 'let failed requests fail a release; needs level ingress or operate' }),
+    'judge-releases': Flags.boolean({ summary: 'let failed requests fail an update or a release; needs level ingress or operate' }),
     traefik: Flags.string({ summary: 'the Traefik program (traefik on PATH)', helpValue: 'FILE' }),
     name: Flags.string({ summary: 'name of this ingress in route list (the hostname)', helpValue: 'NAME' }),
     'work-dir': Flags.string({

@@ -9,7 +9,7 @@ export default class JobDelete extends BaseCommand {
   static override usage = 'JOB... [flags]';
   static override helpExtras = {
     next: 'mesoctl job list',
-    exits: '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such job · 5 no services',
+    exits: '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such job · 5 no built-in scheduler',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

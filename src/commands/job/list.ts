@@ -12,7 +12,7 @@ export default class JobList extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl job show JOB · mesoctl why job JOB',
-    exits: '0 even if the list is empty · 5 no services · 7 no response within --timeout',
+    exits: '0 even if the list is empty · 5 no built-in scheduler · 7 no response within --timeout',
     columns: JOB_COLUMNS.map(({ key }) => key),
   };
   static override baseFlags = servicesFlags;

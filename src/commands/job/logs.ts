@@ -18,7 +18,7 @@ export default class JobLogs extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl job show JOB',
-    exits: '3 no such job or run, or its logs were deleted · 5 no services · 130 Ctrl-C',
+    exits: '3 no such job or run, or its logs were deleted · 5 no built-in scheduler · 130 Ctrl-C',
   };
   static override baseFlags = servicesFlags;
   static override args = { job: Args.string({ description: 'JOB, or JOB/RUN', required: true }) };

@@ -11,7 +11,7 @@ export default class JobPriority extends BaseCommand {
   static override examples = ['mesoctl job priority render 80'];
   static override helpExtras = {
     next: 'mesoctl job queue',
-    exits: '2 bad priority · 3 no such job · 5 no services · 6 a master is too old',
+    exits: '2 bad priority · 3 no such job · 5 no built-in scheduler · 6 a master is too old',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

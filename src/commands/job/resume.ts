@@ -11,7 +11,7 @@ export default class JobResume extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl job show JOB',
     exits:
-      '0 even if nothing changed · 3 no such job · 5 no services · 6 it has no schedule and no active run, or an administrator has suspended the run',
+      '0 even if nothing changed · 3 no such job · 5 no built-in scheduler · 6 it has no schedule and no active run, or an administrator has suspended the run',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

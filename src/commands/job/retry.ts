@@ -14,7 +14,7 @@ export default class JobRetry extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl job show JOB · mesoctl job logs JOB',
     exits:
-      "the command's exit status · 1 other failure · 3 no such job or run · 5 no services · 6 the run is active, or the last one has not failed · 7 not placed within a given --timeout (still queued) · 125 output is missing · 130 Ctrl-C (the run continues)",
+      "the command's exit status · 1 other failure · 3 no such job or run · 5 no built-in scheduler · 6 the run is active, or the last one has not failed · 7 not placed within a given --timeout (still queued) · 125 output is missing · 130 Ctrl-C (the run continues)",
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

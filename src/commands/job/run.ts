@@ -28,7 +28,7 @@ export default class JobRun extends BaseCommand {
     commonFlags: ['image', 'cpus', 'mem', 'gpus', 'env', 'array', 'retries', 'kill-after', 'output', 'detach'],
     next: 'mesoctl job show NAME · mesoctl job logs NAME',
     exits:
-      "the command's exit status · 128+n killed by signal n · 1 other failure · 3 no such job or secret · 5 no services · 7 not placed within a given --timeout (still queued) · 125 output is missing · 130 Ctrl-C (the run continues)",
+      "the command's exit status · 128+n killed by signal n · 1 other failure · 3 no such job or secret · 5 no built-in scheduler · 7 not placed within a given --timeout (still queued) · 125 output is missing · 130 Ctrl-C (the run continues)",
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

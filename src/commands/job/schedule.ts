@@ -23,7 +23,7 @@ export default class JobSchedule extends BaseCommand {
   static override helpExtras = {
     commonFlags: ['cron', 'timezone', 'after', 'image', 'cpus', 'mem', 'env', 'secret', 'retries', 'kill-after'],
     next: 'mesoctl job show NAME · mesoctl job run NAME',
-    exits: '2 bad pattern or zone · 3 no such job or secret · 5 no services',
+    exits: '2 bad pattern or zone · 3 no such job or secret · 5 no built-in scheduler',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

@@ -18,14 +18,14 @@ export default class JobSet extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl job show JOB/RUN · mesoctl job priority JOB PRIORITY',
     exits:
-      '1 confirmation declined · 3 no such job or run · 5 no services · 6 no run is active, the limit is refused, or an agent is old or unreachable',
+      '1 confirmation declined · 3 no such job or run · 5 no built-in scheduler · 6 no run is active, the limit is refused, or an agent is old or unreachable',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override args = { job: Args.string({ description: 'JOB, or JOB/RUN', required: true }) };
   static override flags = {
     'kill-after': Flags.string({
-      summary: 'the new time limit, counted from the start of the run',
+      summary: 'kill the run after this time, counted from its start',
       helpValue: 'DURATION',
       exactlyOne: ['kill-after', 'max-running'],
       parse: normalizeTimeLimit,

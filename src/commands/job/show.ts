@@ -15,7 +15,7 @@ export default class JobShow extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl job logs JOB/RUN · mesoctl job run JOB',
-    exits: '3 no such job or run · 5 no services',
+    exits: '3 no such job or run · 5 no built-in scheduler',
   };
   static override baseFlags = servicesFlags;
   static override args = { job: Args.string({ description: 'JOB, or JOB/RUN', required: true }) };

@@ -17,7 +17,7 @@ export default class JobStop extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl job retry JOB · mesoctl job suspend JOB',
     exits:
-      '0 even if no run is active · 1 confirmation declined · 2 cannot prompt for confirmation · 3 no such job or run · 5 no services · 7 not stopped within --timeout',
+      '0 even if no run is active · 1 confirmation declined · 2 cannot prompt for confirmation · 3 no such job or run · 5 no built-in scheduler · 7 not stopped within --timeout',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

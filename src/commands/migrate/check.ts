@@ -32,7 +32,7 @@ export default class MigrateCheck extends BaseCommand {
     })(),
     ...jsonFlag,
     timeout: Flags.string({
-      summary: 'how long to wait for the check to finish',
+      summary: 'stop waiting for the check after this time',
       helpValue: 'DURATION',
       default: '5mins',
       helpGroup: 'GLOBAL',

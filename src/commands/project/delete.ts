@@ -13,7 +13,7 @@ export default class ProjectDelete extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl project list · mesoctl volume list',
     exits:
-      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such project · 5 no services · 7 not stopped within --timeout',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such project · 5 no built-in scheduler · 7 not stopped within --timeout',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

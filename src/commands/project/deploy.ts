@@ -22,7 +22,7 @@ export default class ProjectDeploy extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl project show PROJECT · mesoctl project logs -f PROJECT · mesoctl project rollback PROJECT',
     exits:
-      '1 failed or rolled back · 2 bad file · 3 no such secret · 5 no services · 6 refused, or another release is in progress · 7 not done within --timeout (the release continues)',
+      '1 failed or rolled back · 2 bad file · 3 no such secret · 5 no built-in scheduler · 6 refused, or another release is in progress · 7 not done within --timeout (the release continues)',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;

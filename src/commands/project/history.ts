@@ -11,7 +11,7 @@ export default class ProjectHistory extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl project rollback PROJECT RELEASE',
-    exits: '3 no such project · 5 no services',
+    exits: '3 no such project · 5 no built-in scheduler',
     columns: RELEASE_COLUMNS.map(({ key }) => key),
   };
   static override baseFlags = servicesFlags;

@@ -12,7 +12,7 @@ export default class ProjectLogs extends BaseCommand {
   static override usage = 'PROJECT [SERVICE...] [flags]';
   static override helpExtras = {
     next: 'mesoctl project show PROJECT',
-    exits: '3 no such project or service, or no task has run · 5 no services · 130 Ctrl-C',
+    exits: '3 no such project or service, or no task has run · 5 no built-in scheduler · 130 Ctrl-C',
   };
   static override baseFlags = servicesFlags;
   static override strict = false;

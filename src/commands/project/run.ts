@@ -20,7 +20,7 @@ export default class ProjectRun extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl job logs RUN · mesoctl job stop RUN',
     exits:
-      "the command's exit status · 128+n killed by signal n · 3 no such project or service · 5 no services · 6 refused in the current state · 7 not placed within a given --timeout · 125 output is missing",
+      "the command's exit status · 128+n killed by signal n · 3 no such project or service · 5 no built-in scheduler · 6 refused in the current state · 7 not placed within a given --timeout · 125 output is missing",
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

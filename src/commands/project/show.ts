@@ -3,11 +3,11 @@ import { showFlags } from '../../cli/shared/args/client-flags.js';
 import { definitionFlag, projectArgs, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class ProjectShow extends BaseCommand {
-  static override summary = 'Show a project: its verdict, latest release, services, images and routes.';
+  static override summary = 'Show a project: its status, latest release, services, images and routes.';
   static override examples = ['mesoctl project show shop', 'mesoctl project show shop --definition > shop.yaml'];
   static override helpExtras = {
     next: 'mesoctl project logs PROJECT · mesoctl project history PROJECT',
-    exits: '3 no such project · 5 no services',
+    exits: '3 no such project · 5 no built-in scheduler',
   };
   static override baseFlags = servicesFlags;
   static override args = projectArgs;

@@ -20,7 +20,7 @@ export default class SecretSet extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app set APP --secret NAME=SECRET · mesoctl secret rollback SECRET',
     exits:
-      '1 the value is stored, but an app failed with it · 2 bad name or value · 4 not allowed · 5 no master · 6 a master is too old, or the store is full · 7 apps not ready within --timeout (the rollout continues)',
+      '1 the value is stored, but an app failed with it · 2 bad name or value · 4 not allowed · 5 no master · 6 a master is too old, or the key-value store is full · 7 apps not ready within --timeout (the rollout continues)',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;
@@ -40,7 +40,7 @@ export default class SecretSet extends BaseCommand {
     'allow-empty': Flags.boolean({ summary: 'accept an empty value' }),
     role: Flags.string({
       summary:
-        'roles whose tasks may use it; eng/% matches subroles (unchanged; if new, the role of its project or team, your own, or * and marathon)',
+        'roles whose tasks may use it; eng/% matches subroles (unchanged; if new, the role of its project or team, your own, or * and marathon, the built-in scheduler\'s role)',
       helpValue: 'ROLE,...',
       multiple: true,
       multipleNonGreedy: true,

@@ -5,7 +5,7 @@ import { DEFAULT_SCOPE_SUBNET } from '../../wire/scopes.js';
 import { SERVICE_PORT_RANGE } from '../../wire/service-port-range.js';
 
 export default class ServicesStart extends BaseCommand {
-  static override summary = 'Start the app and job scheduler manually. Masters normally run it automatically.';
+  static override summary = 'Start the built-in scheduler manually. Masters normally run it automatically.';
   static override description = [
     'One scheduler per cluster is active, and the others forward requests to it. If it exits, another takes over',
     'without affecting tasks.',

@@ -14,7 +14,7 @@ export default class StoreSet extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl store show NAMESPACE KEY',
     exits:
-      '1 confirmation declined · 4 the namespace belongs to another principal · 5 no leader · 6 revision mismatch, or the store is full · 7 too many writes · 8 outcome unknown',
+      '1 confirmation declined · 4 the namespace belongs to another principal · 5 no leader · 6 revision mismatch, or the key-value store is full · 7 too many writes · 8 outcome unknown',
   };
   static override changes = true as const;
   static override baseFlags = clientFlagsWithTimeout;

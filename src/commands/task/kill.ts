@@ -36,7 +36,7 @@ export default class TaskKill extends BaseCommand {
     framework: Flags.string({ summary: 'the framework that the tasks belong to', helpValue: 'FRAMEWORK' }),
     'no-wait': Flags.boolean({ summary: 'return once the kill requests are sent' }),
     timeout: Flags.string({
-      summary: 'how long to wait for termination (1 minute)',
+      summary: 'stop waiting for termination after this time; the kill continues (1 minute)',
       helpValue: 'DURATION',
       default: '1mins',
       helpGroup: 'GLOBAL',

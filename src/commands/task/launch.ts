@@ -54,7 +54,7 @@ export default class TaskLaunch extends BaseCommand {
     interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command' }),
     tty: Flags.boolean({ char: 't', summary: 'allocate a terminal; combine with -d for task attach' }),
     timeout: Flags.string({
-      summary: 'how long to wait for a suitable agent',
+      summary: 'stop waiting for a suitable agent after this time; to kill a task that runs too long, use --kill-after',
       helpValue: 'DURATION',
       default: '5mins',
     }),

@@ -13,7 +13,7 @@ export default class UserCreate extends BaseCommand {
   static override description = [
     'Levels: view can read everything; operate can also launch, kill and drain; admin can also manage users,',
     'tokens, masters and certificates; framework can register, run tasks and read its own objects; ingress is view,',
-    'and its request counts can fail releases. Only the token is printed to stdout.',
+    'and its request counts can fail updates. Only the token is printed to stdout.',
   ].join('\n');
   static override examples = [
     'mesoctl user create ann --level operate --run-as www',

@@ -74,7 +74,7 @@ export const MASTER_FLAGS = {
   raftReads: flagWithDefault(
     {
       name: 'raft-reads',
-      summary: 'consistency mode of registry reads: confirm with a quorum, or rely on a clock-based lease',
+      summary: 'consistency mode for reads of the cluster state: confirm with a quorum, or rely on a clock-based lease',
       kind: kinds.oneOf(['quorum', 'lease']),
       group: 'raft',
     },
@@ -211,7 +211,7 @@ export const MASTER_FLAGS = {
   storeLimitBytes: flagWithDefault(
     {
       name: 'store-limit',
-      summary: "maximum total size of framework data in the store; the leader's setting applies",
+      summary: "maximum total size of framework data in the key-value store; the leader's setting applies",
       kind: kinds.size({ min: 1024 ** 2, max: 1024 ** 3 }),
       group: 'limits',
     },
@@ -362,7 +362,7 @@ export const MASTER_FLAGS = {
   registryGcIntervalMs: flagWithDefault(
     {
       name: 'registry-gc-interval',
-      summary: 'interval between registry garbage collections',
+      summary: 'interval between removals of old agents from the cluster state',
       kind: kinds.duration({ min: 1000 }),
       group: 'storage',
     },
@@ -371,7 +371,7 @@ export const MASTER_FLAGS = {
   registryMaxAgentAgeMs: flagWithDefault(
     {
       name: 'registry-max-agent-age',
-      summary: 'remove unreachable and gone agents from the registry after this time',
+      summary: 'remove unreachable and gone agents from the cluster state after this time',
       kind: kinds.duration({ min: 1000 }),
       group: 'storage',
     },
@@ -380,7 +380,7 @@ export const MASTER_FLAGS = {
   registryMaxAgentCount: flagWithDefault(
     {
       name: 'registry-max-agent-count',
-      summary: 'maximum unreachable and gone agents in the registry; the oldest are removed first',
+      summary: 'maximum unreachable and gone agents in the cluster state; the oldest are removed first',
       kind: kinds.integer({ min: 0 }),
       group: 'storage',
     },

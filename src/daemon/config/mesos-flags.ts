@@ -33,7 +33,7 @@ const AUTHENTICATION = 'agents authenticate with certificates: see docs/security
 const MODULES = 'Mesos modules are not supported';
 const LOGS = 'logs are JSON on stderr; --external-log-file names the file where another program stores them';
 const ELECTION = 'masters elect their leader without ZooKeeper: see docs/high-availability.md';
-const REGISTRY = 'the registry is always stored in the work directory of each master';
+const REGISTRY = 'the cluster state is always stored in the work directory of each master';
 const ALWAYS_ON = 'mesoctl always behaves as if it were true';
 const PORT_MAPPING =
   'the isolator network/port_mapping is not supported; networks are "bridge" and those of --network-cni-config-dir';

@@ -13,13 +13,13 @@ export const SERVICES_FLAGS = {
   services: optionalFlag({
     name: 'services',
     summary:
-      'run the Marathon-compatible scheduler for apps and jobs with this master (default: on, unless upgraded from a version without services; --dns-port also enables it)',
+      'run the built-in scheduler, which runs apps and jobs, with this master (default: on, unless upgraded from a version without it; --dns-port also enables it)',
     kind: kinds.boolean,
     group,
   }),
   servicesPort: optionalFlag({
     name: 'services-port',
-    summary: 'port of the services API (default: 8080, or a free port if 8080 is in use or --port is 0)',
+    summary: "port of the built-in scheduler's API (default: 8080, or a free port if 8080 is in use or --port is 0)",
     kind: kinds.port,
     group,
   }),
@@ -27,7 +27,7 @@ export const SERVICES_FLAGS = {
     {
       name: 'services-memory',
       summary:
-        'maximum memory for the state of the services process; the default grows to a quarter of the machine or cgroup',
+        'maximum memory for the state of the built-in scheduler; the default grows to a quarter of the machine or cgroup',
       kind: kinds.size({ min: 64 * 1024 ** 2 }),
       group,
     },

@@ -33,7 +33,7 @@ export async function shouldRunServices(settings: Settings, isSecured: boolean):
   if (dnsPort !== undefined && settings.services === false)
     throw new MesoError(
       'BAD_INPUT',
-      '--dns-port conflicts with --no-services, because the services process serves DNS',
+      '--dns-port conflicts with --no-services, because the built-in scheduler serves DNS',
       {
         suggestions: ['remove one of the two flags'],
       },
@@ -45,7 +45,7 @@ export async function shouldRunServices(settings: Settings, isSecured: boolean):
   if (isLockedOut && services === true)
     throw new MesoError(
       'BAD_INPUT',
-      `${flag}: this master requires authentication, but its services process would have no credentials`,
+      `${flag}: this master requires authentication, but its built-in scheduler would have no credentials`,
       {
         suggestions: ['--security optional', 'run mesoctl services start as a logged-in user'],
       },

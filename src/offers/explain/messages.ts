@@ -35,7 +35,7 @@ export interface ReasonMessageContext {
 }
 
 const TURNS_ADVICE =
-  ' Beside batch work, the master collects resources for a framework up to its fair share. For more, give its role a quota guarantee.';
+  ' While batch work runs, the master collects resources for a framework up to its fair share. For more, give its role a quota guarantee.';
 
 /** Short labels for the per-reason agent counts in the summary. */
 export const REASON_LABELS: Readonly<Partial<Record<ExplainReasonCode, string>>> = {

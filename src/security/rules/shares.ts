@@ -60,7 +60,7 @@ export function findExceededLimit(limit: SharedLimit, before: LimitUsage, after:
   if (after.total > Math.max(max, before.total)) return `the cluster is limited to ${format(max)}`;
   const share = shareOf(max, after.total - after.own);
   if (after.own <= Math.max(share, before.own)) return undefined;
-  return `your roles would have ${format(after.own)}, and their share of the cluster's limit is ${format(share)}`;
+  return `your roles would have ${format(after.own)}, and their allowance of the cluster's limit is ${format(share)}`;
 }
 
 export const DEFAULT_TEAM_SHARE_PERCENT = 10;

@@ -135,7 +135,7 @@ export class ServicesClient {
   async imageUses(signal: AbortSignal): Promise<readonly ClusterImageUse[]> {
     const response = await this.#requestOptional('/mesoctl/v1/image-uses', signal);
     if (response !== undefined) return (response as { readonly uses: readonly ClusterImageUse[] }).uses;
-    throw new MesoError('REFUSED', 'the scheduler runs a release without an image store: upgrade all masters first');
+    throw new MesoError('REFUSED', 'the scheduler runs a version without an image store: upgrade all masters first');
   }
 
   /**
@@ -209,7 +209,7 @@ export class ServicesClient {
       signal,
       more,
     );
-    if (response === undefined) throw new MesoError('REFUSED', 'the services scheduler runs an earlier release');
+    if (response === undefined) throw new MesoError('REFUSED', 'the built-in scheduler runs an earlier version');
     return response;
   }
 
@@ -239,7 +239,7 @@ export class ServicesClient {
   async volumes(signal: AbortSignal): Promise<VolumesReport> {
     const report = await this.#requestOptional('/mesoctl/v1/volumes', signal);
     if (report !== undefined) return report as VolumesReport;
-    throw new MesoError('REFUSED', 'the services scheduler is too old to manage volumes: upgrade the masters first');
+    throw new MesoError('REFUSED', 'the built-in scheduler is too old to manage volumes: upgrade the masters first');
   }
 
   /** Starts to reserve empty volumes for an import, and returns their instance id. */
@@ -363,7 +363,7 @@ export class ServicesClient {
     if ((await this.#requestOptional('/mesoctl/v1/features', signal)) === undefined)
       throw new MesoError(
         'REFUSED',
-        'the services scheduler runs an earlier release without priorities: upgrade the masters first',
+        'the built-in scheduler runs an earlier version without priorities: upgrade the masters first',
       );
     return toJobReport(await this.#request({ path: `${pathOfJob(id)}/priority`, json: { priority } }, signal));
   }

@@ -264,7 +264,7 @@ export class EarlierScheduler implements NativeClient {
   }
 
   #unsupported(use: string): MesoError {
-    const message = `${use}, but the scheduler at ${this.connection.address} runs an earlier release: upgrade the masters first`;
+    const message = `${use}, but the scheduler at ${this.connection.address} runs an earlier version: upgrade the masters first`;
     return new MesoError('REFUSED', message, { suggestions: ['mesoctl upgrade check'] });
   }
 

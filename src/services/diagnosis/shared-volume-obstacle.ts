@@ -48,7 +48,7 @@ export function findCreationObstacle(
   const goal = `volume ${volume} ${isNew ? 'is being created' : `is being enlarged to ${formatMegabytes(size)}`}`;
   if (current?.state === 'creating') return { code, cause: `${goal} on ${current.place.host}` } as const;
   const text =
-    'A volume needs one agent of 0.3.0 or later with room for it and for all instances that mount it. Upgrade an agent, free resources, or request less.';
+    'A volume needs one agent of 0.3.0 or later with enough resources for it and for all instances that mount it. Upgrade an agent, free resources, or request less.';
   const cause = `${goal}, but ${shortage ?? 'no agent has offered resources for it yet'}`;
   return { code, cause, advice: { text, commands: ['mesoctl agent list'] } } as const;
 }

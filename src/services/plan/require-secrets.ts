@@ -91,7 +91,7 @@ function findProblem(
     const missing = `no secret ${name} for role ${role}.`;
     if (secret === undefined) return `${missing} ${describeHiddenSecret(name, role)}Create it: ${create}`;
     const wasAllowed = secretAllowsRole(secret.omitted_roles ?? [], role);
-    const change = wasAllowed ? ' Its default roles omit that one, unlike those of release 0.3.0.' : '';
+    const change = wasAllowed ? ' Its default roles omit that one, unlike those of version 0.3.0.' : '';
     return `${missing}${change} To share it with the roles that can read it now: ${set} --keep-value${roleFlag}`;
   }
   const tie = jobTieOf(secret);
@@ -108,7 +108,7 @@ function findProblem(
 function describeHiddenSecret(name: string, role: string): string {
   const parent = topLevelRole(role);
   if (parent === role || !name.startsWith(`${parent}/`)) return '';
-  return `If it exists for role ${parent}, whose subroles get no access by default since release 0.4.0, ask a member to add yours with --keep-value --role. `;
+  return `If it exists for role ${parent}, whose subroles get no access by default since version 0.4.0, ask a member to add yours with --keep-value --role. `;
 }
 
 /** Returns the path at which a document of any format names the secret. A use is preferred to a declaration. */

@@ -75,7 +75,7 @@ export class FeatureGate {
     // Ignore disconnected agents, whose version may be unknown. If no agents remain, assume the cluster is up to date.
     const known = [...this.#options.machine.view.agents.values()].filter(({ isAway }) => isAway !== true);
     if (known.length === 0 || known.some(({ features }) => features?.projects !== false)) return undefined;
-    return `${subject} uses ${PROJECTS_FEATURE}, but every agent runs a release before 0.3.0: upgrade one first`;
+    return `${subject} uses ${PROJECTS_FEATURE}, but every agent runs a version before 0.3.0: upgrade one first`;
   }
 
   /**
@@ -131,7 +131,7 @@ export class FeatureGate {
       if (agent?.isAway === true) continue;
       const lacksSecrets = addsSecrets && agent?.features?.secrets === false;
       if (lacksSecrets || (addsOwners && lacksFeature(agent?.features, 'file-owners')))
-        return `${id} uses ${lacksSecrets ? 'secrets or files' : 'uid or gid in files'}, but its volumes are on agent ${place.host}, which runs an earlier release: upgrade that agent first`;
+        return `${id} uses ${lacksSecrets ? 'secrets or files' : 'uid or gid in files'}, but its volumes are on agent ${place.host}, which runs an earlier version: upgrade that agent first`;
       if (addsScope && agent?.features?.scopes === false)
         return `${id} has a scope, but its volumes are on agent ${place.host}, which does not support scopes: upgrade that agent and run it as root first`;
     }
@@ -178,7 +178,7 @@ export class FeatureGate {
     const masters = await this.#masters.catch((cause: unknown) => {
       throw new MesoError(
         'NO_LEADER',
-        `cannot check the releases of the masters, so nothing was changed: ${getErrorMessage(cause)}`,
+        `cannot check the versions of the masters, so nothing was changed: ${getErrorMessage(cause)}`,
         { cause },
       );
     });
@@ -186,10 +186,10 @@ export class FeatureGate {
     const needed = featureLevelOf(features);
     const older = masters.find(({ features: level }) => level !== undefined && level < needed);
     if (older !== undefined)
-      return `${subject}, but master ${older.name} runs an earlier release and could take over: upgrade it first`;
+      return `${subject}, but master ${older.name} runs an earlier version and could take over: upgrade it first`;
     const unknown = masters.find(({ features: level }) => level === undefined);
     if (unknown === undefined || this.#hasPassedBefore(needed)) return undefined;
-    return `${subject}, but the release of master ${unknown.name} is unknown because it is not connected: start it or remove it first`;
+    return `${subject}, but the version of master ${unknown.name} is unknown because it is not connected: start it or remove it first`;
   }
 
   /**

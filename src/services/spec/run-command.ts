@@ -52,7 +52,7 @@ export function commandOfRun(run: RunSpec, label?: string): Command {
  * `isPersonal` is true with `--name` or `--export`, which 0.3.0 did not have.
  */
 function submitDirectoryLine({ error, output }: RunSpec, isPersonal: boolean): string {
-  const remedy = `Submit it from a shared directory, set --workdir, or add --sandbox to run it in its sandbox${isPersonal ? '' : ', as release 0.3.0 did'}`;
+  const remedy = `Submit it from a shared directory, set --workdir, or add --sandbox to run it in its sandbox${isPersonal ? '' : ', as version 0.3.0 did'}`;
   const cause = `mesoctl: $(id -un 2>/dev/null) cannot enter $${SUBMIT_DIR_VARIABLE} on ${SYMBOLS.N}`;
   const otherwise = [output, error].some((path) => path?.startsWith('/') === false)
     ? `{ echo "${cause}, where its output belongs. ${remedy}" >&2; exit ${NOT_STARTED}; }`

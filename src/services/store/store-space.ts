@@ -118,7 +118,7 @@ export class StoreUsageTracker {
   }
 
   get #limits(): Record<keyof StoreCost, SharedLimit> {
-    const reading = { kind: 'store', item: 'the store', in_bytes: true } as const;
+    const reading = { kind: 'store', item: 'the key-value store', in_bytes: true } as const;
     const records = { item: 'stored records', remedy: 'Delete apps or jobs.' };
     return {
       bytes: { max: this.capacity.bytes * ADMITTED_SHARE, format: formatBytes, reading },
@@ -137,7 +137,7 @@ export class StoreUsageTracker {
       }).find(Boolean);
     // Measuring the owner is slow, so skip it while the whole store is smaller than the owner's share.
     const cause = findExceeded(total) && findExceeded(this.#measure(owner));
-    return cause && `The change does not fit into the store, so nothing was changed: ${cause}. Delete apps or jobs`;
+    return cause && `The change does not fit into the key-value store, so nothing was changed: ${cause}. Delete apps or jobs`;
   }
 
   #measure({ createIsOwnedKey, id }: StoreOwner): StoreCost {
@@ -157,11 +157,11 @@ export class StoreUsageTracker {
     const maxBytes = Math.floor(this.capacity.bytes * ADMITTED_SHARE);
     const freeBytes = Math.max(0, maxBytes - this.#bytes - this.#reserved.bytes);
     if (bytes > freeBytes) {
-      return `The store is full, so nothing was changed: the change needs about ${formatBytes(bytes)}, and ${formatBytes(freeBytes)} of ${formatBytes(maxBytes)} is free. Delete apps or jobs, or raise --store-limit on all masters`;
+      return `The key-value store is full, so nothing was changed: the change needs about ${formatBytes(bytes)}, and ${formatBytes(freeBytes)} of ${formatBytes(maxBytes)} is free. Delete apps or jobs, or raise --store-limit on all masters`;
     }
     const maxKeys = Math.floor(this.capacity.keys * ADMITTED_SHARE);
     if (keys > Math.max(0, maxKeys - this.#sizes.size - this.#reserved.keys))
-      return `The store is full, so nothing was changed: apps and jobs would have more than ${maxKeys} records. Delete apps or jobs`;
+      return `The key-value store is full, so nothing was changed: apps and jobs would have more than ${maxKeys} records. Delete apps or jobs`;
     return undefined;
   }
 }

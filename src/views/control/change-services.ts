@@ -63,6 +63,6 @@ export async function changeProject(
 }
 
 export function requireServices(services: ServicesClient | undefined): ServicesClient {
-  if (services === undefined) throw new MesoError('NO_LEADER', 'no services scheduler is running in this cluster');
+  if (services === undefined) throw new MesoError('NO_LEADER', 'the built-in scheduler is not running in this cluster');
   return services;
 }

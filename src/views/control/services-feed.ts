@@ -255,7 +255,7 @@ async function fetchTopic(
       return jobListUpdate(await services.jobs(signal), 'others', frameworkId);
     case 'queue': {
       const queue = await services.queue({ all: true }, signal);
-      if (queue === undefined) return { kind: 'failed', reason: 'it runs an earlier release, which has no queue' };
+      if (queue === undefined) return { kind: 'failed', reason: 'it runs an earlier version, which has no queue' };
       return { kind: 'queue', rows: queue.rows.map(queueRow), removed: 'others' };
     }
     case 'project':

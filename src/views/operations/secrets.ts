@@ -29,7 +29,7 @@ function explain(error: MesoError): MesoError {
   const { code, details } = error;
   const options = { cause: error, details };
   if (isUnknownCall(error))
-    return new MesoError('REFUSED', 'the leading master runs a release without secrets: upgrade all masters first', {
+    return new MesoError('REFUSED', 'the leading master runs a version without secrets: upgrade all masters first', {
       ...options,
       suggestions: ['mesoctl upgrade check'],
     });

@@ -37,7 +37,7 @@ export class VolumeInventory<Session extends VolumeSession = VolumeSession> {
     const services = this.#services;
     if (services === undefined)
       throw new MesoError('NOT_FOUND', 'this cluster has no apps, because its masters run without --services');
-    return withinTimeout(this.cluster.timeoutMs, 'the services scheduler', (signal) => request(services, signal));
+    return withinTimeout(this.cluster.timeoutMs, 'the built-in scheduler', (signal) => request(services, signal));
   }
 
   /** Returns the volumes of apps, or undefined if there is no scheduler. */

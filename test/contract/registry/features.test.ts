@@ -153,5 +153,5 @@ test('a master that cannot read the store is not admitted once the store is in u
   await leader.lead();
   await leader.propose([STORE_WRITE]);
   const { raftAddress } = await openOlderMember('m2', await leader.address(), 2).opened();
-  await expect(leader.addMember('m2', raftAddress)).rejects.toThrow("cannot read this cluster's registry");
+  await expect(leader.addMember('m2', raftAddress)).rejects.toThrow("cannot read this cluster's state");
 });

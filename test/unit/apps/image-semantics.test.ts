@@ -320,7 +320,7 @@ describe('ulimits and capabilities', () => {
   test.each([
     ['cap_drop: [NETRAW]', 'is not a capability'],
     ['cap_add: [BPF]', 'use type DOCKER'],
-    ['cap_drop: [ALL], imageSemantics: mesos', 'without Docker semantics'],
+    ['cap_drop: [ALL], imageSemantics: mesos', 'unless the image runs as under Docker'],
     ['ulimits: {files: 1}', 'unknown resource limit'],
     ['ulimits: {nofile: {soft: -1, hard: 1}}', 'must not exceed'],
     ['ulimits: {nofile: {soft: 1}}', '"ulimits.nofile.hard" is missing'],

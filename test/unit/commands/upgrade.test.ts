@@ -217,8 +217,8 @@ describe('the downgrade check', () => {
     const definitions = { features: ['routes'], examples: ['/web'] };
     expect(rollbackLines(cluster([NEW], [group(NEW, 1)], { registry: RAISED, definitions }))).toEqual([
       `masters to ${PREVIOUS}: yes, the storage format is unchanged`,
-      `masters to ${BEFORE_LEASES}: yes, until the registry contains a new key or a changed run`,
-      `masters to ${BEFORE_TEAMS}: yes, until the registry contains teams, single sign-on, pushed images, a Compose file, a project or a new key`,
+      `masters to ${BEFORE_LEASES}: yes, until the cluster state contains a new key or a changed run`,
+      `masters to ${BEFORE_TEAMS}: yes, until the cluster state contains teams, single sign-on, pushed images, a Compose file, a project or a new key`,
       `masters to ${BEFORE_SECRETS}: no, stored versions of apps or jobs (/web) use routes, which ${BEFORE_SECRETS} does not support`,
       `agents to ${PREVIOUS} or ${BEFORE_LEASES} or ${BEFORE_TEAMS} or ${BEFORE_SECRETS}: yes, the storage format is unchanged`,
       expect.stringMatching(/^agents to 0.1.0: no, /),
@@ -270,7 +270,7 @@ describe('the report', () => {
       'WARNING  unreachable and not checked: 3 agents',
       'NEXT     37,997 agents: a, b, c, ...',
       "         list them: mesoctl agent list --filter '!version==0.5.0+abc1234'",
-      'ROLLBACK masters to 0.1.0: no, the registry has format 4 (accounts, the store), 0.1.0 reads up to 3',
+      'ROLLBACK masters to 0.1.0: no, the cluster state has format 4 (accounts, the key-value store), 0.1.0 reads up to 3',
       '         agents to 0.1.0: no, 0.1.0 cannot read the checkpoint of 12,000 agents; a downgrade needs a drained agent, exported volumes and a new work directory',
       '',
     ]);
@@ -287,7 +287,7 @@ describe('the report', () => {
 it.each<[ClusterReleases['definitions'], boolean | undefined, string]>([
   [{ features: ['files'], examples: ['/web'] }, false, '(/web) use files'],
   [{ features: [], examples: [] }, true, 'the storage format is unchanged'],
-  ['unknown', undefined, 'no services scheduler reports'],
+  ['unknown', undefined, 'no built-in scheduler reports'],
 ])('evaluates a downgrade when the features of definitions are %j', (definitions, isPossible, reason) => {
   const { rollback, verdict } = check(cluster([NEW], [], { registry: RAISED, definitions }), { to: BEFORE_SECRETS });
   expect(rollback.masters[0]).toMatchObject({ isPossible, reason: expect.stringContaining(reason) });

@@ -127,7 +127,7 @@ it("counts uncommitted uploads against a team's share, and deletes them after an
 it.each([
   [ADMIN, 10 * 2 ** 30, 'the limit is 10 GiB'],
   [ADMIN, 100_000, 'the cluster is limited'],
-  [BLOG, 80_000, 'their share'],
+  [BLOG, 80_000, 'their allowance'],
 ])('refuses a layer beyond a limit before its upload (%#)', async (caller, size, text) => {
   const { announce, upload } = start();
   const layer_sizes = [{ digest: digestOf(A), size }];
@@ -187,7 +187,7 @@ it('leaves a tenth of the disk free', async () => {
 });
 
 it.each([
-  [{ name: 'm2', features: 5 }, 'master m2 runs a release without an image store'],
+  [{ name: 'm2', features: 5 }, 'master m2 runs a version without an image store'],
   [{ name: 'm2', isConnected: false }, 'a majority of the masters must store it'],
 ])('commits nothing with the master %o', async (other, text) => {
   const { push, store } = start([other]);
@@ -328,7 +328,7 @@ it('launches an image only in its roles, on upgraded agents and outside Docker E
 
 it.each([
   [ADMIN, 36_000, 'the image store is filling up'],
-  [SHOP, 4_100, 'team shop is near its share of the image store'],
+  [SHOP, 4_100, 'team shop is near its allowance of the image store'],
 ])('warns when the tags of $principal fill the store, until one is deleted and pruned', async (caller, size, title) => {
   const { pass, push, store } = start();
   await push(caller, 'small:1', A);

@@ -14,7 +14,7 @@ it.each<[string, number | undefined, Caller, object]>([
     'names a master of an earlier release',
     4,
     ADMIN,
-    { code: 'conflict', message: expect.stringContaining('m2 runs a release') },
+    { code: 'conflict', message: expect.stringContaining('m2 runs a version') },
   ],
   [
     'names a master whose release is unknown',

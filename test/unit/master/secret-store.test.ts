@@ -323,11 +323,11 @@ describe('limits', () => {
     const setAs = await fillRole(400, LARGE_BYTES);
     await master().set('password', 'short', { roles: ['a'] });
     expect(await setAs('a', 'password', 'a longer one')).toEqual([2, 1]);
-    expect(await setAs('a', 'password', 'x'.repeat(513))).toContain('their share');
+    expect(await setAs('a', 'password', 'x'.repeat(513))).toContain('their allowance');
   });
 
   it.each([
-    [4, 'master m2 runs a release without secrets'],
+    [4, 'master m2 runs a version without secrets'],
     [undefined, 'master m2 is not connected'],
   ])('rejects the first secret, also in a dry run, if a master has feature level %s', async (features, message) => {
     followerFeatures = features;

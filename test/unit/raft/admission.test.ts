@@ -110,7 +110,7 @@ describe('adding a member', () => {
       announce('m3.2'),
     );
     expect(changes(effects)).toEqual([]);
-    expect(answers(effects)).toEqual([expect.stringMatching(/master m4 runs a release .* upgrade it first/)]);
+    expect(answers(effects)).toEqual([expect.stringMatching(/master m4 runs a version .* upgrade it first/)]);
     leader.nowMs += DEFAULT_ADMISSION_TIMING.electionMaxMs;
     expect(refusals(leader.step({ kind: 'tick' }))).toEqual(['m4.1 not-expected', 'm3.2 not-expected']);
     expect(changes(leader.step(announce('m3.2', { features: 5 })))).toContainEqual({

@@ -26,7 +26,7 @@ function setUp() {
 
 it.each([
   ['ads', 700, 'the cluster is near its limit of instances'],
-  ['shop/prod', 80, 'team shop is near its share of instances'],
+  ['shop/prod', 80, 'team shop is near its allowance of instances'],
 ])('warns when role %s has more than %i instances, until it scales down', (role, instances, title) => {
   const { deploy, list } = setUp();
   deploy({ role, instances: instances + 1 });
@@ -39,11 +39,11 @@ it('warns of the store until its limit is raised, and of a team until its share 
   const { deploy, list, space, team } = setUp();
   deploy({ role: 'ads' });
   space.record(new Map([[recordStoreKey({ kind: 'app', id: '/web' }), Buffer.alloc(50_000, '{')]]));
-  expect(list()).toEqual(['WARNING the store for apps and jobs is filling up']);
+  expect(list()).toEqual(['WARNING the key-value store for apps and jobs is filling up']);
   space.capacity = { ...space.capacity, bytes: 700_000 };
   expect(list()).toEqual([]);
   deploy({ role: 'shop' });
-  expect(list()).toEqual(['WARNING team shop is near its share of the store']);
+  expect(list()).toEqual(['WARNING team shop is near its allowance of the key-value store']);
   team.share = 20;
   expect(list()).toEqual([]);
 });

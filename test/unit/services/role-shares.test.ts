@@ -62,8 +62,8 @@ describe('a cluster-wide limit', () => {
     const take = (account: string, count: number, more = {}) =>
       deploy(account, ...times(count, () => ({ ...make(used++), ...more })));
     expect(await take('ann', max * 0.75)).toBe('ok');
-    expect(await take('ann', 1)).toMatch(new RegExp(`^${status} .*their share of the cluster's limit is ${share}`));
-    expect(await take('ann', 1, { role: 'a/other' })).toContain('their share');
+    expect(await take('ann', 1)).toMatch(new RegExp(`^${status} .*their allowance of the cluster's limit is ${share}`));
+    expect(await take('ann', 1, { role: 'a/other' })).toContain('their allowance');
     expect([await take('bob', 1), await take('ops', max * 0.25 - 1)]).toEqual(['ok', 'ok']);
     expect(await take('ops', 1)).toMatch(new RegExp(`^${status} .*the cluster is limited to ${limit}`));
   });
@@ -71,11 +71,11 @@ describe('a cluster-wide limit', () => {
   test('refuses only growth, and counts the service ports that an app names', SLOW, async () => {
     const { deploy, send } = await start();
     const named = { portDefinitions: times(9_000, (i) => ({ port: 10_000 + i })) };
-    expect(await deploy('ann', named)).toContain('their share');
+    expect(await deploy('ann', named)).toContain('their allowance');
     expect(await deploy('ops', { id: '/big', ...named })).toBe('ok');
     const update = (fields: object) => send('ann', 'PUT', '/v2/apps/big?force=true', fields);
     expect([await update({ cmd: 'false' }), await update(withPorts(8_999))]).toEqual(['ok', 'ok']);
-    expect(await update(withPorts(9_000))).toContain('their share');
+    expect(await update(withPorts(9_000))).toContain('their allowance');
   });
 
   test('on the entries of scopes keeps the scheduler below what the masters accept', SLOW, async () => {
@@ -115,7 +115,7 @@ describe('a cluster-wide limit', () => {
     const { deploy, send } = await start(store);
     let refusal = 'ok';
     for (let i = 0; refusal === 'ok'; i++) refusal = await send('ann', 'POST', path, make(`x${i}`, 'a'));
-    expect(refusal).toMatch(/^409 .*their share/);
+    expect(refusal).toMatch(/^409 .*their allowance/);
     expect(store.bytes / (0.8 * 2 ** 20)).toBeCloseTo(0.73, 1);
     const large = { env: { DATA: data(60_000) } };
     expect([await deploy('bob', large), await deploy('ops', large)]).toEqual(['ok', 'ok']);

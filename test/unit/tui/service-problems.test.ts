@@ -62,7 +62,7 @@ test.each(['master', 'registry', 'constructor'])('top shows the details of a %s,
 });
 
 test.each([
-  ['leader', undefined, 'The leader runs an earlier release'],
+  ['leader', undefined, 'The leader runs an earlier version'],
   ['scheduler', { total: 0, apps_unknown: true }, 'The scheduler has not reported'],
 ])("with an earlier %s, top lists the scheduler's problems and says so", (_, list, notice) => {
   const model = modelWith(list);
@@ -115,6 +115,6 @@ test("the web UI keeps one user's poll of the scheduler out of the shared model"
   const part = createSubscription(context, { part: 'problems', count: 1 });
   onTestFinished(() => part.close());
   await vi.waitFor(() => expect(part.value()?.total).toBe(2), { timeout: 60_000 });
-  expect(part.value()).toMatchObject({ notice: expect.stringContaining('earlier release'), rows: [{ name: 'db' }] });
+  expect(part.value()).toMatchObject({ notice: expect.stringContaining('earlier version'), rows: [{ name: 'db' }] });
   expect(context.model.problems(0).total).toBe(0);
 });

@@ -252,10 +252,10 @@ describe('changes to apps and jobs', () => {
   it('are disabled while the services are unreachable and enabled when they respond', () => {
     const driver = new ServicesDriver().press(`${WEB} enter`);
     driver.ui.onServices({ kind: 'slow' });
-    expect(driver.text()).toMatch(/~ The services scheduler is responding slowly.*a actions/s);
+    expect(driver.text()).toMatch(/~ The built-in scheduler is responding slowly.*a actions/s);
     driver.ui.onServices({ kind: 'failed', reason: 'refused' });
-    expect(driver.press('a').text()).toContain('? Cannot query the services scheduler: refused');
-    expect(driver.status).toContain('the services scheduler is unavailable');
+    expect(driver.press('a').text()).toContain('? Cannot query the built-in scheduler: refused');
+    expect(driver.status).toContain('the built-in scheduler is unavailable');
     expect(driver.publishServices().press('a').text()).toContain('Restart');
   });
 

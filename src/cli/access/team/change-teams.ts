@@ -269,7 +269,7 @@ export async function deleteTeam(name: string, flags: Flags & ConfirmOptions, se
       `cannot delete team ${name}: delete its workloads first:${formatList(own.map((one) => one.name))}`,
     );
   const items = [
-    'its quota and notification receivers are removed, and its members and bound accounts lose their rights in it',
+    'its quota and notification receivers are removed, and its members and the accounts restricted to its roles lose their rights in it',
     'its secrets and images stay, and a new team of this name needs --force to take them over',
   ];
   if (!(await confirm({ text: `Delete the team ${name}?`, items, hasDryRun: false }, flags, session))) return 1;

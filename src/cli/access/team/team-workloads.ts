@@ -32,7 +32,7 @@ export async function readWorkloads(
   if (scheduler === undefined) return needsOfTasks(state);
   const definitions = await send(scheduler, (signal) => scheduler.services.needs(signal));
   if (definitions === undefined)
-    throw new MesoError('REFUSED', 'the scheduler of apps and jobs runs a release without teams. Upgrade it first');
+    throw new MesoError('REFUSED', 'the built-in scheduler runs a version without teams. Upgrade it first');
   return [...definitions, ...needsOfTasks(state)];
 }
 

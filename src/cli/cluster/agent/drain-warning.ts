@@ -47,7 +47,7 @@ export async function warnAboutVolumes(
   { console, timeoutMs }: ClusterSession,
 ): Promise<void> {
   try {
-    const report = await withinTimeout(timeoutMs, 'the services scheduler', async (signal) =>
+    const report = await withinTimeout(timeoutMs, 'the built-in scheduler', async (signal) =>
       (await findScheduler?.())?.volumes(signal),
     );
     const names = toVolumeRows(report?.volumes ?? []).flatMap(({ agentId, reference }) =>

@@ -56,7 +56,7 @@ export async function planEvacuation(
 ): Promise<Evacuation | undefined> {
   if (agent.usage?.tasks === 0 || NOTHING_TO_MOVE.has(agent.state)) return undefined;
   try {
-    return await withinTimeout(session.timeoutMs, 'the services scheduler', async (signal) => {
+    return await withinTimeout(session.timeoutMs, 'the built-in scheduler', async (signal) => {
       const scheduler = await options.findScheduler();
       const { tasks = [] } = (await scheduler?.evacuation(agent.agent_id.value, signal)) ?? {};
       if (scheduler === undefined || tasks.length === 0) return undefined;

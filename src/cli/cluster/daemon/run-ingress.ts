@@ -68,7 +68,7 @@ export async function runIngress(flags: StartFlags, traefikArgs: readonly string
 }
 
 function lookUpScheduler(client: OperatorClient, signal: AbortSignal) {
-  return withinTimeout(LOOKUP_TIMEOUT_MS, 'the address of the services API', (deadline) =>
+  return withinTimeout(LOOKUP_TIMEOUT_MS, "the address of the built-in scheduler's API", (deadline) =>
     lookUpSchedulerAddress(client, AbortSignal.any([signal, deadline])),
   );
 }

@@ -71,7 +71,7 @@ export async function saveSnapshot(
 }
 
 function textOf({ file, size_bytes, index }: SaveResult): string {
-  return `Saved the registry to ${file}: ${formatCount(size_bytes)} bytes, up to log index ${index}\n`;
+  return `Saved the cluster state to ${file}: ${formatCount(size_bytes)} bytes, up to log index ${index}\n`;
 }
 
 /** Validates the target path before the cluster is contacted. Throws BAD_INPUT or REFUSED. */

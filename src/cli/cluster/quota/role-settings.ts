@@ -29,7 +29,7 @@ export function sendPreemptible(
   dry_run: boolean,
   session: ClusterSession,
 ): Promise<void> {
-  const unsupported = `cannot change whether role ${role} is preemptible: the leader runs a release without preemption`;
+  const unsupported = `cannot change whether role ${role} is preemptible: the leader runs a version without preemption`;
   return send({ type: 'SET_PREEMPTIBLE', set_preemptible: { role, preemptible, dry_run } }, unsupported, session);
 }
 
@@ -39,7 +39,7 @@ export function sendRunLimits(
   session: ClusterSession,
   expected?: api.Expected,
 ): Promise<void> {
-  const unsupported = `cannot limit the runs of role ${limits.role}: the leader runs a release without run limits`;
+  const unsupported = `cannot limit the runs of role ${limits.role}: the leader runs a version without run limits`;
   return send({ type: 'SET_RUN_LIMITS', set_run_limits: { limits, dry_run }, expected }, unsupported, session);
 }
 

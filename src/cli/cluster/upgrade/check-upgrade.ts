@@ -37,7 +37,7 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
       'BAD_INPUT',
       `--to: invalid version "${to}": expected a version such as 1.2.0 or 1.2.0+abc1234`,
       {
-        suggestions: ['mesoctl --version, on a machine that has the target release'],
+        suggestions: ['mesoctl --version, on a machine that has the target version'],
       },
     );
   const own = readProductVersion();
@@ -55,7 +55,7 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
     };
     const report = await (flags.wait
       ? waitUntilUnblocked(check, session)
-      : withinTimeout(timeoutMs, 'the releases of the cluster', check));
+      : withinTimeout(timeoutMs, 'the versions of the cluster', check));
     const isData = format === 'json' || format === 'yaml';
     await console.print(
       isData ? await formatJsonOrYaml(format, upgradeReportToJson(report)) : formatUpgradeReport(report),

@@ -40,7 +40,7 @@ interface OwnAndTargetVersions {
 }
 
 const CONTENT_LABELS: Readonly<Record<api.Response_Releases_Content, string>> = {
-  UNKNOWN: 'data of a later release',
+  UNKNOWN: 'data of a later version',
   ACCOUNTS: 'accounts',
   CERTIFICATES: 'certificates',
   DRIVERS: 'driver addresses',
@@ -48,7 +48,7 @@ const CONTENT_LABELS: Readonly<Record<api.Response_Releases_Content, string>> = 
   PREEMPTIBLE_ROLES: 'preemptible roles',
   NOTIFICATIONS: 'notification settings',
   RUN_LIMITS: 'run limits',
-  STORE: 'the store',
+  STORE: 'the key-value store',
   SECRETS: 'secrets',
   TEAMS: 'teams',
 };
@@ -97,23 +97,23 @@ function checkMasterDowngrade(
   const atMost = Math.min(
     ...versions.map((version) => storageFormatsForVersion(version, own)?.registry ?? Number.POSITIVE_INFINITY),
   );
-  if (registry === undefined && atMost > reads) return unknown(to, 'no leader reports the registry format');
+  if (registry === undefined && atMost > reads) return unknown(to, 'no leader reports the format of the cluster state');
   if (registry !== undefined && registry.format > reads) {
     const contents = registry.contents.map((content) => CONTENT_LABELS[content]).join(', ');
-    const reason = `the registry has format ${registry.format}${contents && ` (${contents})`}, ${to} reads up to ${reads}`;
+    const reason = `the cluster state has format ${registry.format}${contents && ` (${contents})`}, ${to} reads up to ${reads}`;
     return { to, isPossible: false, isPermanent: false, reason };
   }
   const level = featureLevelOfVersion(to);
   const definitions = Number.isFinite(level) ? cluster.definitions : undefined;
   if (definitions === 'unknown' && registry?.contents.includes('STORE') === true)
-    return unknown(to, 'no services scheduler reports which features the apps and jobs use');
+    return unknown(to, 'no built-in scheduler reports which features the apps and jobs use');
   const reasons = typeof definitions === 'object' ? [...describeUnsupportedUses(definitions, to, level)] : [];
   if (reasons.length > 0) return { to, isPossible: false, isPermanent: false, reason: reasons.join('; ') };
   const writes = storageFormatsForVersion(target, own)?.registry;
   if (writes !== undefined && writes <= reads && featureLevelOfVersion(target) <= level)
     return { to, isPossible: true, isPermanent: true, reason: SAME_FORMAT };
   const what = (writes === undefined ? undefined : UNREADABLE_CONTENTS[level]) ?? 'data in a newer format';
-  return { to, isPossible: true, isPermanent: false, reason: `until the registry contains ${what}` };
+  return { to, isPossible: true, isPermanent: false, reason: `until the cluster state contains ${what}` };
 }
 
 function* describeUnsupportedUses(

@@ -171,7 +171,7 @@ function findWarnings(cluster: ClusterReleases, target: string, known: readonly 
   if (builds.length > 1)
     warnings.push({
       code: 'ORDER_UNKNOWN',
-      message: `${target} matches the releases ${builds.join(' and ')}, and no upgrade between them is detected: name one with --to`,
+      message: `${target} matches the versions ${builds.join(' and ')}, and no upgrade between them is detected: name one with --to`,
     });
   const isOrdered = (version: string) => isDowngrade(version, target) || isDowngrade(target, version);
   const others = known.filter((version) => !isOrdered(version) && !isBuildOf(version, target));
@@ -220,6 +220,6 @@ function blockerOf(row: MemberRow): UpgradeIssue | undefined {
   if (member.version !== undefined) return undefined;
   return {
     code: 'RELEASE_UNKNOWN',
-    message: `the release of ${name} is unknown to the leader: list all masters in --master`,
+    message: `the version of ${name} is unknown to the leader: list all masters in --master`,
   };
 }

@@ -19,7 +19,7 @@ export async function listProblems(format: OutputFormat, flags: ServicesSessionF
   const { console } = session;
   const ofLeader = await fetchFromLeader(session);
   if (ofLeader === undefined)
-    console.printMessage('The leader runs an earlier release, so only problems of apps and jobs are listed.');
+    console.printMessage('The leader runs an earlier version, so only problems of apps and jobs are listed.');
   const {
     apps_unknown = false,
     problems = [],
@@ -60,7 +60,7 @@ async function addUnreported(list: ProblemList, flags: ServicesSessionFlags, ses
     const found = await findServicesSession(flags, session);
     if (found === undefined) return { problems, total };
     const report = await send(found, (signal) => found.services.problems(signal));
-    if (report === undefined) return withoutApps('the scheduler runs an earlier release. Try: mesoctl app list');
+    if (report === undefined) return withoutApps('the scheduler runs an earlier version. Try: mesoctl app list');
     const unreported = findUnreported(list, report.problems.map(toUngroupedProblem), report.total);
     return { problems: [...problems, ...unreported.added], total: unreported.total };
   } catch (error) {

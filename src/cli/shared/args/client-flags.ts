@@ -59,7 +59,7 @@ export const machineArgs = {
 export const clientFlagsWithTimeout = {
   ...clientFlags,
   timeout: Flags.string({
-    summary: 'time to wait for a response',
+    summary: 'stop waiting for a response after this time; nothing is cancelled or killed',
     helpValue: 'DURATION',
     default: '30secs',
     helpGroup: 'GLOBAL',
@@ -74,7 +74,7 @@ export const clientFlagsWithTimeout = {
 export const longTimeoutFlags = {
   ...clientFlagsWithTimeout,
   timeout: Flags.string({
-    summary: 'time to wait for completion',
+    summary: 'stop waiting for completion after this time; the operation may continue',
     helpValue: 'DURATION',
     default: '75secs',
     helpGroup: 'GLOBAL',

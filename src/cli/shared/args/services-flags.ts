@@ -6,7 +6,7 @@ import { clientFlagsWithTimeout, logSinceFlag } from './client-flags.js';
 export const servicesFlags = {
   ...clientFlagsWithTimeout,
   services: Flags.string({
-    summary: 'address of the services API (MESOCTL_SERVICES; default: discovered from the masters)',
+    summary: "address of the built-in scheduler's API (MESOCTL_SERVICES; default: discovered from the masters)",
     helpValue: 'HOST:PORT',
     helpGroup: 'GLOBAL',
   }),
@@ -26,7 +26,7 @@ export const rolloutFlags = {
     helpValue: 'TEXT',
   }),
   timeout: Flags.string({
-    summary: 'time to wait for the change; it continues after a timeout',
+    summary: 'stop waiting after this time; the change continues',
     helpValue: 'DURATION',
     default: '10mins',
     helpGroup: 'GLOBAL',
@@ -51,7 +51,7 @@ export const logFlags = {
 };
 
 export const readyTimeoutFlag = Flags.string({
-  summary: 'time to wait for readiness; the deployment continues after a timeout',
+  summary: 'stop waiting for readiness after this time; the deployment continues',
   helpValue: 'DURATION',
   default: '5mins',
   helpGroup: 'GLOBAL',

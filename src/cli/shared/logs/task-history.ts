@@ -132,7 +132,7 @@ export async function findTasksSince(
     try {
       if (agent?.agent_id.value !== agentId) throw new Error('removed from the cluster');
       const listed = await listTasks(agent, { ...search, frameworkId, sinceMs }, session);
-      if (listed === undefined) warn(`${host} runs an older release, so only its most recent tasks are shown`);
+      if (listed === undefined) warn(`${host} runs an older version, so only its most recent tasks are shown`);
       for (const one of [...search.known.filter((task) => task.agentId === agentId), ...(listed ?? [])]) {
         const label = search.labelOf(one.taskId);
         const task = { ...buildEvictedTask(frameworkId, one.taskId), agent_id: agent.agent_id };

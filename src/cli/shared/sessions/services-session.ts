@@ -58,7 +58,7 @@ export async function findServicesSession(
   const given = givenServicesAddress(flags);
   const exists =
     given !== undefined ||
-    (await withinTimeout(Math.min(cluster.timeoutMs, FIND_MS), 'the address of the services API', (signal) =>
+    (await withinTimeout(Math.min(cluster.timeoutMs, FIND_MS), "the address of the built-in scheduler's API", (signal) =>
       hasScheduler(cluster.client, signal),
     ));
   return exists ? connect(cluster, given, flags.message) : undefined;
@@ -72,7 +72,7 @@ async function connect(
   const findMs = Math.min(cluster.timeoutMs, FIND_MS);
   const address =
     given ??
-    (await withinTimeout(findMs, 'the address of the services API', (signal) =>
+    (await withinTimeout(findMs, "the address of the built-in scheduler's API", (signal) =>
       waitForSchedulerAddress(cluster.client, signal, findMs * STARTUP_WAIT_FRACTION),
     ));
   const lookUpAddress =

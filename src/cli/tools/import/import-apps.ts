@@ -48,7 +48,7 @@ export interface ImportFlags extends ServicesSessionFlags {
 /** Exit status when some definitions are not imported. */
 const INCOMPLETE = 6;
 const NO_SCHEDULER =
-  "No services scheduler is running, so the definitions are not checked against this cluster's apps, roles and permissions. The import itself needs masters with --services.";
+  "The built-in scheduler is not running, so the definitions are not checked against this cluster's apps, roles and permissions. The import itself needs masters with --services.";
 
 /** Imports the definitions and returns the exit status. */
 export async function importApps(from: string, flags: ImportFlags): Promise<number> {
@@ -198,7 +198,7 @@ function namedDocument(value: Json): SourceDocument {
 }
 
 function describeDefaultUser(defaultUser: string, items: readonly ImportItem[], flags: ImportFlags): string {
-  const cause = `Unless they have Docker semantics, definitions without a user run as ${defaultUser} here, but may have run as root in the old cluster.`;
+  const cause = `Unless they run as under Docker, definitions without a user run as ${defaultUser} here, but may have run as root in the old cluster.`;
   if (flags['dry-run']) return `${cause} To keep that, add --user root.`;
   const sentences = [
     cause,

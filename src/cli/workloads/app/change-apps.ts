@@ -131,7 +131,7 @@ function previousVersionOf({ id, rollout }: AppReport, { versions }: AppHistory)
   const name = workloadName(id);
   const message =
     versions.length > 1
-      ? `${name} has no other release that was healthy. To restore a version anyway, name it.`
+      ? `${name} has no other version that was healthy. To restore a version anyway, name it.`
       : `${name} has no older version`;
   throw new MesoError('NOT_FOUND', message, { suggestions: [sh`mesoctl app history ${name}`] });
 }

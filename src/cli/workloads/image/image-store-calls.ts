@@ -22,7 +22,7 @@ export function explainStoreError(error: MesoError): MesoError {
   if (isUnknownCall(error))
     return new MesoError(
       'REFUSED',
-      `master ${String(details.address)} runs a release without an image store. Upgrade all masters first`,
+      `master ${String(details.address)} runs a version without an image store. Upgrade all masters first`,
       { details, suggestions: ['mesoctl upgrade check'] },
     );
   if (typeof details.reason !== 'string' || LOGIN_REQUIRED_CODES.has(code)) return error;

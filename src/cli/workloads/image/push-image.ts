@@ -88,7 +88,7 @@ export function warnOfOmittedRoles(
   const { repository, roles = [] } = image;
   const command = sh`mesoctl image push ${source} --role ${formatRolesWith(roles, omittedRoles)}`;
   console.printMessage(
-    `warning: only role ${roles.join(',')} may run the images of ${repository}, whereas release 0.3.0 also allowed ${omittedRoles.join(',')}. For that: ${command}`,
+    `warning: only role ${roles.join(',')} may run the images of ${repository}, whereas version 0.3.0 also allowed ${omittedRoles.join(',')}. For that: ${command}`,
   );
 }
 

@@ -28,7 +28,7 @@ export function listQueue(
     if (queue === undefined || (all && !queue.all))
       throw new MesoError(
         'REFUSED',
-        `the services scheduler is too old to list ${all ? 'all active runs' : 'its queue'}: upgrade the masters first`,
+        `the built-in scheduler is too old to list ${all ? 'all active runs' : 'its queue'}: upgrade the masters first`,
       );
     const state = all ? 'active' : 'waiting';
     const isSelected = await fetchOwnerFilter(flags, session);

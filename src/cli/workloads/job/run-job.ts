@@ -180,7 +180,7 @@ function buildDocument(
   const job = withJobFlags(stored ?? newJobDocument(id ?? ''), input, process.env);
   if (stored === undefined && input.gpus !== undefined && (input.cpus ?? input.mem) === undefined)
     console.printMessage(
-      `mesoctl: warning: each task gets only ${DEFAULT_CPUS} CPUs and ${DEFAULT_MEM} MB beside its GPUs. Set --cpus and --mem`,
+      `mesoctl: warning: each task gets only ${DEFAULT_CPUS} CPUs and ${DEFAULT_MEM} MB in addition to its GPUs. Set --cpus and --mem`,
     );
   // A named job starts in its sandbox by default, because scripts written for earlier releases rely on that.
   const startsHere = id === undefined || input.output || input.error || stored?.env?.[SUBMIT_DIR_VARIABLE];

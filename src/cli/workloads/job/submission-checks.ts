@@ -86,7 +86,7 @@ export function describeDirectoryChange(stored: JobDocument, directory: string):
   const first = stored.env?.[SUBMIT_DIR_VARIABLE];
   if (typeof first !== 'string' || first === directory) return undefined;
   if ((stored.workdir ?? stored.image ?? stored.labels?.[JOB_LABEL_KEY]) !== undefined) return undefined;
-  return `this run starts in the current directory, whereas release 0.3.0 used the one from which the job was submitted. If the agents cannot enter that directory, add --sandbox. Otherwise add ${sh`--workdir ${first}`}`;
+  return `this run starts in the current directory, whereas version 0.3.0 used the one from which the job was submitted. If the agents cannot enter that directory, add --sandbox. Otherwise add ${sh`--workdir ${first}`}`;
 }
 
 /** Returns warnings about a command that relies on sbatch's behaviour. `hasOwnPath` is false if it gets the default PATH. */

@@ -44,7 +44,7 @@ export function suspendOrResumeJob(name: string, action: 'pause' | 'resume', fla
       // Release 0.3.0 took neither a label nor a run.
       const warning =
         run === undefined && jobIdOfName(name) === id
-          ? `${workloadName(id)} has no schedule, so this ${RUN_EFFECTS[action]} its active runs. Release 0.3.0 left them alone and exited with 6: for that, add --schedule-only`
+          ? `${workloadName(id)} has no schedule, so this ${RUN_EFFECTS[action]} its active runs. Version 0.3.0 left them alone and exited with 6: for that, add --schedule-only`
           : undefined;
       if (!(await changeRuns(runs, { action }, flags, session, warning))) return 1;
     }

@@ -6,7 +6,7 @@ export abstract class ProjectActionCommand extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl project show PROJECT · mesoctl project history PROJECT',
     exits:
-      '1 the release failed · 3 no such project · 5 no services · 6 refused in the current state · 7 not done within --timeout (the release continues)',
+      '1 the release failed · 3 no such project · 5 no built-in scheduler · 6 refused in the current state · 7 not done within --timeout (the release continues)',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

@@ -219,7 +219,7 @@ async function untilCreated(
       throw new MesoError('REFUSED', `${failure}: ${reason ?? `the reservation is ${state}`}`, {
         suggestions: [
           sh`mesoctl agent show ${host}`,
-          'make room there, for example with "mesoctl job stop JOB --requeue", or choose another --agent',
+          'free resources there, for example with "mesoctl job stop JOB --requeue", or choose another --agent',
         ],
       });
   }

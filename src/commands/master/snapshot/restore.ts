@@ -16,14 +16,14 @@ export default class MasterSnapshotRestore extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl master start · mesoctl master add NAME=HOST:PORT',
     exits:
-      '1 confirmation did not match, or the file is damaged · 2 cannot prompt for confirmation · 6 a registry already exists',
+      '1 confirmation did not match, or the file is damaged · 2 cannot prompt for confirmation · 6 the directory already has cluster state',
   };
   static override args = {
     file: Args.string({ description: 'snapshot file from "mesoctl master snapshot save"', required: true }),
   };
   static override flags = {
     'work-dir': Flags.string({
-      summary: 'work directory to create; must not contain a registry',
+      summary: 'work directory to create; must not contain cluster state',
       helpValue: 'DIR',
       required: true,
     }),

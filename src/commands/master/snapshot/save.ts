@@ -3,7 +3,7 @@ import { Args, Flags } from '../../../cli/oclif.js';
 import { longTimeoutFlags } from '../../../cli/shared/args/client-flags.js';
 
 export default class MasterSnapshotSave extends BaseCommand {
-  static override summary = 'Save a registry snapshot to a local file while the masters keep running.';
+  static override summary = 'Save a snapshot of the cluster state to a local file while the masters keep running.';
   static override examples = [
     'mesoctl master snapshot save registry.snapshot',
     'mesoctl master snapshot save /backup/registry-$(date +%F).snapshot',

@@ -161,7 +161,7 @@ function describeConnectError(error: NodeJS.ErrnoException, port: number): strin
     case 'ECONNREFUSED':
       return `nothing listens on localhost:${port} in the task`;
     case 'ENOENT':
-      return 'the task was started by an earlier release: restart it';
+      return 'the task was started by an earlier version: restart it';
     case 'ABORT_ERR':
       return `port ${port} did not answer in time`;
     default:

@@ -25,7 +25,7 @@ export function describeMissingImage(name: string, role: string): string {
   const team = topLevelRole(role);
   const remedy =
     team !== role && name.startsWith(`${CLUSTER_REGISTRY}/${team}/`)
-      ? `If it exists: a team's new repository allows one role, whereas release 0.3.0 allowed all. For that, push it again with ${sh`--role ${rolesOfTeam({ name: team }).join(',')}`}`
+      ? `If it exists: a team's new repository allows one role, whereas version 0.3.0 allowed all. For that, push it again with ${sh`--role ${rolesOfTeam({ name: team }).join(',')}`}`
       : 'If it exists for other roles, push it again with --role';
   return `image ${name} not found on the masters for role ${role}. ${remedy}. Try: mesoctl image list --cluster`;
 }

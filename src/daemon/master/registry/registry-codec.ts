@@ -64,8 +64,8 @@ export function describeOlderMaster({ members }: RaftMembersView, level: number,
   const older = members.find(({ features = 0 }) => features < level);
   if (older === undefined) return undefined;
   return older.features === undefined
-    ? `master ${older.name} is not connected, and may run a release without ${feature}. Start or remove it first`
-    : `master ${older.name} runs a release without ${feature}. Upgrade it first`;
+    ? `master ${older.name} is not connected, and may run a version without ${feature}. Start or remove it first`
+    : `master ${older.name} runs a version without ${feature}. Upgrade it first`;
 }
 
 export function requiredFeatureLevel(operations: readonly registry.Operation[]): number {

@@ -79,7 +79,7 @@ export function checkNoRegistry(workDir: string): void {
   if (entriesOf(directory).length === 0) return;
   throw new MesoError(
     'REFUSED',
-    `${workDir} already contains a registry: a snapshot must be restored into an empty directory`,
+    `${workDir} already contains cluster state: a snapshot must be restored into an empty directory`,
     {
       details: { directory },
       suggestions: ['choose another --work-dir', `mv ${directory} ${directory}.old`],

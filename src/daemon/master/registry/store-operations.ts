@@ -157,11 +157,11 @@ function checkLimits(
   const totals = tables.totals();
   const { internal = { bytes: 0, namespaces: 0 } } = limits;
   if (totals.bytes + after.bytes - before.bytes > totalBytes && after.bytes > before.bytes)
-    return `The store is full: the limit is ${(totalBytes - Number(internal.bytes)) / BYTES_PER_MB} MiB (--store-limit of the masters)`;
+    return `The key-value store is full: the limit is ${(totalBytes - Number(internal.bytes)) / BYTES_PER_MB} MiB (--store-limit of the masters)`;
   if (after.leases > before.leases && totals.leases >= limits.leases)
-    return `The store has reached its limit of ${limits.leases} leases`;
+    return `The key-value store has reached its limit of ${limits.leases} leases`;
   if (isNew && after.keys + after.leases > 0 && totals.namespaces >= limits.namespaces)
-    return `The store has reached its limit of ${limits.namespaces - internal.namespaces} namespaces`;
+    return `The key-value store has reached its limit of ${limits.namespaces - internal.namespaces} namespaces`;
   return limits.of_owner && checkOwnerLimits(tables, before, after, limits.of_owner);
 }
 
@@ -180,7 +180,7 @@ function checkOwnerLimits(
   const unit = (['bytes', 'leases', 'namespaces'] as const).find(
     (one) => growth[one] > 0 && totals[one] + growth[one] > Number(limits[one]),
   );
-  return unit && `The store is full for ${after.owner}: its team's "share" allows ${limits[unit]} ${unit}`;
+  return unit && `The key-value store is full for ${after.owner}: its team's "share" allows ${limits[unit]} ${unit}`;
 }
 
 function nextRevision(tables: StoreTables): number {

@@ -321,7 +321,7 @@ class AdmissionMachine implements MemberAdmissionCore {
   /** Refuses a peer that would stop on the first entry it cannot apply. As a voter, it could cost the quorum. */
   #refuseOlderRelease(peer: KnownPeer): void {
     const { name } = peer.announcement.member;
-    const message = `master ${name} runs a release that cannot read this cluster's registry: upgrade it first`;
+    const message = `master ${name} runs a version that cannot read this cluster's state: upgrade it first`;
     // An older release could not decode a more specific code.
     this.#refuse(peer, 'not-expected', message);
     const request = this.#requestFor(name);

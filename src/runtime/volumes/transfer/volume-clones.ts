@@ -173,7 +173,7 @@ export class VolumeClones {
     const own = [...this.#stagings].filter((other) => other.owner === owner).length;
     return own < shareOf(MAX_CLONES, this.#stagings.size - own)
       ? undefined
-      : `role ${owner} has its share of the agent's ${MAX_CLONES} clones`;
+      : `role ${owner} has its allowance of the agent's ${MAX_CLONES} clones`;
   }
 
   #whyNotSteady(volumes: readonly Volume[]): string | undefined {

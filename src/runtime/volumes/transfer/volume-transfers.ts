@@ -188,7 +188,7 @@ export class VolumeTransfers {
     if (runAs === undefined) return unrestricted;
     const refuse = (owner: string) =>
       new OtherUsersVolumeError(
-        `the volume belongs to ${owner}, but the account is bound to ${runAs.join(', ')}: use an account that may run tasks as that user`,
+        `the volume belongs to ${owner}, but the account is restricted to ${runAs.join(', ')}: use an account that may run tasks as that user`,
       );
     if (user !== undefined && !runAs.includes(user.name)) throw refuse(`the user ${user.name}`);
     const readers: UserIds[] = [];

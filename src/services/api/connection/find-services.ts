@@ -50,7 +50,7 @@ export async function waitForSchedulerAddress(
     await pause(POLL_INTERVAL_MS, signal);
   }
   const cause = 'the masters run without --services, or the scheduler has not started (see its log on the masters)';
-  throw new MesoError('NO_LEADER', `no services scheduler is running in this cluster: ${cause}`, {
+  throw new MesoError('NO_LEADER', `the built-in scheduler is not running in this cluster: ${cause}`, {
     suggestions: ['mesoctl master start --services', '--services HOST:PORT to use a standalone scheduler'],
   });
 }

@@ -278,7 +278,7 @@ export class SchedulerConnection {
           request,
           error,
         )
-      : new MesoError('NO_LEADER', `cannot reach the services scheduler at ${address}: ${reason}`, { cause: error });
+      : new MesoError('NO_LEADER', `cannot reach the built-in scheduler at ${address}: ${reason}`, { cause: error });
   }
 
   /**

@@ -73,7 +73,7 @@ function reasonText(reason: OfferRejectionReason, spec: AppSpec | RunSpec, missi
   if (reason === 'UnfulfilledConstraint' && missing !== undefined)
     return `${text}, or came from agents without ${describeFeature(missing)}`;
   if (reason === 'UnfulfilledConstraint' && spec.scope !== undefined)
-    return `${text}, or came from agents without scopes, which need root and a current release`;
+    return `${text}, or came from agents without scopes, which need root and a current version`;
   if (reason !== 'UnfulfilledConstraint' || !usesSecretsOrFiles(spec)) return text;
-  return `${text}, or came from agents of a release without secrets and files`;
+  return `${text}, or came from agents of a version without secrets and files`;
 }

@@ -68,7 +68,7 @@ export function describeWaitReason({ needs, reason, role, since }: QueuedRun): s
     case 'array-limit':
       return `runs at most ${formatCount(reason.limit)} of its indexes at a time`;
     case 'task-limit':
-      return "waits because its account has reached its share of the cluster's limit on array and gang tasks";
+      return "waits because its account has reached its allowance of the cluster's limit on array and gang tasks";
     case 'account-limit': {
       const limit = formatTaskSize({ ...needs, [reason.resource]: reason.limit }, [reason.resource]);
       const verb = exceedsAccountLimit(needs, reason)

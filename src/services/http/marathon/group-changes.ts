@@ -153,7 +153,7 @@ function treeAt(request: ApiRequest, id: string, version: string): Tree | ErrorR
   if (version < (view.archiveStart ?? '') && !request.flag('allowIncomplete'))
     return new ErrorReply(
       409,
-      `Cannot roll back ${id}: that version is from an earlier release of mesoctl, which did not keep deleted apps or earlier group settings. Add ?allowIncomplete=true to restore only what is still stored, or roll back each app separately`,
+      `Cannot roll back ${id}: that version is from an earlier version of mesoctl, which did not keep deleted apps or earlier group settings. Add ?allowIncomplete=true to restore only what is still stored, or roll back each app separately`,
     );
   const apps = new Map<string, AppSpec | null>(visibleAppsInGroup(request, id).map(({ spec }) => [spec.id, null]));
   for (const { spec } of past.apps) apps.set(spec.id, spec);

@@ -150,7 +150,7 @@ function rollbackTarget({ spec }: App, versions: readonly App[], wanted: string 
   if (target !== undefined) return target;
   const name = nameOf(spec.id);
   const withoutName =
-    versions.length > 1 ? 'other release that was healthy. To restore a version anyway, name it.' : 'older version';
+    versions.length > 1 ? 'other version that was healthy. To restore a version anyway, name it.' : 'older version';
   throw new MesoError('NOT_FOUND', `${name} has no ${wanted === undefined ? withoutName : `version ${wanted}`}`, {
     suggestions: [sh`mesoctl app history ${name}`],
   });

@@ -36,7 +36,7 @@ export function submitServiceRun(request: ApiRequest, name: string, body: RunReq
     const id = serviceIdOf(projectName, `run-${randomUuid().slice(-12)}`, 'job');
     const spec = buildOneOffJob(view, service, { id, args, entrypoint });
     if (entrypoint && !hasDockerSemantics(spec.run))
-      throw invalidFieldsError([{ at: ['entrypoint'], why: `${name} has no image with Docker semantics` }]);
+      throw invalidFieldsError([{ at: ['entrypoint'], why: `${name} has no image that runs as under Docker` }]);
     const { imageDigests } = service;
     const submission = { account: request.permissions.caller.principal };
     const put = { type: 'put-job', spec, imageDigests, submission, isTemporary: true } as const;

@@ -90,10 +90,10 @@ export function* validateImageSettings(
   if (isDocker && executor)
     yield {
       at: [...at, 'executor'],
-      why: 'a custom executor cannot have Docker semantics: set imageSemantics to mesos',
+      why: 'a custom executor cannot run as under Docker: set imageSemantics to mesos',
     };
   if (!isDocker && requested.hostUser !== undefined)
-    yield { at: [...at, 'hostUser'], why: 'applies only to an image with Docker semantics: set "user" instead' };
+    yield { at: [...at, 'hostUser'], why: 'applies only to an image that runs as under Docker: set "user" instead' };
   yield* validateSettingsInContext(workload, at);
   if (container?.type !== 'MESOS') return;
   const needsEngine = (one: Parameter) => needsDockerEngine(one) && !isTranslatableCapAdd(one);
@@ -108,8 +108,8 @@ export function* validateImageSettings(
       }
     : {
         at: parametersAt,
-        why: `cannot apply ${keys} without Docker semantics: set imageSemantics (--image-semantics) to docker`,
-        native: `cannot apply ${keys} without Docker semantics: set imageSemantics (--image-semantics) to docker. In a file, that key is below "marathon", or in a job below "metronome.run"`,
+        why: `cannot apply ${keys} unless the image runs as under Docker: set imageSemantics (--image-semantics) to docker`,
+        native: `cannot apply ${keys} unless the image runs as under Docker: set imageSemantics (--image-semantics) to docker. In a file, that key is below "marathon", or in a job below "metronome.run"`,
       };
 }
 
@@ -134,7 +134,7 @@ function* validateSettingsInContext(workload: ImageWorkload, at: FieldPath): Ite
     if (directory && container?.docker !== undefined && !hasDockerSemantics(workload))
       yield {
         at: [...at, 'files', path],
-        why: 'a directory needs an image with Docker semantics: set imageSemantics to docker',
+        why: 'a directory needs an image that runs as under Docker: set imageSemantics to docker',
       };
   }
 }

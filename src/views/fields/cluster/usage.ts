@@ -60,7 +60,7 @@ export function formatHours(hours: number | null): string {
 
 export function describeUnreportedAgents({ unreported_agents: count = 0 }: Usage): string | undefined {
   if (count === 0) return undefined;
-  return `usage is unknown on ${formatCountWithNoun(count, 'agent')} of an earlier release, and is not included`;
+  return `usage is unknown on ${formatCountWithNoun(count, 'agent')} of an earlier version, and is not included`;
 }
 
 /**

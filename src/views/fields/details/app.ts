@@ -67,7 +67,7 @@ function statusFields(report: AppReport): readonly FieldEntry[] {
   const failure = unresolvedFailureOf(report);
   const { problem, rollout, verdict, wait } = report;
   return [
-    ['Verdict', verdict.state !== 'ok' && verdict.message, 'headline'],
+    ['Status', verdict.state !== 'ok' && verdict.message, 'headline'],
     // The problem is shown only if the verdict is ok, because any other verdict already names the cause.
     [
       'Problem',

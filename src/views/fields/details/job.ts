@@ -48,7 +48,7 @@ export function jobDetails(
     status: last === undefined ? 'has not run yet' : `last run ${runStateLabel(last)}`,
     severity: severityOfJob({ runs, verdict }),
     fields: detailFields([
-      ['Verdict', verdict.state !== 'ok' && `${verdict.code}: ${message}`, 'headline'],
+      ['Status', verdict.state !== 'ok' && `${verdict.code}: ${message}`, 'headline'],
       ['Label', labelOfJob(spec)],
       ['Project', project && linkSpan('projects', project)],
       ['Command', codeSpan(formatSpecCommand(run))],

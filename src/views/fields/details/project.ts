@@ -42,7 +42,7 @@ export function projectDetails({ name, release, role, rollback_to, services, ver
     status: verdict.code,
     severity: severityOfVerdict(verdict),
     fields: detailFields([
-      ['Verdict', verdict.state !== 'ok' && `${verdict.code}: ${messageOf(verdict)}`, 'headline'],
+      ['Status', verdict.state !== 'ok' && `${verdict.code}: ${messageOf(verdict)}`, 'headline'],
       ['Role', role],
       [
         'Release',

@@ -73,7 +73,7 @@ export function describeOmittedRoles({ previous, secret }: SetSecretResult): str
   const { name, omitted_roles = [], roles = [] } = secret;
   if (previous !== undefined || omitted_roles.length === 0) return undefined;
   const command = sh`mesoctl secret set ${name} --keep-value --role ${formatRolesWith(roles, omitted_roles)}`;
-  return `warning: only role ${roles.join(',')} can read ${name}, whereas release 0.3.0 also allowed ${omitted_roles.join(',')}. To share it with them: ${command}`;
+  return `warning: only role ${roles.join(',')} can read ${name}, whereas version 0.3.0 also allowed ${omitted_roles.join(',')}. To share it with them: ${command}`;
 }
 
 /** Describes what the change means for apps and jobs, and returns the ids of the apps that it starts or restarts. */

@@ -48,7 +48,7 @@ export function findUnreported<T extends { id: string }>(leader: wire.ProblemLis
 function incompleteListNotice(leader: wire.ProblemList | undefined, services: ServicesStatus | undefined): string {
   if (services?.error !== undefined)
     return `The state of apps and jobs is unknown: ${replaceControlChars(services.error)}`;
-  if (leader === undefined) return 'The leader runs an earlier release, so only problems of apps and jobs are listed.';
+  if (leader === undefined) return 'The leader runs an earlier version, so only problems of apps and jobs are listed.';
   return leader.apps_unknown
     ? 'The scheduler has not reported to the leader, so problems of apps and jobs may be missing.'
     : '';

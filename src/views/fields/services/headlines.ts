@@ -3,7 +3,7 @@ import { formatCount, formatCountWithNoun, workloadName } from '../../../base/te
 import type { Severity } from '../rows.js';
 import type { AppRow, JobRow } from './service-rows.js';
 
-export const NO_SERVICES_MESSAGE = 'No services scheduler is running. Start the masters with --services:';
+export const NO_SERVICES_MESSAGE = 'The built-in scheduler is not running. Start the masters with --services:';
 export const START_SERVICES_COMMAND = 'mesoctl master start --services';
 export const EXAMPLE_APP_COMMAND =
   "mesoctl app run hello --port http --health-http / -- 'python3 -m http.server $PORT'";

@@ -17,7 +17,7 @@ export function masterSessionOf({ client }: BrowserClientContext) {
 }
 
 export function withDeadline<T>(request: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  return withinTimeout(TIMEOUT_MS, 'the services scheduler', request);
+  return withinTimeout(TIMEOUT_MS, 'the built-in scheduler', request);
 }
 
 /** Returns undefined if the cluster has no services scheduler. */

@@ -109,7 +109,7 @@ function listSecrets(context: BrowserClientContext, query: ListSecrets) {
 function fetchUses(context: BrowserClientContext, name?: string): Promise<readonly SecretUse[]> {
   return withinTimeout(
     USES_TIMEOUT_MS,
-    'the services scheduler',
+    'the built-in scheduler',
     async (signal) => (await findServicesClient(context, signal))?.secretUses(name, signal) ?? [],
   );
 }

@@ -51,7 +51,7 @@ export default function Secret({ params: { secret: name = '' } }: PageProps) {
         <EmptyState title="No such secret">It does not exist, or belongs to roles that you cannot view.</EmptyState>
       )}
       {secret?.usedBy === null && (
-        <EmptyState title="Cannot query the services scheduler" severity="unknown">
+        <EmptyState title="Cannot query the built-in scheduler" severity="unknown">
           Apps and jobs may use this secret, and a new version may restart them.
         </EmptyState>
       )}

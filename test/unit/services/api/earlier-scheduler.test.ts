@@ -89,7 +89,7 @@ describe('a scheduler without the native API', () => {
     const { apply, front } = await start(release);
     await expect(apply([{ ...REPORT, name: 'plain' }, document])).rejects.toMatchObject({
       code: 'REFUSED',
-      message: expect.stringMatching(`${cause}, but .* runs an earlier release`),
+      message: expect.stringMatching(`${cause}, but .* runs an earlier version`),
     });
     expect(front.changes).toEqual([]);
   });
@@ -97,7 +97,7 @@ describe('a scheduler without the native API', () => {
   test('of 142d5a1c5 gets neither a requeue limit nor a change of a run', async () => {
     const { front, native } = await start('142d5a1c5');
     await expect(native.submitRun({ job: 'a', requeue: 1 }, signal)).rejects.toThrow('uses requeue');
-    await expect(native.act({ kind: 'run', name: 'a.1', action: 'pause' }, signal)).rejects.toThrow('earlier release');
+    await expect(native.act({ kind: 'run', name: 'a.1', action: 'pause' }, signal)).rejects.toThrow('earlier version');
     expect(front.changes).toEqual([]);
   });
 
@@ -114,7 +114,7 @@ describe('a scheduler without the native API', () => {
     };
     for (const [key, value] of Object.entries(keys))
       await expect(native.submitRun({ document: REPORT, [key]: value }, signal)).rejects.toThrow(`uses ${key}`);
-    await expect(client.setJobPriority('b', 80, signal)).rejects.toThrow('earlier release');
+    await expect(client.setJobPriority('b', 80, signal)).rejects.toThrow('earlier version');
     expect(front.changes).toEqual([]);
     const { name } = await native.submitRun({ document: REPORT, after: undefined, attached: true }, signal);
     const job = await native.job({ name: 'shop/report' }, signal);

@@ -42,7 +42,7 @@ it.each([
   const { ask, world } = await start(4);
   expect(await ask(method, path, body)).toMatchObject({
     status: 409,
-    text: expect.stringContaining('master m2 runs an earlier release'),
+    text: expect.stringContaining('master m2 runs an earlier version'),
   });
   expect(world.core.view.apps.size).toBe(0);
 });
@@ -57,8 +57,8 @@ it('queries the masters only for a change that starts to use a feature', async (
 });
 
 it.each([
-  [5, 'master m2 runs an earlier release'],
-  [undefined, 'release of master m2 is unknown'],
+  [5, 'master m2 runs an earlier version'],
+  [undefined, 'version of master m2 is unknown'],
 ])('refuses a feature of level 6 with a master of level %s, although level 5 is in use', async (level, message) => {
   const { ask, listMasters } = await start(5);
   expect((await ask('POST', '/v2/apps', { ...WEB, files })).status).toBe(201);
@@ -77,7 +77,7 @@ it('refuses the owner of a file with a master of 0.3.0', async () => {
 
 it('lets a master of an unknown release block only the first use', async () => {
   const { ask, listMasters } = await start(undefined);
-  expect((await ask('POST', '/v2/apps', { ...WEB, files })).text).toContain('release of master m2 is unknown');
+  expect((await ask('POST', '/v2/apps', { ...WEB, files })).text).toContain('version of master m2 is unknown');
   listMasters.mockResolvedValueOnce(mastersWith(5));
   await ask('POST', '/v2/apps', { ...WEB, files });
   expect((await ask('POST', '/v2/pods', { ...POD, files })).status).toBe(201);

@@ -196,5 +196,5 @@ it('discards the partial table of a scheduler that falls silent, and reads a lar
   const addresses = [{ ...address, port: (silent.address() as AddressInfo).port }, undefined];
   const { errors, next } = follow({ lookUpAddress: async () => (addresses.length > 0 ? addresses.shift() : address) });
   expect(await next()).toHaveLength(2_200);
-  expect(errors.join()).toMatch(/route feed timed out.*no services scheduler is running/);
+  expect(errors.join()).toMatch(/route feed timed out.*the built-in scheduler is not running/);
 });

@@ -90,7 +90,7 @@ it('refuses changes and "requeue" while a master of 0.3.0 could take over', asyn
     await apply([{ ...JOB, requeue: 1 }]),
     await ask('POST', 'runs', { job: JOB.name, paused: true }),
   ];
-  expect(responses).toMatchObject(Array(4).fill(refused(409, 'master m2 runs an earlier release')));
+  expect(responses).toMatchObject(Array(4).fill(refused(409, 'master m2 runs an earlier version')));
   expect(extendTask).not.toHaveBeenCalled();
 });
 

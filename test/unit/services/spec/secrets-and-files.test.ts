@@ -213,6 +213,6 @@ describe('tasks', () => {
       passInput([demandOf(spec, 1), demandOf(read(app({ id: '/plain' })), 1)], offers, { agents }),
     );
     expect(placed.map(({ demandId }) => demandId)).toEqual(['/plain']);
-    expect(describeOfferRejections(rejects.get('/web') ?? [], spec)).toContain('release without secrets and files');
+    expect(describeOfferRejections(rejects.get('/web') ?? [], spec)).toContain('version without secrets and files');
   });
 });

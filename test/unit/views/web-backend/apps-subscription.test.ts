@@ -58,7 +58,7 @@ test('apps appear once the services start and stay listed when the services are 
   await pause(50);
   expect(part.value()).toBe(before);
   await services.close();
-  await vi.waitFor(() => expect(part.value()?.error).toMatch(/cannot reach the services scheduler/), SOON);
+  await vi.waitFor(() => expect(part.value()?.error).toMatch(/cannot reach the built-in scheduler/), SOON);
   expect(part.value()).toMatchObject({ total: 5, rows: [{ key: '/mail' }, { key: '/shop/search' }] });
 });
 

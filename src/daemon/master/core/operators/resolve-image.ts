@@ -38,7 +38,7 @@ export function handleResolveImage(context: Context, { caller, requestId }: Call
   const secret = call.pull_secret && secrets.resolve(call.pull_secret, call.role);
   if (isRejection(secret)) respond({ outcome: 'UNAVAILABLE', message: secret.message });
   else if (agents.length === 0)
-    respond({ outcome: 'NO_AGENT', message: 'no agent of release 0.3.0 or later is connected' });
+    respond({ outcome: 'NO_AGENT', message: 'no agent of version 0.3.0 or later is connected' });
   else
     askAgents(context, agents, call, secret?.value, (image) =>
       respond(connected.every((agent) => findsByDigest(agent, call, image)) ? image : { ...image, digest: undefined }),

@@ -94,7 +94,7 @@ function commit(
     const next = makePlan();
     if (isRejection(next) || !sameMessage(next.records.expected, records.expected))
       commit(context, next, makePlan, finish);
-    else finish(reject('conflict', `the registry rejected the change: ${result.message}`));
+    else finish(reject('conflict', `the masters rejected the change to the cluster state: ${result.message}`));
   });
 }
 

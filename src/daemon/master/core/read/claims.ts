@@ -61,7 +61,7 @@ export function* describeClaim(
   if (busy > 0)
     return { ...holding, message: `waiting for tasks on ${busy} of ${agents.length} chosen agents`, expected_at };
   // The claim waits for tasks on other agents, so its chosen agents do not predict a time.
-  if (status.quotaBlocker === undefined) return { ...holding, message: 'waiting for agents for the remaining pieces' };
+  if (status.quotaBlocker === undefined) return { ...holding, message: 'waiting for agents for the rest of the claim' };
   const [reason, text] = REASONS[status.quotaBlocker];
   const cause = reason === 'QUOTA_LIMIT' ? "the role's tasks and offers use too much of its quota limit" : text;
   return { ...holding, reason, message: `the chosen agents are free, but ${cause}` };

@@ -111,7 +111,7 @@ function processSubscription(context: Context, subscription: Subscription, done:
   const settings = withImmutableFields(state.frameworks.get(frameworkId), frameworkId, subscription.settings);
   persistConnectedFramework(context, frameworkId, settings.info, (refused) => {
     if (refused === undefined) accept(context, { ...subscription, settings }, subscription.settings.info);
-    else failQueued(context, subscription, `the registry refused the framework: ${refused}`);
+    else failQueued(context, subscription, `the masters refused to record the framework: ${refused}`);
     done();
   });
 }

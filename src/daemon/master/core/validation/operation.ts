@@ -35,7 +35,7 @@ const PROVIDERS_MISSING = 'is not supported: it needs a resource provider, which
 
 /** Agents without this capability ignore operations, so an operation would stay pending forever. */
 const FEEDBACK_MISSING =
-  "the agent's release does not support resource operations or operation feedback (AGENT_OPERATION_FEEDBACK): upgrade it";
+  "the agent's version does not support resource operations or operation feedback (AGENT_OPERATION_FEEDBACK): upgrade it";
 
 const TOO_MANY = `the agent has ${MAX_OPERATIONS_PER_AGENT} pending or unacknowledged operations: try again later`;
 

@@ -72,7 +72,7 @@ function refuseUnreleased(database: Database, file: string): void {
   if (isNew) return;
   throw new MesoError('WORK_DIR_OLDER', `${file} has a pre-release format that is no longer supported`, {
     details: { file },
-    suggestions: ['move the work directory aside to start with an empty registry', 'choose another --work-dir'],
+    suggestions: ['move the work directory aside to start with an empty cluster state', 'choose another --work-dir'],
   });
 }
 

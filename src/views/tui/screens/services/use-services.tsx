@@ -10,7 +10,7 @@ import { type KeyResult, toast } from '../../effects.js';
 import type { Keymap } from '../../hooks/use-keys.js';
 import { useResults, useRetained, useRetainedState, useTop } from '../../hooks/use-top.js';
 
-const UNAVAILABLE = 'Actions are disabled: the services scheduler is unavailable. Press r to retry.';
+const UNAVAILABLE = 'Actions are disabled: the built-in scheduler is unavailable. Press r to retry.';
 
 type Failure = Extract<ServicesUpdate, { kind: 'failed' | 'none' }>;
 
@@ -62,13 +62,13 @@ interface BannerProps {
 
 function Banner({ failure, hasData, isSlow }: BannerProps) {
   if (failure === undefined && isSlow)
-    return <Paragraph severity="waiting">The services scheduler is responding slowly.</Paragraph>;
-  if (failure === undefined) return !hasData && <Paragraph>Loading from the services scheduler.</Paragraph>;
-  const absent = hasData ? 'The services scheduler is no longer running.' : NO_SERVICES_MESSAGE;
+    return <Paragraph severity="waiting">The built-in scheduler is responding slowly.</Paragraph>;
+  if (failure === undefined) return !hasData && <Paragraph>Loading from the built-in scheduler.</Paragraph>;
+  const absent = hasData ? 'The built-in scheduler is no longer running.' : NO_SERVICES_MESSAGE;
   return (
     <Stack>
       <Paragraph severity="unknown">
-        {failure.kind === 'none' ? absent : `Cannot query the services scheduler: ${failure.reason}`}
+        {failure.kind === 'none' ? absent : `Cannot query the built-in scheduler: ${failure.reason}`}
       </Paragraph>
       {hasData && <Paragraph>Showing the last known state.</Paragraph>}
       {!hasData && failure.kind === 'none' && <Paragraph>{START_SERVICES_COMMAND}</Paragraph>}

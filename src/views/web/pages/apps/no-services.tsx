@@ -39,7 +39,7 @@ export function ServicesPlaceholder({ payload, title, command }: NoServicesProps
 export function ServicesErrorBanner({ error }: { readonly error: string }) {
   if (error === '') return null;
   return (
-    <EmptyState title="Cannot query the services scheduler" severity="unknown">
+    <EmptyState title="Cannot query the built-in scheduler" severity="unknown">
       {error}
     </EmptyState>
   );
