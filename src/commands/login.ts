@@ -38,7 +38,11 @@ export default class Login extends BaseCommand {
     }),
     team: Flags.string({ summary: 'team that the CI job operates', helpValue: 'TEAM', dependsOn: ['ci'] }),
     ca: Flags.string({ summary: 'cluster CA, as a PEM file or SHA-256 fingerprint', helpValue: 'FILE|SHA256' }),
-    timeout: Flags.string({ summary: 'stop waiting for a response after this time', helpValue: 'DURATION', default: '30secs' }),
+    timeout: Flags.string({
+      summary: 'stop waiting for a response after this time',
+      helpValue: 'DURATION',
+      default: '30secs',
+    }),
   };
 
   async run(): Promise<void> {

@@ -104,7 +104,7 @@ export const MONITORED_LIMITS = {
   },
   store: {
     ...SHARED,
-    summary: "The built-in scheduler's key-value store",
+    summary: "The scheduler's store",
     format: formatBytes,
     title: () => 'the key-value store for apps and jobs is filling up',
     remedy: 'Delete apps or jobs, or raise --store-limit on all masters.',
@@ -117,7 +117,7 @@ export const MONITORED_LIMITS = {
     remedy: 'Delete those that are unused.',
   },
   'team-share': {
-    summary: "A team's allowance of a limit",
+    summary: "A team's share of a limit",
     cause: 'OTHER',
     format: formatCount,
     warnAt: 0.8,

@@ -25,7 +25,9 @@ describe.each(RELEASES)('an agent of $version', (release) => {
     expect(await mesoctl(['job', 'logs', job, '--since', '1h', '--master', cluster.master.address])).toMatchObject({
       status: 0,
       stdout: expect.stringMatching(/^\S+ \| 1\n\S+ \| 2\n\S+ \| 3\n$/),
-      stderr: release.hasTeams ? '' : expect.stringMatching(/runs an older (release|version).*showing the whole stdout/s),
+      stderr: release.hasTeams
+        ? ''
+        : expect.stringMatching(/runs an older (release|version).*showing the whole stdout/s),
     });
     const rotated = await readLog('seq 30000');
     const expected = release.hasSecrets ? [200, /^2\n3\n.*\n30000\n$/s] : [409, /Upgrade the agent/];

@@ -22,7 +22,9 @@ describeRollingUpgrade(buildBeforeAll(RELEASE_0_2_SECRETS), ({ cluster, step, sh
   step('one master is upgraded, leads, follows and is downgraded', () =>
     upgradeFirstMaster(cluster(), shutdown, async () => {
       const team = { name: 'api', policy: { networks: ['bridge'] } };
-      await expect(cluster().callExtension('SET_TEAM', { team })).rejects.toThrow(/409.*runs a (release|version) without teams/s);
+      await expect(cluster().callExtension('SET_TEAM', { team })).rejects.toThrow(
+        /409.*runs a (release|version) without teams/s,
+      );
       await expect(
         cluster().callExtension('SET_DESTINATION', { destination: 'chat.test:443', allowed: true }),
       ).rejects.toThrow(/409.*runs a (release|version) without notifications/s);

@@ -8,7 +8,7 @@ export default class AppList extends BaseCommand {
   static override description = [
     'CPU and MEM are totals for all desired instances. STATE is deploying, failing (tasks keep exiting), waiting',
     '(no matching offer), suspended (scaled to 0), degraded (fewer ready than desired), down (none is ready) or running.',
-    'VERDICT is the app\'s status, such as ready, crash-loop or unplaced. CPU and MEM are reservations, not limits. CPU USED and MEM USED are measured totals.',
+    "VERDICT is the app's status, such as ready, crash-loop or unplaced. CPU and MEM are reservations, not limits. CPU USED and MEM USED are measured totals.",
   ].join('\n');
   static override examples = [
     'mesoctl app list',

@@ -62,7 +62,9 @@ export default class IngressStart extends BaseCommand {
       helpValue: 'DIR',
       exclusive: ['traefik', 'extra-config', 'acme-directory'],
     }),
-    'judge-releases': Flags.boolean({ summary: 'let failed requests fail an update or a release; needs level ingress or operate' }),
+    'judge-releases': Flags.boolean({
+      summary: 'let failed requests fail an update or a release; needs level ingress or operate',
+    }),
     traefik: Flags.string({ summary: 'the Traefik program (traefik on PATH)', helpValue: 'FILE' }),
     name: Flags.string({ summary: 'name of this ingress in route list (the hostname)', helpValue: 'NAME' }),
     'work-dir': Flags.string({

@@ -14,7 +14,8 @@ export default class JobQueue extends BaseCommand {
   static override examples = ['mesoctl job queue', 'mesoctl job queue --all --role ml'];
   static override helpExtras = {
     next: 'mesoctl why job JOB · mesoctl job priority JOB PRIORITY',
-    exits: '0 even if the list is empty · 5 no built-in scheduler · 6 the scheduler is too old · 7 no response within --timeout',
+    exits:
+      '0 even if the list is empty · 5 no built-in scheduler · 6 the scheduler is too old · 7 no response within --timeout',
     columns: [...new Set([...QUEUE_COLUMNS, ...ALL_RUNS_COLUMNS].map(({ key }) => key))],
   };
   static override baseFlags = servicesFlags;

@@ -12,7 +12,8 @@ export default class JobSuspend extends BaseCommand {
   static override examples = ['mesoctl job suspend report', 'mesoctl job suspend report/RUN'];
   static override helpExtras = {
     next: 'mesoctl job resume JOB · mesoctl job stop JOB',
-    exits: '0 even if nothing changed · 3 no such job · 5 no built-in scheduler · 6 it has no schedule and no active run',
+    exits:
+      '0 even if nothing changed · 3 no such job · 5 no built-in scheduler · 6 it has no schedule and no active run',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

@@ -40,7 +40,7 @@ export default class SecretSet extends BaseCommand {
     'allow-empty': Flags.boolean({ summary: 'accept an empty value' }),
     role: Flags.string({
       summary:
-        'roles whose tasks may use it; eng/% matches subroles (unchanged; if new, the role of its project or team, your own, or * and marathon, the built-in scheduler\'s role)',
+        "roles whose tasks may use it; eng/% matches subroles (unchanged; if new, the role of its project or team, your own, or * and marathon, the built-in scheduler's role)",
       helpValue: 'ROLE,...',
       multiple: true,
       multipleNonGreedy: true,

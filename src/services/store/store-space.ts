@@ -137,7 +137,9 @@ export class StoreUsageTracker {
       }).find(Boolean);
     // Measuring the owner is slow, so skip it while the whole store is smaller than the owner's share.
     const cause = findExceeded(total) && findExceeded(this.#measure(owner));
-    return cause && `The change does not fit into the key-value store, so nothing was changed: ${cause}. Delete apps or jobs`;
+    return (
+      cause && `The change does not fit into the key-value store, so nothing was changed: ${cause}. Delete apps or jobs`
+    );
   }
 
   #measure({ createIsOwnedKey, id }: StoreOwner): StoreCost {

@@ -235,7 +235,9 @@ describe('an array', () => {
     store.capacity = { bytes: 1024 * 1024, keys: 1_000 };
     const admit = (change: JobChange) => store.reserve(costOfJobChange(change, world.core.jobs, () => true));
     expect(admit({ type: 'run-job', jobId: 'report' })).toMatch('The key-value store is full');
-    expect(admit({ type: 'retry-run', jobId: 'report', runId: world.newest.id })).toMatch('The key-value store is full');
+    expect(admit({ type: 'retry-run', jobId: 'report', runId: world.newest.id })).toMatch(
+      'The key-value store is full',
+    );
     expect(admit({ type: 'run-job', jobId: 'report', settings: { array: '0-999' } })).toBeTypeOf('function');
   });
 

@@ -442,7 +442,9 @@ describe('master snapshot save', () => {
     expect(await saveSnapshot(file, OPTIONS, session)).toBe(0);
     expect(readFileSync(file).equals(masters.snapshot)).toBe(true);
     expect(statSync(file).mode & 0o777).toBe(0o600);
-    expect(console.stdout).toMatch(/^Saved the cluster state to .*registry\.snapshot: [\d,]+ bytes, up to log index 2\n$/);
+    expect(console.stdout).toMatch(
+      /^Saved the cluster state to .*registry\.snapshot: [\d,]+ bytes, up to log index 2\n$/,
+    );
     const json = setUp();
     await saveSnapshot(join(scratch, 'other'), { force: false, json: true }, json.session);
     expect(schemaErrors('master-snapshot-save', JSON.parse(json.console.stdout))).toEqual([]);

@@ -150,7 +150,10 @@ describe('an idempotency key', () => {
 });
 
 describe('a small store', () => {
-  const FULL = { status: 409, json: { message: expect.stringMatching(/^The key-value store is full, .*--store-limit/) } };
+  const FULL = {
+    status: 409,
+    json: { message: expect.stringMatching(/^The key-value store is full, .*--store-limit/) },
+  };
   const large = (id: string, bytes = 60_000) => ({ ...APP, id, env: { DATA: randomBytes(bytes).toString('base64') } });
 
   test('refuses a group that does not fit, and creates none of its apps', async () => {

@@ -58,8 +58,10 @@ export async function findServicesSession(
   const given = givenServicesAddress(flags);
   const exists =
     given !== undefined ||
-    (await withinTimeout(Math.min(cluster.timeoutMs, FIND_MS), "the address of the built-in scheduler's API", (signal) =>
-      hasScheduler(cluster.client, signal),
+    (await withinTimeout(
+      Math.min(cluster.timeoutMs, FIND_MS),
+      "the address of the built-in scheduler's API",
+      (signal) => hasScheduler(cluster.client, signal),
     ));
   return exists ? connect(cluster, given, flags.message) : undefined;
 }

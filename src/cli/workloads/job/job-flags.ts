@@ -82,7 +82,8 @@ export const runConditionFlags = {
 export const newRunFlags = {
   detach: Flags.boolean({ char: 'd', summary: 'print the run id and return once the run is accepted' }),
   timeout: Flags.string({
-    summary: 'stop waiting for a response, and if given for an agent, after this time; the run stays queued and is never killed',
+    summary:
+      'stop waiting for a response, and if given for an agent, after this time; the run stays queued and is never killed',
     helpValue: 'DURATION',
     default: '5mins',
     helpGroup: 'GLOBAL',

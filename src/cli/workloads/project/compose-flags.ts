@@ -19,7 +19,8 @@ export const composeFlags = {
     ...repeatable,
   }),
   role: Flags.string({
-    summary: "role of the Compose project (default: your account's role, or marathon, the built-in scheduler's own role)",
+    summary:
+      "role of the Compose project (default: your account's role, or marathon, the built-in scheduler's own role)",
     helpValue: 'ROLE',
   }),
 };

@@ -154,9 +154,13 @@ export class ProposalBatcher {
 
 function storeTimedOut(cause: unknown): MesoError {
   const why = 'the disks of a majority of the masters, or the network between them, are too slow';
-  return new MesoError('TIMEOUT', `the cluster state could not be written within ${STORE_TIMEOUT_MS / 1000} s: ${why}`, {
-    cause,
-  });
+  return new MesoError(
+    'TIMEOUT',
+    `the cluster state could not be written within ${STORE_TIMEOUT_MS / 1000} s: ${why}`,
+    {
+      cause,
+    },
+  );
 }
 
 /** Splits operations into runs of equal feature level, so that an unsupported one does not fail its neighbours. */

@@ -77,7 +77,10 @@ async function readTables(options: FollowRoutesOptions, signal: AbortSignal, onT
 async function readConnection(options: FollowRoutesOptions, signal: AbortSignal, onTable: OnTable): Promise<void> {
   const address = await options.lookUpAddress(signal);
   if (address === undefined)
-    throw new MesoError('NO_LEADER', 'cannot open the route feed: the built-in scheduler is not running in this cluster');
+    throw new MesoError(
+      'NO_LEADER',
+      'cannot open the route feed: the built-in scheduler is not running in this cluster',
+    );
   const { access, ingress } = options;
   const lease = randomUUID();
   const path = `${PATH}?watch&lease=${lease}${ingress === undefined ? '' : `&ingress=${encodeIngress(ingress)}`}`;

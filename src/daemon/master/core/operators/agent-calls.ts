@@ -35,7 +35,11 @@ export function markAgentGone(context: Context, requestId: RequestId, agentId: s
   makeGone(context, agentId, (result) => {
     if (result.ok) context.outbox.respond(requestId, 200);
     else
-      context.outbox.refuse(requestId, 409, reject('conflict', `the masters rejected the change to the cluster state: ${result.message}`));
+      context.outbox.refuse(
+        requestId,
+        409,
+        reject('conflict', `the masters rejected the change to the cluster state: ${result.message}`),
+      );
   });
 }
 

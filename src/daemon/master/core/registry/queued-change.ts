@@ -44,7 +44,12 @@ export function enqueueRegistryChange(context: Context, requestId: RequestId, ch
       if (result.ok) {
         change.apply();
         outbox.respond(requestId, 200);
-      } else outbox.refuse(requestId, 409, reject('conflict', `the masters rejected the change to the cluster state: ${result.message}`));
+      } else
+        outbox.refuse(
+          requestId,
+          409,
+          reject('conflict', `the masters rejected the change to the cluster state: ${result.message}`),
+        );
       done();
     });
   });

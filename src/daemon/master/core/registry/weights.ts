@@ -58,7 +58,11 @@ export function updateWeights(context: Context, requestId: RequestId, infos: rea
   }
   context.registry.propose({ update_weights: { weight_infos: infosOf(weights) } }, (result) => {
     if (!result.ok) {
-      context.outbox.refuse(requestId, 409, reject('conflict', `the masters rejected the change to the cluster state: ${result.message}`));
+      context.outbox.refuse(
+        requestId,
+        409,
+        reject('conflict', `the masters rejected the change to the cluster state: ${result.message}`),
+      );
       return;
     }
     const rescinds = isAnyInUse(context, changesOf(context, weights));

@@ -56,7 +56,13 @@ export function handleUpdateFramework(
         context.outbox.respond(request.requestId, 200);
         framework.calls.addDone(summarizeCall(request.call), context.now.unixMs);
         updateFramework(context, framework, checked);
-      } else refuseCall(context, request, 409, reject('conflict', `the masters rejected the change to the cluster state: ${error}`));
+      } else
+        refuseCall(
+          context,
+          request,
+          409,
+          reject('conflict', `the masters rejected the change to the cluster state: ${error}`),
+        );
       done();
     });
   });

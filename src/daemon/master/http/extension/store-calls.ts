@@ -166,7 +166,10 @@ function writerOf(context: MasterHandlerContext, caller: Caller, namespace: stri
   if (context.accountServices !== undefined && namespace === SERVICES_NAMESPACE)
     return reject('forbidden', `The namespace ${SERVICES_NAMESPACE} is reserved for the masters`);
   if (level === 'view')
-    return reject('forbidden', `${principal} (view) may not use the key-value store: requires level framework or operate`);
+    return reject(
+      'forbidden',
+      `${principal} (view) may not use the key-value store: requires level framework or operate`,
+    );
   return { principal: owner };
 }
 

@@ -46,7 +46,10 @@ export class RelayUpstreams {
   open(client: Socket, owner: string, settings: Pick<Upstream, 'hop' | 'key' | 'trust'>): Upstream | Rejection {
     const count = this.#countByOwner.get(owner) ?? 0;
     if (count >= SHARE * (this.#limit - (this.#byClient.size - count)))
-      return reject('too-many', `the caller's allowance of ${count} relayed connections is in use: close some and retry`);
+      return reject(
+        'too-many',
+        `the caller's allowance of ${count} relayed connections is in use: close some and retry`,
+      );
     const pool = createConnectionPool(1, settings.trust);
     let timer: NodeJS.Timeout | undefined;
     const close = () => {
