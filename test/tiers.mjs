@@ -226,6 +226,17 @@ export const SYSTEM_TIERS = [
     hasPrivateNetwork: true,
   },
   {
+    name: 'guides',
+    summary: 'the commands of every guide in docs/ print what the guide shows',
+    needs: [
+      ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'curl', 'jq', 'procps', 'openssl'],
+      ...['micromamba', 'restic', 'podman', 'docker-registry', 'prometheus', 'rsyslog', 'lxc', 'bind9-dnsutils'],
+      ...['openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'sqlite3', ...SERVERS],
+    ],
+    conda: { traefik: 3, 'minio-server': 2025 },
+    hasPrivateNetwork: true,
+  },
+  {
     name: 'compose',
     summary: 'Compose files are read as docker-compose reads them',
     needs: ['micromamba'],
@@ -379,7 +390,7 @@ export const JOBS = {
       'drivers',
       'languages',
     ],
-    ...['engines', 'tutorial', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
+    ...['engines', 'tutorial', 'guides', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
   ],
 };
 

@@ -10,13 +10,13 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect, vi } from 'vitest';
 import { assertPresent } from '../../src/base/assert.js';
 import { CLIENTS, Network } from '../failover/network.js';
+import { RootShell } from '../guides/harness/root-shell.js';
 import { builderEnvironment, writeFiles } from '../harness/builders.js';
 import { projectRoot, sweep, until } from '../harness/process.mjs';
 import { type S3Server, startS3Server } from '../harness/s3-server.js';
 import { createSteps } from '../harness/steps.js';
 import { busyboxLayer } from '../images/layers.js';
 import { serverImageArchive } from '../images/server-images.js';
-import { RootShell } from '../tutorial/root-shell.js';
 import { AUDIT, BIN, query, WAIT } from './postgres.js';
 
 vi.setConfig({ testTimeout: 900_000, hookTimeout: 600_000 });

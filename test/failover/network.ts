@@ -6,6 +6,9 @@ import { spawnSync } from 'node:child_process';
 
 export type Cut = 'both' | 'in' | 'out';
 
+/** Returns the address of a node, in a /24 subnet. `index` counts the nodes in the order in which they were added. */
+export type AddressPlan = (name: string, index: number) => string;
+
 const SUBNET = '10.99.7';
 /** Frames sent to this address are lost silently. A blackhole route would report an error to the sender. */
 const UNUSED_MAC = '02:00:00:00:00:ff';
@@ -15,13 +18,15 @@ export const CLIENTS = 'clients';
 export class Network {
   readonly #prefix: string;
   readonly #nodes: string[] = [];
+  readonly #addressOf: AddressPlan;
 
-  private constructor(name: string) {
+  private constructor(name: string, addressOf: AddressPlan) {
     this.#prefix = name;
+    this.#addressOf = addressOf;
   }
 
-  static create(name: string): Network {
-    const network = new Network(name);
+  static create(name: string, addressOf: AddressPlan = (_, index) => `${SUBNET}.${index + 1}`): Network {
+    const network = new Network(name, addressOf);
     network.#addSwitch();
     return network;
   }
@@ -30,12 +35,12 @@ export class Network {
    * Creates a network of `nodes`, and connects the network namespace of this process to it as the node CLIENTS. This
    * works only in a tier with `hasPrivateNetwork` (test/tiers.mjs). The network disappears with the tier's worker.
    */
-  static createAroundTest(nodes: readonly string[]): Network {
+  static createAroundTest(nodes: readonly string[], addressOf?: AddressPlan): Network {
     if (process.env.MESOCTL_TEST_PRIVATE_NETWORK !== '1')
       throw new Error(
         "Refusing to change the machine's own network. Run this test in a tier with hasPrivateNetwork (test/tiers.mjs).",
       );
-    const network = Network.create('test');
+    const network = Network.create('test', addressOf);
     for (const node of nodes) network.add(node);
     run('ip', 'netns', 'attach', network.#namespaceOf(CLIENTS), String(process.pid));
     network.#connect(CLIENTS);
@@ -83,7 +88,7 @@ export class Network {
   }
 
   ipOf(name: string): string {
-    return `${SUBNET}.${this.#nodes.indexOf(name) + 1}`;
+    return this.#addressOf(name, this.#nodes.indexOf(name));
   }
 
   /** Adds or removes a node's IP address. Removing it also removes its routes. */

@@ -11,12 +11,12 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { assertPresent } from '../../src/base/assert.js';
 import { CLIENTS, Network } from '../failover/network.js';
+import { RootShell } from '../guides/harness/root-shell.js';
 import { installFromConda } from '../harness/conda.js';
 import { projectRoot, sweep, until } from '../harness/process.mjs';
 import { createSteps } from '../harness/steps.js';
 import { buildServerImages } from '../images/server-images.js';
 import { Cloud } from '../multihost/cloud.js';
-import { RootShell } from './root-shell.js';
 
 const HOSTS = ['m1', 'm2', 'm3'];
 const LAPTOP = 'laptop';

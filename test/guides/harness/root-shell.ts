@@ -3,7 +3,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { mesoctlPath, until } from '../harness/process.mjs';
+import { mesoctlPath, until } from '../../harness/process.mjs';
 
 const COMMAND_DEADLINE_MS = 200_000;
 /** Runs in new mount, UTS and PID namespaces. `$0` is the host name. */
@@ -14,20 +14,21 @@ const SET_UP = [
   'mount --bind state /var/lib/mesoctl',
   'mount -t tmpfs -o mode=755 run /run',
   'mount -t tmpfs shm /dev/shm',
-  'exec bash',
-].join(' && ');
+];
 
 export class RootShell {
   readonly #bash: ChildProcess;
 
-  /** `launcher` enters the machine's network namespace. */
+  /** `launcher` enters the machine's network namespace. `setUp` has further commands that run before the shell starts. */
   constructor(
     name: string,
     readonly home: string,
     launcher: readonly string[],
     env: Readonly<Record<string, string>>,
+    setUp: readonly string[] = [],
   ) {
     for (const dir of ['bin', 'state', 'var-lib/mesoctl']) mkdirSync(join(home, dir), { recursive: true });
+    rmSync(join(home, 'bin/mesoctl'), { force: true });
     symlinkSync(mesoctlPath, join(home, 'bin/mesoctl'));
     const [command = '', ...args] = [
       ...launcher,
@@ -39,7 +40,7 @@ export class RootShell {
       '--mount-proc',
       'sh',
       '-c',
-      SET_UP,
+      [...SET_UP, ...setUp, 'exec bash'].join(' && '),
       name,
     ];
     this.#bash = spawn(command, args, {
@@ -49,10 +50,15 @@ export class RootShell {
     });
   }
 
+  get isRunning(): boolean {
+    return this.#bash.exitCode === null && this.#bash.signalCode === null;
+  }
+
   /** Runs a command line, and returns its exit status with its stdout and stderr. */
   async run(line: string): Promise<{ readonly status: number; readonly output: string }> {
-    rmSync(join(this.home, '.status'), { force: true });
-    this.#bash.stdin?.write(`{ ${line}\n} </dev/null >~/.output 2>&1; echo $? >~/.status\n`);
+    // A background process of an earlier command may still write to the old output file.
+    for (const name of ['.status', '.output']) rmSync(join(this.home, name), { force: true });
+    this.#bash.stdin?.write(`{ ${line}\n} </dev/null >${this.home}/.output 2>&1; echo $? >${this.home}/.status\n`);
     const status = await until(`"${line}" exits`, () => this.read('.status') || undefined, {
       deadlineMs: COMMAND_DEADLINE_MS,
       explain: () => this.read('.output'),
@@ -62,11 +68,10 @@ export class RootShell {
 
   /** Ends the shell. It is process 1, so the kernel then kills all daemons and tasks of the machine. */
   async stop(): Promise<void> {
-    const { exitCode, pid, signalCode } = this.#bash;
-    if (exitCode !== null || signalCode !== null) return;
+    if (!this.isRunning) return;
     // The child is `unshare`, which exits when the namespace is empty.
     const exited = once(this.#bash, 'exit');
-    execFileSync('pkill', ['-KILL', '--parent', String(pid)]);
+    execFileSync('pkill', ['-KILL', '--parent', String(this.#bash.pid)]);
     await exited;
   }
 
