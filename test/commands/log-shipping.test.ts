@@ -1,4 +1,4 @@
-/** Deploys the recipe of docs/logs.md with a real rsyslog, and checks what its collector receives. */
+/** Deploys the recipe of docs/operate/log-shipping.md with a real rsyslog, and checks what its collector receives. */
 import { once } from 'node:events';
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -35,7 +35,7 @@ beforeAll(async () => {
     agent: { args: ['--max-log-size', '4KB'] },
   });
   await waitForScheduler(cluster.master);
-  const page = readFileSync(join(projectRoot, 'docs/logs.md'), 'utf8')
+  const page = readFileSync(join(projectRoot, 'docs/operate/log-shipping.md'), 'utf8')
     .replaceAll('/var/lib/mesoctl/agent', agentOf(cluster).workDir)
     .replaceAll('/var/lib/log-shipper', join(dir, 'state'))
     .replace(/target="\S+" port="\d+"/, `target="127.0.0.1" port="${port}"`);

@@ -280,6 +280,6 @@ test('every code has a case here, and a row with its state in the manual', () =>
   expect(new Set([...APPS, ...JOBS].map(([code]) => code)).add('superseded')).toEqual(
     new Set(codes.map(([code]) => code)),
   );
-  const page = readFileSync(new URL('../../../docs/verdicts.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/reference/statuses.md', import.meta.url), 'utf8');
   expect(codes.filter(([code, state]) => !page.includes(`\n| \`${code}\` | ${state} |`))).toEqual([]);
 });
