@@ -1,6 +1,6 @@
-// Builds a checkout: the bundle in dist/, its V8 code cache, the SDK types, the supervisor and the oclif manifest. Runs
-// at `npm install` (prepare) and before tests, and does nothing if the inputs are unchanged. It must never need the
-// network.
+// Builds a checkout: the bundle in dist/, its V8 code cache, the web UI, the manual, the SDK types, the supervisor and the
+// oclif manifest. Runs at `npm install` (prepare) and before tests, and does nothing if the inputs are unchanged. It must
+// never need the network.
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,6 +9,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundle, WORKERS } from './bundle.mjs';
 import { writeCodeCache } from './code-cache.mjs';
+import { buildManual } from './manual/build.mjs';
 import { buildWeb } from './web.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
@@ -33,10 +34,12 @@ function currentCommit() {
   return git?.status === 0 ? git.stdout.trim() : '';
 }
 
-/** Hashes the build inputs: commit, Node version, and the name, size and mtime of each source and package file. */
+/** Hashes the build inputs: commit, Node version, and the name, size and mtime of each source, page and package file. */
 function fingerprint(commit) {
   const hash = createHash('sha256').update(`${commit} ${process.version}\n`);
-  const sources = readdirSync(join(root, 'src'), { recursive: true }).map((name) => join('src', name));
+  const sources = ['src', 'docs', 'tools/manual'].flatMap((dir) =>
+    readdirSync(join(root, dir), { recursive: true }).map((name) => join(dir, name)),
+  );
   const own = [
     'tools/build.mjs',
     'tools/bundle.mjs',
@@ -88,12 +91,13 @@ const supervisor = process.platform === 'linux' && existsSync(join(root, 'src/ru
 const parts = await Promise.allSettled([
   buildProgram(),
   buildWeb(),
+  buildManual(),
   run('types of the SDK', [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'src/sdk']),
   supervisor && run('the supervisor', ['src/runtime/supervisor/build.mjs']),
 ]);
 const failures = parts.filter(({ status }) => status === 'rejected');
 for (const { reason } of failures) console.error(`build: failed: ${reason.message}`);
 if (failures.length > 0) process.exit(1);
-const [program, web] = parts;
-writeFileSync(join(dist, '.bundled.json'), JSON.stringify(packagesOf([...program.value, ...web.value])));
+const [program, web, manual] = parts;
+writeFileSync(join(dist, '.bundled.json'), JSON.stringify(packagesOf([...program.value, ...web.value, ...manual.value])));
 writeFileSync(stamp, wanted);

@@ -1,13 +1,15 @@
-// Generates man/ and its page list in package.json from the sources of `--help`: command metadata, daemon flag tables
-// and src/cli/help-topics.ts. It needs no build. `--check` only compares.
+// Generates man/, its page list in package.json and docs/reference/commands.md from the sources of `--help`: command
+// metadata, daemon flag tables and src/cli/help-topics.ts. It needs no build. `--check` only compares.
 // Run by: npm run man
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { ManPage, sentence, tagline } from './man-page.mjs';
+import { CommandSection } from './manual/command-reference.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const outDir = join(root, 'man');
+const REFERENCE = 'docs/reference/commands.md';
 const check = process.argv.includes('--check');
 const source = (path) => import(pathToFileURL(join(root, 'src', path)).href);
 
@@ -34,7 +36,7 @@ const topics = topicsOf(commands);
 const pages = [
   rootPage(),
   ...topics.map(topicPage),
-  ...commands.map(commandPage),
+  ...commands.map((command) => describeCommand(command, commandPage(command))),
   ...HELP_TOPICS.filter(({ name }) => PAGED_TOPICS.has(name)).map(helpTopicPage),
 ];
 process.exitCode = check ? compare(pages) : write(pages);
@@ -141,11 +143,14 @@ function topicPage(topic) {
   return page.seeAlso(['mesoctl.1', ...topic.commands.map(({ fileName }) => fileName)]);
 }
 
-function commandPage(command) {
-  const { id, words, fileName, summary, description, examples, extras, flags } = command;
+function commandPage({ fileName, id, summary }) {
+  return new ManPage(fileName.slice(0, -2), DAEMONS[id] === undefined ? 1 : 8, tagline(summary));
+}
+
+/** `page` is a ManPage or a CommandSection. */
+function describeCommand(command, page) {
+  const { id, words, summary, description, examples, extras, flags } = command;
   const table = DAEMONS[id];
-  const section = table === undefined ? 1 : 8;
-  const page = new ManPage(fileName.slice(0, -2), section, tagline(summary));
   page.heading('SYNOPSIS').synopsis(`mesoctl ${words.join(' ')}`, usageItems(command));
   page.heading('DESCRIPTION');
   if (description.trim() === '') page.paragraph(sentence(summary));
@@ -176,6 +181,28 @@ function commandPage(command) {
     ...[...siblings, ...next].map((other) => other.fileName),
     ...topicPages,
   ]);
+}
+
+function commandReference() {
+  const groups = COMMAND_GROUPS.map(([title, names]) => ({
+    title,
+    members: names.flatMap((name) => commands.filter(({ words }) => words[0] === name)),
+  }));
+  const linkTo = ({ words }) => `[${words.join(' ')}](#mesoctl-${words.join('-')})`;
+  const common = new CommandSection('## Flags of every command', 'Most commands accept these flags.');
+  for (const flag of globalFlagsOf(commands)) common.term(termOf(flag), ...flagTexts(flag));
+  return [
+    '# Commands\n',
+    'This page describes every command, argument and flag. It is generated from the same text as `mesoctl COMMAND --help` and the man pages.',
+    '[The command line](cli.md) explains how commands select a cluster, and lists their common exit statuses. A command lists only the exit statuses that are particular to it.\n',
+    ...groups.map(({ members, title }) => `- **${title}:** ${members.map(linkTo).join(', ')}`),
+    '',
+    common,
+    ...groups.flatMap(({ members, title }) => [
+      `## ${title}\n`,
+      ...members.map((one) => describeCommand(one, new CommandSection(`### mesoctl ${one.words.join(' ')}`, one.summary))),
+    ]),
+  ].join('\n');
 }
 
 function helpTopicPage({ name, summary, blocks }) {
@@ -387,6 +414,7 @@ function write(all) {
   for (const name of readdirSync(outDir)) if (/\.\d$/.test(name) && !wanted.has(name)) rmSync(join(outDir, name));
   for (const page of all) writeFileSync(join(outDir, page.fileName), page.toString());
   writeFileSync(packagePath, `${JSON.stringify({ ...packageJson, man: packageList(all) }, null, 2)}\n`);
+  writeFileSync(join(root, REFERENCE), commandReference());
   console.log(`gen-man: ${all.length} pages in man/`);
   return 0;
 }
@@ -410,6 +438,7 @@ function compare(all) {
   for (const name of present) if (!wanted.has(name)) stale.push(`man/${name} belongs to no command`);
   if (JSON.stringify(packageJson.man) !== JSON.stringify(packageList(all)))
     stale.push('the "man" list in package.json does not match the generated pages');
+  if (readFileSync(join(root, REFERENCE), 'utf8') !== commandReference()) stale.push(`${REFERENCE} differs from the help`);
   for (const line of stale) console.error(line);
   if (stale.length > 0) console.error('run: npm run man');
   return stale.length === 0 ? 0 : 1;

@@ -14,14 +14,18 @@ const URL = /\bhttps?:\/\/[^\s)]+/g;
 /** The anchors of a document's headings, as GitHub makes them. */
 export function anchorsOf(text) {
   const anchors = new Set();
-  for (const [, heading] of withoutCode(text).matchAll(/^#{1,6} +(.+?)[ #]*$/gm)) {
-    const plain = heading.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1').toLowerCase();
-    const anchor = plain.replace(/[^\p{L}\p{N}\p{M}_ -]/gu, '').replaceAll(' ', '-');
-    let unique = anchor;
-    for (let n = 1; anchors.has(unique); n++) unique = `${anchor}-${n}`;
-    anchors.add(unique);
-  }
+  for (const [, heading] of withoutCode(text).matchAll(/^#{1,6} +(.+?)[ #]*$/gm)) anchorOf(heading, anchors);
   return anchors;
+}
+
+/** Returns the anchor of a heading, and adds it to `taken`, the anchors of the headings before it. */
+export function anchorOf(heading, taken) {
+  const plain = heading.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1').toLowerCase();
+  const anchor = plain.replace(/[^\p{L}\p{N}\p{M}_ -]/gu, '').replaceAll(' ', '-');
+  let unique = anchor;
+  for (let n = 1; taken.has(unique); n++) unique = `${anchor}-${n}`;
+  taken.add(unique);
+  return unique;
 }
 
 /** Replaces fenced code blocks with spaces, preserving line numbers. */

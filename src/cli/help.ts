@@ -5,6 +5,7 @@
 
 import type { HelpExtras } from './base-command.js';
 import { BASIC_COMMANDS, COMMAND_GROUPS, groupFlags } from './help-groups.js';
+import { findManualText } from './help-manual.js';
 import { HELP_TOPICS, type HelpBlock, type HelpTopic, ROOT_EXAMPLES, ROOT_SUMMARY } from './help-topics.js';
 import { type Command, Help, type Interfaces } from './oclif.js';
 import { shortenSummary, shortenTopicDescription } from './shared/output/brief.js';
@@ -47,14 +48,18 @@ export class MesoctlHelp extends Help {
   }
 
   /**
-   * Shows help for a topic or, failing that, a command. An unknown name is an error that suggests the closest command.
+   * Shows help for a topic, a command or a page of the manual, in that order of precedence. An unknown name is an error
+   * that suggests the closest command.
    */
   override async showHelp(argv: string[]): Promise<void> {
     const words = argv.filter((word) => !word.startsWith('-'));
     const topic = HELP_TOPICS.find(({ name }) => words.length === 1 && name === words[0]);
     if (topic !== undefined) return this.log(this.#formatHelpTopic(topic));
-    if (words.length > 0 && !this.#isKnown(words)) throw unknownCommandError(words, this.config);
-    await super.showHelp(argv);
+    if (words.length === 0 || this.#isKnown(words)) return super.showHelp(argv);
+    // `mesoctl logs --help` asks about a command, so it gets the suggestion rather than the page about logs.
+    const page = argv.length === 1 ? findManualText(argv[0] ?? '') : undefined;
+    if (page === undefined) throw unknownCommandError(words, this.config);
+    this.log(page);
   }
 
   protected override showRootHelp(): Promise<void> {

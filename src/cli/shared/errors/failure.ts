@@ -67,14 +67,21 @@ function usageFailure(error: Errors.CLIError, stack: string | undefined): Failur
   };
 }
 
+interface FailureFormat {
+  readonly debug: boolean;
+  /** A person at a terminal also learns how to look up the code. Scripts find the code at the end of the last line. */
+  readonly isTerminal?: boolean;
+}
+
 /** Formats a failure as text, with tokens redacted. Suggestions and the code come last, where the user looks first. */
-export function formatFailure(failure: FailureReport, options: { readonly debug: boolean }): string {
+export function formatFailure(failure: FailureReport, options: FailureFormat): string {
   const code = `${failure.code} ${failure.exitStatus}`;
   // Text from servers and files may contain terminal escape sequences.
   const lines = `Error: ${failure.message}`.split('\n').map(replaceControlChars);
   if (failure.suggestions.length > 0) lines.push(`Try: ${failure.suggestions.join('   or   ')}`);
   const last = lines.pop() ?? '';
   lines.push(`${last}    ${code}`);
+  if (options.isTerminal === true && failure.code !== 'USAGE') lines.push(`Help: mesoctl help ${failure.code}`);
   if (options.debug && failure.stack !== undefined) lines.push(failure.stack);
   return `${escapeControls(redactSecrets(lines.join('\n')))}\n`;
 }

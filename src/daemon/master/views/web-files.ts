@@ -1,39 +1,23 @@
 /**
- * Serves the built web UI: files by name, and the HTML page for any other path under /ui/. Hashed assets are cached
- * forever, and pages are always revalidated. The Content-Security-Policy lets pages load only from this master.
+ * Serves the built web UI and manual: files by name, and the UI's HTML page for any other path under /ui/. Hashed assets
+ * are cached forever, and pages are always revalidated. The Content-Security-Policy lets pages load only from this master.
  */
 
-import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { reject } from '../../../base/rejection.js';
 import { PUBLIC_ACCESS } from '../../../http/auth/access.js';
 import type { Exchange } from '../../../http/exchange.js';
 import { FORWARDED_PREFIX_HEADER, parseForwardedPrefix } from '../../../http/forwarded-prefix.js';
 import type { Router } from '../../../http/router.js';
+import { COMPRESSIONS, etagOf, type StaticFile, StaticFiles } from './static-files.js';
 
 export const UI_PATH = '/ui';
-/** The web UI's build output. The relative path works from both src/ and dist/. */
+const MANUAL_PATH = `${UI_PATH}/manual`;
+/** The build outputs. The relative paths work from both src/ and dist/. */
 const BUILT = fileURLToPath(new URL('../../../../dist/web/', import.meta.url));
+const BUILT_MANUAL = fileURLToPath(new URL('../../../../dist/manual/', import.meta.url));
 const PAGE = 'index.html';
 const TERMINAL = 'terminal.html';
-
-const TYPES: Readonly<Record<string, string>> = {
-  html: 'text/html; charset=utf-8',
-  js: 'text/javascript; charset=utf-8',
-  css: 'text/css; charset=utf-8',
-  svg: 'image/svg+xml',
-  png: 'image/png',
-  ico: 'image/x-icon',
-  woff2: 'font/woff2',
-  json: 'application/json',
-};
-/** Precompressed encodings and their file suffixes, in order of preference. */
-const COMPRESSIONS = [
-  ['br', '.br'],
-  ['gzip', '.gz'],
-] as const;
 
 const COMMON_POLICY =
   "default-src 'none'; script-src 'self'; img-src 'self' data:; font-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'";
@@ -49,27 +33,23 @@ const INVALID_PREFIX = reject(
   'X-Forwarded-Prefix must be a path such as /mesos, made of letters, digits and "-._~"',
 );
 
-interface WebFile {
-  readonly type: string;
-  readonly tag: string;
-  /** File contents by content encoding. '' is uncompressed. */
-  readonly bodies: ReadonlyMap<string, Buffer>;
-}
-
 export interface WebFilesOptions {
   /** The directory of the files. Defaults to the build output. */
   readonly directory?: string | undefined;
+  /** The directory of the manual's site. Defaults to the build output. */
+  readonly manualDirectory?: string | undefined;
   /** Called when a browser loads a page, shortly before it opens its WebSocket. */
   readonly onPage: () => void;
 }
 
 export class WebFiles {
-  readonly #directory: string;
+  readonly #files: StaticFiles;
+  readonly #manual: StaticFiles;
   readonly #onPage: () => void;
-  #files: ReadonlyMap<string, WebFile> | undefined;
 
-  constructor({ directory = BUILT, onPage }: WebFilesOptions) {
-    this.#directory = directory;
+  constructor({ directory = BUILT, manualDirectory = BUILT_MANUAL, onPage }: WebFilesOptions) {
+    this.#files = new StaticFiles(directory);
+    this.#manual = new StaticFiles(manualDirectory);
     this.#onPage = onPage;
   }
 
@@ -81,12 +61,13 @@ export class WebFiles {
       handle: (exchange) => exchange.redirect(`${prefixOf(exchange) ?? ''}${UI_PATH}/`),
     });
     router.add(UI_PATH, { methods: ['GET'], access: PUBLIC_ACCESS, handle: (exchange) => this.#serve(exchange) });
+    router.add(MANUAL_PATH, { methods: ['GET'], access: PUBLIC_ACCESS, handle: (exchange) => this.#serveManual(exchange) });
   }
 
   #serve(exchange: Exchange): void {
-    const files = this.#load();
+    const files = this.#files;
     const requested = exchange.path.slice(exchange.path.indexOf(UI_PATH) + UI_PATH.length + 1);
-    const isFile = requested.startsWith('assets/') || files.has(requested);
+    const isFile = requested.startsWith('assets/') || files.get(requested) !== undefined;
     const name = isFile ? requested : pageOf(requested);
     const file = files.get(name);
     const prefix = name.endsWith('.html') ? prefixOf(exchange) : '';
@@ -98,11 +79,14 @@ export class WebFiles {
     else exchange.reject(reject('not-found', 'This mesoctl was built without its web UI: npm run build'));
   }
 
-  /** Loads all files into memory on first use. They are small. */
-  #load(): ReadonlyMap<string, WebFile> {
-    if (this.#files !== undefined && this.#files.size > 0) return this.#files;
-    this.#files = readFiles(this.#directory);
-    return this.#files;
+  /** The manual's links are relative, so its pages need no prefix, but its first page needs the trailing slash. */
+  #serveManual(exchange: Exchange): void {
+    const requested = exchange.path.slice(exchange.path.indexOf(MANUAL_PATH) + MANUAL_PATH.length);
+    const name = requested.slice(1) || PAGE;
+    const file = this.#manual.get(name);
+    if (requested === '') exchange.redirect(`${prefixOf(exchange) ?? ''}${MANUAL_PATH}/`);
+    else if (file !== undefined) send(exchange, file, headersOf(name));
+    else exchange.reject(reject('not-found', `The manual has no page ${name}. Its contents are at ${MANUAL_PATH}/`));
   }
 }
 
@@ -111,14 +95,10 @@ function prefixOf(exchange: Exchange): string | undefined {
 }
 
 /** Prefixes the URLs in a page, including the `data-base` attribute from which its scripts build theirs. */
-function withPrefix(page: WebFile, prefix: string): WebFile {
+function withPrefix(page: StaticFile, prefix: string): StaticFile {
   if (prefix === '') return page;
   const body = Buffer.from(String(page.bodies.get('')).replaceAll(`="${UI_PATH}/`, `="${prefix}${UI_PATH}/`));
   return { type: page.type, tag: etagOf(body), bodies: new Map([['', body]]) };
-}
-
-function etagOf(body: Buffer): string {
-  return `"${createHash('sha256').update(body).digest('hex').slice(0, 16)}"`;
 }
 
 /** Returns the HTML page for a path that names no file. */
@@ -142,7 +122,7 @@ function headersOf(name: string): Readonly<Record<string, string>> {
   };
 }
 
-function send(exchange: Exchange, { type, tag, bodies }: WebFile, fileHeaders: Readonly<Record<string, string>>): void {
+function send(exchange: Exchange, { type, tag, bodies }: StaticFile, fileHeaders: Readonly<Record<string, string>>): void {
   const headers = { ...fileHeaders, ETag: tag };
   if (exchange.header('if-none-match')?.includes(tag) === true) {
     exchange.send({ status: 304, headers });
@@ -159,29 +139,4 @@ function send(exchange: Exchange, { type, tag, bodies }: WebFile, fileHeaders: R
     body: bodies.get(encoding),
     headers: { ...headers, ...(encoding === '' ? {} : { 'Content-Encoding': encoding }) },
   });
-}
-
-function readFiles(directory: string): ReadonlyMap<string, WebFile> {
-  const names = namesIn(directory);
-  const files = new Map<string, WebFile>();
-  for (const name of names) {
-    const type = TYPES[name.slice(name.lastIndexOf('.') + 1)];
-    if (type === undefined) continue;
-    const body = readFileSync(join(directory, name));
-    const bodies = new Map([['', body]]);
-    for (const [encoding, suffix] of COMPRESSIONS)
-      if (names.has(`${name}${suffix}`)) bodies.set(encoding, readFileSync(join(directory, `${name}${suffix}`)));
-    files.set(name, { type, tag: etagOf(body), bodies });
-  }
-  return files;
-}
-
-function namesIn(directory: string): ReadonlySet<string> {
-  try {
-    const entries = readdirSync(directory, { recursive: true, withFileTypes: true });
-    const paths = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
-    return new Set(paths.map((path) => relative(directory, path)));
-  } catch {
-    return new Set();
-  }
 }

@@ -2,8 +2,9 @@
 import { type ReactNode, useRef, useState } from 'react';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { severityGlyph } from '../../fields/health/glyphs.js';
+import { PATH_PREFIX } from '../live/path-prefix.js';
 import type { ClusterPayload, ProblemsPayload } from '../protocol.js';
-import { FRAMEWORKS_GROUP, type NavEntry, ROUTES } from '../routes.js';
+import { FRAMEWORKS_GROUP, isInEntry, type NavEntry, ROUTES } from '../routes.js';
 import { Logo } from './logo.js';
 import { Link, usePath } from './router.js';
 
@@ -41,6 +42,8 @@ export function NavSidebar({
             <PageLink entry={entry} problems={problems} onClick={close} />
           </div>
         ))}
+        <hr />
+        <ManualLink />
         {children}
         <button type="button" className="close" onClick={close}>
           Close
@@ -59,14 +62,26 @@ export function NavSidebar({
   );
 }
 
+/** Opens the guide for the current page in a new tab. */
+function ManualLink() {
+  const path = usePath();
+  const guide = ENTRIES.find((entry) => isInEntry(entry, path))?.nav.guide ?? 'index';
+  return (
+    <a href={`${PATH_PREFIX}/ui/manual/${guide}.html`} target="_blank" rel="noreferrer">
+      <Icon lines="M8 4.5v9M8 4.5C6.5 3 4 3 2 3.5v9c2-.5 4.5-.5 6 1 1.5-1.5 4-1.5 6-1v-9C12 3 9.5 3 8 4.5" />
+      <span>Manual</span>
+    </a>
+  );
+}
+
 interface PageLinkProps extends NavSidebarProps {
   readonly entry: Entry;
   readonly onClick: () => void;
 }
 
-function PageLink({ entry: { path, nav }, problems, onClick }: PageLinkProps) {
-  const current = usePath();
-  const isHere = [path, ...(nav.otherPaths ?? [])].some((own) => current === own || current.startsWith(`${own}/`));
+function PageLink({ entry, problems, onClick }: PageLinkProps) {
+  const { path, nav } = entry;
+  const isHere = isInEntry(entry, usePath());
   return (
     <Link to={path} aria-current={isHere ? 'page' : undefined} onClick={onClick}>
       <Icon lines={nav.icon} />
