@@ -99,5 +99,8 @@ const failures = parts.filter(({ status }) => status === 'rejected');
 for (const { reason } of failures) console.error(`build: failed: ${reason.message}`);
 if (failures.length > 0) process.exit(1);
 const [program, web, manual] = parts;
-writeFileSync(join(dist, '.bundled.json'), JSON.stringify(packagesOf([...program.value, ...web.value, ...manual.value])));
+writeFileSync(
+  join(dist, '.bundled.json'),
+  JSON.stringify(packagesOf([...program.value, ...web.value, ...manual.value])),
+);
 writeFileSync(stamp, wanted);

@@ -200,7 +200,9 @@ function commandReference() {
     common,
     ...groups.flatMap(({ members, title }) => [
       `## ${title}\n`,
-      ...members.map((one) => describeCommand(one, new CommandSection(`### mesoctl ${one.words.join(' ')}`, one.summary))),
+      ...members.map((one) =>
+        describeCommand(one, new CommandSection(`### mesoctl ${one.words.join(' ')}`, one.summary)),
+      ),
     ]),
   ].join('\n');
 }
@@ -438,7 +440,8 @@ function compare(all) {
   for (const name of present) if (!wanted.has(name)) stale.push(`man/${name} belongs to no command`);
   if (JSON.stringify(packageJson.man) !== JSON.stringify(packageList(all)))
     stale.push('the "man" list in package.json does not match the generated pages');
-  if (readFileSync(join(root, REFERENCE), 'utf8') !== commandReference()) stale.push(`${REFERENCE} differs from the help`);
+  if (readFileSync(join(root, REFERENCE), 'utf8') !== commandReference())
+    stale.push(`${REFERENCE} differs from the help`);
   for (const line of stale) console.error(line);
   if (stale.length > 0) console.error('run: npm run man');
   return stale.length === 0 ? 0 : 1;

@@ -39,7 +39,9 @@ function report(thrown: unknown, argv: readonly string[]): number {
   const failure = toFailureReport(thrown);
   if (failure === undefined) return isOclifError(thrown) ? (thrown.oclif.exit ?? 0) : 0;
   process.stderr.write(
-    wantsJson(argv) ? formatFailureJson(failure) : formatFailure(failure, { debug: wantsDebug(argv), isTerminal: process.stderr.isTTY }),
+    wantsJson(argv)
+      ? formatFailureJson(failure)
+      : formatFailure(failure, { debug: wantsDebug(argv), isTerminal: process.stderr.isTTY }),
   );
   return failure.exitStatus;
 }

@@ -19,7 +19,8 @@ export async function buildManual(outDir = join(root, 'dist/manual'), sourceDir 
   };
   const write = (name, text) => {
     writeFileSync(pathOf(name), text);
-    if (text.length >= MIN_COMPRESSED_BYTES && !name.endsWith('.txt')) writeFileSync(pathOf(`${name}.gz`), gzipSync(text));
+    if (text.length >= MIN_COMPRESSED_BYTES && !name.endsWith('.txt'))
+      writeFileSync(pathOf(`${name}.gz`), gzipSync(text));
   };
   rmSync(outDir, { recursive: true, force: true });
   const { files, pages, parts } = readManual(sourceDir);
@@ -31,16 +32,27 @@ export async function buildManual(outDir = join(root, 'dist/manual'), sourceDir 
   }
   for (const file of files) copyFileSync(join(sourceDir, file), pathOf(sitePathOf(file)));
 
-  const listed = parts.flatMap(({ entries, title }) => entries.map(({ source }) => ({ part: title, page: pages.get(source) })));
+  const listed = parts.flatMap(({ entries, title }) =>
+    entries.map(({ source }) => ({ part: title, page: pages.get(source) })),
+  );
   const sections = listed.flatMap(({ page, part }) => sectionsOf(page, part));
   write('search.html', renderSearchPage(parts));
   write('search-index.js', `globalThis.manualSections = JSON.parse(${JSON.stringify(JSON.stringify(sections))});\n`);
-  const topics = listed.map(({ page }) => ({ name: topicOf(page.source), title: page.title })).filter(({ name }) => name);
+  const topics = listed
+    .map(({ page }) => ({ name: topicOf(page.source), title: page.title }))
+    .filter(({ name }) => name);
   const moved = JSON.parse(readFileSync(join(import.meta.dirname, 'moved-pages.json'), 'utf8'));
   write('topics.json', JSON.stringify({ topics, moved }));
 
   copyFileSync(join(root, 'src/views/web/public/icon.svg'), pathOf('icon.svg'));
   const entryPoints = ['search.ts', 'manual.css'].map((name) => join(root, 'src/views/web/manual', name));
-  const { metafile } = await build({ entryPoints, outdir: outDir, bundle: true, minify: true, metafile: true, target: 'es2022' });
+  const { metafile } = await build({
+    entryPoints,
+    outdir: outDir,
+    bundle: true,
+    minify: true,
+    metafile: true,
+    target: 'es2022',
+  });
   return Object.keys(metafile.inputs);
 }

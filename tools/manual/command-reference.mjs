@@ -5,7 +5,12 @@ import { sentence } from '../man-page.mjs';
 /** The reference describes these once for all commands. */
 const OMITTED_SECTIONS = new Set(['GLOBAL OPTIONS', 'ENVIRONMENT']);
 const UNTITLED_SECTIONS = new Set(['SYNOPSIS', 'DESCRIPTION', 'OPTIONS']);
-const COMMON_STATUSES = new Set(['0 Success.', '1 Failure.', '2 Usage error; nothing was changed.', '130 Interrupted by Ctrl-C.']);
+const COMMON_STATUSES = new Set([
+  '0 Success.',
+  '1 Failure.',
+  '2 Usage error; nothing was changed.',
+  '130 Interrupted by Ctrl-C.',
+]);
 
 const textOf = (spans) => spans.map((span) => (typeof span === 'string' ? span : span[1])).join('');
 
@@ -57,7 +62,8 @@ export class CommandSection {
     const [name, text] = [textOf(spans), prose(paragraphs.join(' '))];
     if (COMMON_STATUSES.has(`${name} ${text}`)) return this;
     const item = `- \`${name}\`${text === '' ? '' : `: ${text}`}`;
-    const isInList = this.#title === undefined && this.#blocks.at(-1).startsWith('- ') && !OMITTED_SECTIONS.has(this.#section);
+    const isInList =
+      this.#title === undefined && this.#blocks.at(-1).startsWith('- ') && !OMITTED_SECTIONS.has(this.#section);
     return this.#add(isInList ? `${this.#blocks.pop()}\n${item}` : item);
   }
 

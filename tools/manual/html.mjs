@@ -35,7 +35,8 @@ export function renderPage(page, parts) {
       const url = source && escapeHtml(urlOf(source));
       return url ? `<a href="${url}"><img src="${url}" alt="${escapeHtml(text)}"></a>` : escapeHtml(text);
     },
-    code: ({ lang, text }) => `<pre tabindex="0"><code>${lang === 'console' ? renderConsole(text) : escapeHtml(text)}</code></pre>\n`,
+    code: ({ lang, text }) =>
+      `<pre tabindex="0"><code>${lang === 'console' ? renderConsole(text) : escapeHtml(text)}</code></pre>\n`,
     // The manual has no HTML, so this is text such as <name>.
     html: ({ text }) => escapeHtml(text),
   };
@@ -69,7 +70,9 @@ function renderConsole(text) {
 function renderSections({ tokens }) {
   const headings = tokens.filter(({ depth, type }) => type === 'heading' && depth === 2);
   if (headings.length < 2 || headings.length > MAX_LISTED_SECTIONS) return '';
-  const links = headings.map((one) => `<a href="#${escapeHtml(one.anchor)}">${escapeHtml(plainTextOf(one.tokens))}</a>`);
+  const links = headings.map(
+    (one) => `<a href="#${escapeHtml(one.anchor)}">${escapeHtml(plainTextOf(one.tokens))}</a>`,
+  );
   return `<nav class="sections" aria-label="On this page"><b>On this page</b>${links.join('')}</nav>`;
 }
 
@@ -78,7 +81,8 @@ function renderDocument({ main, parts, path, title }) {
   const groups = parts.map(({ entries, title: part }) => {
     const targets = entries.map(({ label, source }) => ({ label, target: sitePathOf(source) }));
     const links = targets.map(
-      ({ label, target }) => `<a href="${urlOf(target)}"${target === path ? ' aria-current="page"' : ''}>${escapeHtml(label)}</a>`,
+      ({ label, target }) =>
+        `<a href="${urlOf(target)}"${target === path ? ' aria-current="page"' : ''}>${escapeHtml(label)}</a>`,
     );
     const isOpen = targets.some(({ target }) => target === path);
     return `<details${isOpen ? ' open' : ''}><summary>${escapeHtml(part)}</summary>${links.join('')}</details>`;

@@ -21,7 +21,9 @@ export function topicOf(source) {
 }
 
 export function plainTextOf(tokens) {
-  return tokens.map((token) => (token.tokens ? plainTextOf(token.tokens) : token.type === 'html' ? '' : token.text)).join('');
+  return tokens
+    .map((token) => (token.tokens ? plainTextOf(token.tokens) : token.type === 'html' ? '' : token.text))
+    .join('');
 }
 
 /**

@@ -27,7 +27,9 @@ export function renderText({ source, tokens }) {
         case 'blockquote':
           return blocks(token.tokens, indent + INDENT);
         case 'list':
-          return token.items.map((item, index) => listItem(item, token.ordered ? `${token.start + index}. ` : '- ', indent)).join('\n');
+          return token.items
+            .map((item, index) => listItem(item, token.ordered ? `${token.start + index}. ` : '- ', indent))
+            .join('\n');
         case 'table':
           return token.rows.map((row) => tableRow(token.header, row, indent));
         default:
@@ -64,13 +66,15 @@ export function sectionsOf({ source, title, tokens }, part) {
     if (token.type !== 'heading') {
       if (sections.length > 0) sections.at(-1).text += ` ${wordsOf(token)}`;
     } else if (token.depth === 1) sections.push({ url, part, page: title, heading: '', text: '' });
-    else sections.push({ url: `${url}#${token.anchor}`, part, page: title, heading: plainTextOf(token.tokens), text: '' });
+    else
+      sections.push({ url: `${url}#${token.anchor}`, part, page: title, heading: plainTextOf(token.tokens), text: '' });
   }
   return sections.map((section) => ({ ...section, text: section.text.replace(/\s+/g, ' ').trim() }));
 }
 
 function wordsOf(token) {
-  if (token.type === 'table') return token.rows.map((row) => row.map((cell) => plainTextOf(cell.tokens)).join(' · ')).join(' ');
+  if (token.type === 'table')
+    return token.rows.map((row) => row.map((cell) => plainTextOf(cell.tokens)).join(' · ')).join(' ');
   if (token.type === 'list') return token.items.flatMap(({ tokens }) => tokens.map(wordsOf)).join(' ');
   if (token.type === 'blockquote') return token.tokens.map(wordsOf).join(' ');
   return token.tokens ? plainTextOf(token.tokens) : (token.text ?? '');

@@ -39,16 +39,31 @@ export const FRAMEWORKS_GROUP = 3;
 const ALL = [
   {
     path: '/',
-    nav: { name: 'Overview', guide: 'operate/web-ui', group: 0, goKey: 'o', icon: 'M2.5 3.5h11v9h-11zM2.5 7.5h11M7 7.5v5', isMain: true },
+    nav: {
+      name: 'Overview',
+      guide: 'operate/web-ui',
+      group: 0,
+      goKey: 'o',
+      icon: 'M2.5 3.5h11v9h-11zM2.5 7.5h11M7 7.5v5',
+      isMain: true,
+    },
   },
   {
     path: '/projects',
-    nav: { name: 'Projects', guide: 'apps/projects', group: 1, goKey: 'c', icon: 'M2 3.5h4.5L8 5.5h6v7H2z', tables: ['projects'] },
+    nav: {
+      name: 'Projects',
+      guide: 'apps/projects',
+      group: 1,
+      goKey: 'c',
+      icon: 'M2 3.5h4.5L8 5.5h6v7H2z',
+      tables: ['projects'],
+    },
   },
   {
     path: '/apps',
     nav: {
-      name: 'Apps', guide: 'apps/image',
+      name: 'Apps',
+      guide: 'apps/image',
       group: 1,
       isMain: true,
       goKey: 'p',
@@ -64,7 +79,8 @@ const ALL = [
   {
     path: '/jobs',
     nav: {
-      name: 'Jobs', guide: 'batch/first-job',
+      name: 'Jobs',
+      guide: 'batch/first-job',
       group: 1,
       goKey: 'b',
       icon: 'M8 2.5a5.5 5.5 0 100 11 5.5 5.5 0 000-11M8 5v3.3l2.2 1.2',
@@ -77,17 +93,30 @@ const ALL = [
   { path: '/new-job' },
   {
     path: '/routes',
-    nav: { name: 'Routes', guide: 'apps/https', group: 1, goKey: 'u', icon: 'M2 8h4l3-4h5M6 8l3 4h5M12 2l2 2-2 2M12 10l2 2-2 2' },
+    nav: {
+      name: 'Routes',
+      guide: 'apps/https',
+      group: 1,
+      goKey: 'u',
+      icon: 'M2 8h4l3-4h5M6 8l3 4h5M12 2l2 2-2 2M12 10l2 2-2 2',
+    },
   },
   {
     path: '/secrets',
-    nav: { name: 'Secrets', guide: 'apps/secrets', group: 1, goKey: 's', icon: 'M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 015 0v2M8 9.5V11' },
+    nav: {
+      name: 'Secrets',
+      guide: 'apps/secrets',
+      group: 1,
+      goKey: 's',
+      icon: 'M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 015 0v2M8 9.5V11',
+    },
   },
   { path: '/secrets/:secret' },
   {
     path: '/volumes',
     nav: {
-      name: 'Volumes', guide: 'apps/keep-data',
+      name: 'Volumes',
+      guide: 'apps/keep-data',
       group: 1,
       goKey: 'v',
       tables: ['volumes'],
@@ -97,7 +126,8 @@ const ALL = [
   {
     path: '/tasks',
     nav: {
-      name: 'Tasks', guide: 'batch/tasks',
+      name: 'Tasks',
+      guide: 'batch/tasks',
       group: 1,
       isMain: true,
       goKey: 't',
@@ -109,7 +139,8 @@ const ALL = [
   {
     path: '/frameworks',
     nav: {
-      name: 'Frameworks', guide: 'frameworks/first-scheduler',
+      name: 'Frameworks',
+      guide: 'frameworks/first-scheduler',
       group: FRAMEWORKS_GROUP,
       goKey: 'f',
       icon: 'M8 5.7a2.3 2.3 0 100 4.6 2.3 2.3 0 000-4.6M8 2.5v3.2M8 10.3v3.2M2.8 5.2l3.1 1.6M10.1 9.2l3.1 1.6',
@@ -120,7 +151,8 @@ const ALL = [
   {
     path: '/agents',
     nav: {
-      name: 'Agents', guide: 'operate/agents',
+      name: 'Agents',
+      guide: 'operate/agents',
       group: 2,
       isMain: true,
       goKey: 'a',
@@ -132,7 +164,8 @@ const ALL = [
   {
     path: '/offers',
     nav: {
-      name: 'Offers', guide: 'explanations/fair-sharing',
+      name: 'Offers',
+      guide: 'explanations/fair-sharing',
       group: FRAMEWORKS_GROUP,
       goKey: 'h',
       icon: 'M8 2.5v7M5.2 6.8L8 9.6l2.8-2.8M2.5 10.5v3h11v-3',
@@ -141,7 +174,8 @@ const ALL = [
   {
     path: '/roles',
     nav: {
-      name: 'Roles & quota', guide: 'operate/quotas',
+      name: 'Roles & quota',
+      guide: 'operate/quotas',
       group: 2,
       goKey: 'r',
       icon: 'M2 5h6.5M12 5h2M2 11h2M7.5 11H14M10.2 3.2v3.6M5.7 9.2v3.6',
@@ -149,11 +183,15 @@ const ALL = [
     },
   },
   { path: '/roles/:role' },
-  { path: '/usage', nav: { name: 'Usage', guide: 'operate/usage', group: 2, goKey: 'd', icon: 'M3.5 13.5V9M8 13.5v-11M12.5 13.5V6' } },
+  {
+    path: '/usage',
+    nav: { name: 'Usage', guide: 'operate/usage', group: 2, goKey: 'd', icon: 'M3.5 13.5V9M8 13.5v-11M12.5 13.5V6' },
+  },
   {
     path: '/maintenance',
     nav: {
-      name: 'Maintenance', guide: 'operate/reboot',
+      name: 'Maintenance',
+      guide: 'operate/reboot',
       group: 2,
       goKey: 'n',
       icon: 'M2.5 3.5h11v10h-11zM2.5 6.8h11M5.3 2v3M10.7 2v3',
@@ -162,7 +200,8 @@ const ALL = [
   {
     path: '/masters',
     nav: {
-      name: 'Masters', guide: 'operate/masters',
+      name: 'Masters',
+      guide: 'operate/masters',
       group: 2,
       goKey: 'm',
       tables: ['masters'],
@@ -171,7 +210,13 @@ const ALL = [
   },
   {
     path: '/events',
-    nav: { name: 'Events', guide: 'operate/notifications', group: 0, goKey: 'e', icon: 'M1.5 8.5h3L6.3 4l3 8.5 1.8-4h3.4' },
+    nav: {
+      name: 'Events',
+      guide: 'operate/notifications',
+      group: 0,
+      goKey: 'e',
+      icon: 'M1.5 8.5h3L6.3 4l3 8.5 1.8-4h3.4',
+    },
   },
 ] as const satisfies readonly Route[];
 

@@ -51,7 +51,8 @@ export class StaticFiles {
     const read = (suffix: string) => readFileSync(join(this.#directory, `${name}${suffix}`));
     const body = read('');
     const bodies = new Map([['', body]]);
-    for (const [encoding, suffix] of COMPRESSIONS) if (this.#names.has(`${name}${suffix}`)) bodies.set(encoding, read(suffix));
+    for (const [encoding, suffix] of COMPRESSIONS)
+      if (this.#names.has(`${name}${suffix}`)) bodies.set(encoding, read(suffix));
     return { type, tag: etagOf(body), bodies };
   }
 }

@@ -61,7 +61,11 @@ export class WebFiles {
       handle: (exchange) => exchange.redirect(`${prefixOf(exchange) ?? ''}${UI_PATH}/`),
     });
     router.add(UI_PATH, { methods: ['GET'], access: PUBLIC_ACCESS, handle: (exchange) => this.#serve(exchange) });
-    router.add(MANUAL_PATH, { methods: ['GET'], access: PUBLIC_ACCESS, handle: (exchange) => this.#serveManual(exchange) });
+    router.add(MANUAL_PATH, {
+      methods: ['GET'],
+      access: PUBLIC_ACCESS,
+      handle: (exchange) => this.#serveManual(exchange),
+    });
   }
 
   #serve(exchange: Exchange): void {
@@ -122,7 +126,11 @@ function headersOf(name: string): Readonly<Record<string, string>> {
   };
 }
 
-function send(exchange: Exchange, { type, tag, bodies }: StaticFile, fileHeaders: Readonly<Record<string, string>>): void {
+function send(
+  exchange: Exchange,
+  { type, tag, bodies }: StaticFile,
+  fileHeaders: Readonly<Record<string, string>>,
+): void {
   const headers = { ...fileHeaders, ETag: tag };
   if (exchange.header('if-none-match')?.includes(tag) === true) {
     exchange.send({ status: 304, headers });

@@ -34,7 +34,12 @@ export function createSearch(sections: readonly ManualSection[]): (query: string
   const boostDocument = (id: number) => (sections[id]?.url.startsWith('reference/') === true ? REFERENCE_WEIGHT : 1);
   return (query, limit) =>
     index
-      .search(query, { combineWith: 'AND', prefix: (word) => word.length > 2, boost: { title: 3, page: 2 }, boostDocument })
+      .search(query, {
+        combineWith: 'AND',
+        prefix: (word) => word.length > 2,
+        boost: { title: 3, page: 2 },
+        boostDocument,
+      })
       .slice(0, limit)
       .flatMap(({ id, terms }) => {
         const section = sections[Number(id)];
