@@ -46,7 +46,7 @@ const EXPIRY = { cause: 'OTHER', warnAt: TWO_WEEKS, criticalAt: 0 } as const;
 export const MONITORED_LIMITS = {
   'agent-disk': {
     ...DISK,
-    summary: "An agent's disks",
+    summary: "The space on an agent's disks",
     cause: 'MACHINE',
     title: ({ item, name }) => `the disk of ${item} on agent ${name} is nearly full`,
     remedy:
@@ -55,7 +55,7 @@ export const MONITORED_LIMITS = {
   },
   'agent-inodes': {
     ...INODES,
-    summary: 'Their inodes',
+    summary: "The inodes of an agent's disks",
     cause: 'MACHINE',
     title: ({ item, name }) => `the disk of ${item} on agent ${name} has few inodes left`,
     remedy: 'Find the directory with the most files (du --inodes -x), and have its owner delete some.',
@@ -73,14 +73,14 @@ export const MONITORED_LIMITS = {
   },
   'master-disk': {
     ...DISK,
-    summary: "A master's disk",
+    summary: "The space on a master's disk",
     cause: 'MASTER',
     title: ({ item, name }) => `the disk of ${item} on master ${name} is nearly full`,
     remedy: 'Free space outside the work directory, or enlarge the disk. A master whose disk is full exits.',
   },
   'master-inodes': {
     ...INODES,
-    summary: 'Its inodes',
+    summary: "The inodes of a master's disk",
     cause: 'MASTER',
     title: ({ item, name }) => `the disk of ${item} on master ${name} has few inodes left`,
     remedy: 'Delete files outside the work directory (du --inodes -x). A master whose disk is full exits.',
@@ -104,7 +104,7 @@ export const MONITORED_LIMITS = {
   },
   store: {
     ...SHARED,
-    summary: "The scheduler's store",
+    summary: "The built-in scheduler's data in the key-value store",
     format: formatBytes,
     title: () => 'the key-value store for apps and jobs is filling up',
     remedy: 'Delete apps or jobs, or raise --store-limit on all masters.',
@@ -117,7 +117,7 @@ export const MONITORED_LIMITS = {
     remedy: 'Delete those that are unused.',
   },
   'team-share': {
-    summary: "A team's share of a limit",
+    summary: "A team's allowance of a shared limit",
     cause: 'OTHER',
     format: formatCount,
     warnAt: 0.8,
@@ -142,7 +142,7 @@ export const MONITORED_LIMITS = {
   },
   'node-certificate': {
     ...EXPIRY,
-    summary: "A node's certificate",
+    summary: 'The certificate of a master or agent',
     title: ({ item, name }) => `the certificate of ${item} ${name}`,
     remedy: "Its automatic renewal is overdue. Check that machine's clock, disk and log, and restart its daemon.",
     command: () => 'mesoctl security show',

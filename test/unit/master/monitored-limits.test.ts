@@ -32,7 +32,7 @@ it('has the rows of the manual', () => {
     const time = warnAt < 86_400 ? `${warnAt / 60} minutes` : `${warnAt / 86_400} days`;
     return `| \`${kind}\` | ${summary} | ${format ? `${Math.round(100 * warnAt)}%` : time} |\n`;
   });
-  expect(readFileSync('docs/problems.md', 'utf8')).toContain(`|---|\n${rows.join('')}\n`);
+  expect(readFileSync('docs/reference/problems.md', 'utf8')).toContain(`|---|\n${rows.join('')}\n`);
 });
 
 it('keeps one problem open while an amount varies around its threshold', () => {
