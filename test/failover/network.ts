@@ -42,7 +42,7 @@ export class Network {
       );
     const network = Network.create('test', addressOf);
     for (const node of nodes) network.add(node);
-    run('ip', 'netns', 'attach', network.#namespaceOf(CLIENTS), String(process.pid));
+    run('ip', 'netns', 'attach', network.namespaceOf(CLIENTS), String(process.pid));
     network.#connect(CLIENTS);
     return network;
   }
@@ -56,13 +56,13 @@ export class Network {
   /** Does nothing if the node exists. */
   add(name: string): void {
     if (this.#nodes.includes(name)) return;
-    run('ip', 'netns', 'add', this.#namespaceOf(name));
+    run('ip', 'netns', 'add', this.namespaceOf(name));
     this.#connect(name);
   }
 
   #connect(name: string): void {
     this.#nodes.push(name);
-    const namespace = this.#namespaceOf(name);
+    const namespace = this.namespaceOf(name);
     const port = `p${this.#nodes.length}`;
     this.#in(this.#switch, 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', namespace);
     this.#in(this.#switch, 'link', 'set', port, 'master', 'br0', 'up');
@@ -73,7 +73,7 @@ export class Network {
 
   /** Returns the command prefix that execs a program on the node. `ip netns exec` would hide the host's cgroups. */
   launcherOf(name: string): readonly string[] {
-    return launcherIn(this.#namespaceOf(name));
+    return launcherIn(this.namespaceOf(name));
   }
 
   /** Runs `script` on the node with `sh -e`. */
@@ -93,7 +93,7 @@ export class Network {
 
   /** Adds or removes a node's IP address. Removing it also removes its routes. */
   setAddress(action: 'add' | 'del', name: string): void {
-    this.#in(this.#namespaceOf(name), 'addr', action, `${this.ipOf(name)}/24`, 'dev', 'eth0');
+    this.#in(this.namespaceOf(name), 'addr', action, `${this.ipOf(name)}/24`, 'dev', 'eth0');
   }
 
   /** Silently drops the node's packets in one or both directions. */
@@ -117,14 +117,14 @@ export class Network {
 
   #setNeighbors(name: string, others: readonly string[], command: (ip: string) => readonly string[]): void {
     for (const other of others) {
-      this.#in(this.#namespaceOf(name), 'neigh', ...command(this.ipOf(other)), 'dev', 'eth0');
-      this.#in(this.#namespaceOf(other), 'neigh', ...command(this.ipOf(name)), 'dev', 'eth0');
+      this.#in(this.namespaceOf(name), 'neigh', ...command(this.ipOf(other)), 'dev', 'eth0');
+      this.#in(this.namespaceOf(other), 'neigh', ...command(this.ipOf(name)), 'dev', 'eth0');
     }
   }
 
   remove(): void {
     for (const name of [...this.#nodes, '']) {
-      const namespace = name === '' ? this.#switch : this.#namespaceOf(name);
+      const namespace = name === '' ? this.#switch : this.namespaceOf(name);
       spawnSync('ip', ['netns', 'del', namespace], { encoding: 'utf8' });
     }
   }
@@ -133,7 +133,7 @@ export class Network {
   #setLoss(action: 'add' | 'del', name: string, cut: Cut): void {
     const loss = action === 'add' ? ['root', 'blackhole'] : ['root'];
     const port = `p${this.#nodes.indexOf(name) + 1}`;
-    if (cut !== 'in') run('tc', '-n', this.#namespaceOf(name), 'qdisc', action, 'dev', 'eth0', ...loss);
+    if (cut !== 'in') run('tc', '-n', this.namespaceOf(name), 'qdisc', action, 'dev', 'eth0', ...loss);
     if (cut !== 'out') run('tc', '-n', this.#switch, 'qdisc', action, 'dev', port, ...loss);
   }
 
@@ -141,7 +141,8 @@ export class Network {
     return `${this.#prefix}-switch`;
   }
 
-  #namespaceOf(name: string): string {
+  /** Returns the name of the node's network namespace, as `ip` takes it. */
+  namespaceOf(name: string): string {
     return `${this.#prefix}-${name}`;
   }
 

@@ -1,6 +1,6 @@
 /**
  * Puts a test network behind a gateway, as in a cloud. The gateway translates each node's public address to its private
- * one in both directions, as EC2's does. The test process becomes a workstation outside, whose packets are silently
+ * one in both directions, as EC2's does. One node becomes a workstation outside, whose packets are silently
  * dropped unless they go to a port that `allow` has opened.
  */
 import { execFileSync } from 'node:child_process';
@@ -14,16 +14,16 @@ const OUTSIDE = { gateway: '198.51.100.1', workstation: '198.51.100.2' } as cons
 export class Cloud {
   readonly #network: Network;
 
-  /** `network` must come from `Network.createAroundTest`. The test process loses its private address. */
-  constructor(network: Network, nodes: readonly string[]) {
+  /** `network` must come from `Network.createAroundTest`. The workstation, by default the test process, loses its private address. */
+  constructor(network: Network, nodes: readonly string[], workstation = CLIENTS) {
     this.#network = network;
     network.add(GATEWAY);
-    network.setAddress('del', CLIENTS);
-    this.#run(GATEWAY, `ip link add wan type veth peer name wan netns ${process.pid}`);
+    network.setAddress('del', workstation);
+    this.#run(GATEWAY, `ip link add wan type veth peer name wan netns ${network.namespaceOf(workstation)}`);
     this.#run(GATEWAY, `ip addr add ${OUTSIDE.gateway}/24 dev wan && ip link set wan up`);
     this.#run(GATEWAY, 'echo 1 > /proc/sys/net/ipv4/ip_forward');
-    this.#run(CLIENTS, `ip addr add ${OUTSIDE.workstation}/24 dev wan && ip link set wan up`);
-    this.#run(CLIENTS, `ip route replace default via ${OUTSIDE.gateway}`);
+    this.#run(workstation, `ip addr add ${OUTSIDE.workstation}/24 dev wan && ip link set wan up`);
+    this.#run(workstation, `ip route replace default via ${OUTSIDE.gateway}`);
     for (const node of nodes) this.#run(node, `ip route replace default via ${network.ipOf(GATEWAY)}`);
     const rules = (format: (inside: string, outside: string) => string) =>
       nodes.map((node) => format(network.ipOf(node), this.publicIpOf(node))).join('\n');

@@ -81,7 +81,7 @@ export function declareNpmTests(
     assert.deepEqual(readdirSync(join(installed, 'dist/supervisor')), [...architectures].sort());
     const pages = names.filter((name) => name.endsWith('.md'));
     const links: string[] = pages.flatMap((page) => linksOf(page, readFileSync(join(installed, page), 'utf8')));
-    assert.ok(links.includes('docs/install.md'));
+    assert.ok(links.includes('docs/start/install.md'));
     assert.deepEqual(
       links.filter((link) => !existsSync(join(installed, link))),
       [],

@@ -1,4 +1,4 @@
-/** The systemd units on two machines. The steps follow docs/install.md, with typical mistakes, from one machine to a secured cluster. */
+/** The systemd units on two machines. The steps follow docs/start/install.md and docs/reference/installation.md, with typical mistakes, from one machine to a secured cluster. */
 import assert from 'node:assert/strict';
 import { until } from '../harness/process.mjs';
 import { Machines, SLOW_POLL, scriptOfManual } from './machines.js';
@@ -10,8 +10,10 @@ export function declareUnitTests(scratch: string, release: () => Release): void 
   const machines = new Machines<Name>('units', scratch);
   const onMaster = (script: string) => machines.at('m1').run(script);
   const onAgent = (script: string) => machines.at('a1').run(script);
-  const manual = (words: string) =>
-    scriptOfManual('install.md', words).replaceAll('10.0.0.1', machines.network.ipOf('m1'));
+  const scriptsOf = (page: string) => (words: string) =>
+    scriptOfManual(page, words).replaceAll('10.0.0.1', machines.network.ipOf('m1'));
+  const guide = scriptsOf('start/install.md');
+  const reference = scriptsOf('reference/installation.md');
   const stateOf = (name: Name, unit: string) => machines.at(name).run(`systemctl show -P ActiveState mesoctl-${unit}`);
 
   async function untilSaid(name: Name, script: string, expected: string): Promise<void> {
@@ -64,7 +66,7 @@ export function declareUnitTests(scratch: string, release: () => Release): void 
   });
 
   machines.step("the manual's commands secure the cluster and add an agent, and the task keeps running", async () => {
-    const [ofMaster = '', ofAgent = ''] = manual('# on each agent').split('\n\n');
+    const [ofMaster, ofAgent] = [guide('token create'), guide('MESOS_TOKEN_FILE')];
     const token = await onMaster(ofMaster);
     await onAgent('apt-get install -y /srv/mesoctl.deb; echo MESOS_RESOURCES=far:1 >>/etc/default/mesoctl-agent');
     for (const on of [onMaster, onAgent]) await on(`echo ${token} >/etc/mesoctl/join-token\n${ofAgent}`);
@@ -73,8 +75,8 @@ export function declareUnitTests(scratch: string, release: () => Release): void 
   });
 
   machines.step("the manual's commands restore a backup, and the agents reconnect", async () => {
-    await onMaster(`cd /srv\n${manual('snapshot save')}`);
-    await onMaster(`cd /srv\n${manual('snapshot restore').replace('--name m1', '--name m1 --confirm m1')}`);
+    await onMaster(`cd /srv\n${reference('snapshot save')}`);
+    await onMaster(`cd /srv\n${reference('snapshot restore').replace('--name m1', '--name m1 --confirm m1')}`);
     await untilAgents('m1', 'a1');
     await untilKept();
     assert.equal(await onMaster('cat /srv/starts'), 'started');

@@ -1,0 +1,5 @@
+import { ONE_MACHINE } from '../harness/clusters.js';
+import { testGuide } from '../harness/guide.js';
+import { installTraefik } from '../traefik.js';
+
+testGuide('apps/compose.md', { prepare: installTraefik, setup: ONE_MACHINE });
