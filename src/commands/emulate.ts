@@ -9,7 +9,7 @@ export default class Emulate extends BaseCommand {
   static override description = [
     'Starts masters in a temporary directory. Emulated agents join over the real protocol, and frameworks fill them',
     'with tasks through the v1 API; tasks start no processes. Reports the task launch rate, master resource usage',
-    'and leader failover time. See docs/scale.md to interpret the results.',
+    'and leader failover time. See "mesoctl help operate/large-clusters" to interpret the results.',
   ].join('\n');
   static override examples = [
     'mesoctl emulate --agents 10000',

@@ -7,7 +7,7 @@ export default class Events extends BaseCommand {
   static override description = [
     'Past events are not replayed. Offers and other detailed events appear only when selected with --kind. With -o',
     "json, prints one extension API event per line, each with the object's full current state; see",
-    'docs/extension-api.md.',
+    '"mesoctl help reference/extension-api".',
   ].join('\n');
   static override examples = [
     'mesoctl events',

@@ -5,7 +5,7 @@ export default class Simulate extends BaseCommand {
   static override summary = 'Simulate allocation with the real allocator, a synthetic workload and virtual time.';
   static override description = [
     'Reads a scenario from a file or flags, and reports cluster utilization, actual versus ideal fair shares, and',
-    'task wait times. The same seed always gives the same result. See docs/simulate.md for the scenario format.',
+    'task wait times. The same seed always gives the same result. See "mesoctl help operate/simulate" for the scenario format.',
   ].join('\n');
   static override examples = [
     'mesoctl simulate --agents 200 --frameworks 8 --load 90',

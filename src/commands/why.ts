@@ -7,7 +7,7 @@ export default class Why extends BaseCommand {
   static override summary = 'Explain why a workload gets no offers or has terminated, and suggest a fix.';
   static override description = [
     "Alone, lists the cluster's problems. With a size, explains why such a task would not start, grouping agents by",
-    'their first blocking reason. See docs/extension-api.md for the reason codes.',
+    'their first blocking reason. See "mesoctl help reference/extension-api" for the reason codes.',
   ].join('\n');
   static override examples = [
     'mesoctl why --cpus 4 --mem 8G --role eng         check whether such a task would start',

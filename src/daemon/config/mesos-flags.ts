@@ -29,10 +29,10 @@ const unsupported = (reason: string, ...defaults: readonly string[]): Unimplemen
   isUnsupported: true,
 });
 
-const AUTHENTICATION = 'agents authenticate with certificates: see docs/security.md';
+const AUTHENTICATION = 'agents authenticate with certificates: see "mesoctl help operate/certificates"';
 const MODULES = 'Mesos modules are not supported';
 const LOGS = 'logs are JSON on stderr; --external-log-file names the file where another program stores them';
-const ELECTION = 'masters elect their leader without ZooKeeper: see docs/high-availability.md';
+const ELECTION = 'masters elect their leader without ZooKeeper: see "mesoctl help operate/masters"';
 const REGISTRY = 'the cluster state is always stored in the work directory of each master';
 const ALWAYS_ON = 'mesoctl always behaves as if it were true';
 const PORT_MAPPING =

@@ -21,8 +21,12 @@ beforeAll(async () => {
   writeFileSync(join(directory, 'terminal.html'), '<!doctype html><title>terminal</title>');
   writeFileSync(join(directory, 'assets/main-1a2b.js'), 'let all;');
   writeFileSync(join(directory, 'assets/main-1a2b.js.br'), brotliCompressSync('let all;'));
+  const manualDirectory = join(directory, 'pages');
+  mkdirSync(join(manualDirectory, 'apps'), { recursive: true });
+  for (const name of ['index', 'apps/image'])
+    writeFileSync(join(manualDirectory, `${name}.html`), `<title>${name}</title>`);
   const router = new Router(['master']);
-  new WebFiles({ directory, onPage }).addRoutes(router);
+  new WebFiles({ directory, manualDirectory, onPage }).addRoutes(router);
   server = new HttpServer({ router, hostGuard: createHostGuard([]), logger: silentLogger });
   const { port } = await server.listen({ ip: '127.0.0.1', port: 0 });
   url = `http://127.0.0.1:${port}`;
@@ -43,6 +47,17 @@ test('serves the same page at / and every UI path, with a strict CSP', async () 
   expect(policy).toContain("default-src 'none'; script-src 'self'");
   expect(policy).toContain("frame-ancestors 'none'; require-trusted-types-for 'script'");
   expect(policy).not.toContain('unsafe');
+});
+
+test('serves the pages of the manual, and nothing outside its directory', async () => {
+  const get = (path: string, headers = {}) => fetch(`${url}/ui/manual${path}`, { redirect: 'manual', headers });
+  expect((await get('', { 'x-forwarded-prefix': '/mesos' })).headers.get('location')).toBe('/mesos/ui/manual/');
+  expect(await (await get('/')).text()).toBe('<title>index</title>');
+  const page = await get('/apps/image.html');
+  expect(await page.text()).toBe('<title>apps/image</title>');
+  expect(page.headers.get('content-security-policy')).toContain("default-src 'none'");
+  for (const path of ['/apps/other.html', '/apps', '/..%2Fterminal.html'])
+    expect((await get(path)).status, path).toBe(404);
 });
 
 test("the terminal's CSP allows inline styles and same-origin framing", async () => {

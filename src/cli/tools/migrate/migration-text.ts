@@ -24,7 +24,7 @@ const MIN_WIDTH = 60;
 const MAX_FLAG_WIDTH = 38;
 const MAX_GROUPS = 12;
 const UNSEEN =
-  'Mesos does not expose the URIs, environment variables, secrets and checks of tasks, so they were not checked. A task with an unsupported field fails, and its status names the field (docs/task-fields.md).';
+  'Mesos does not expose the URIs, environment variables, secrets and checks of tasks, so they were not checked. A task with an unsupported field fails, and its status names the field. See "mesoctl help reference/task-fields".';
 const COLOR_OF: Readonly<Record<SupportLevel, Severity>> = {
   no: 'bad',
   otherwise: 'waiting',

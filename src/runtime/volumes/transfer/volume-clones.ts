@@ -315,7 +315,7 @@ export class VolumeClones {
 
 function pauseAdvice(parts: readonly CloneOptions[]): string {
   const faster = parts.every(({ hasReflinks }) => hasReflinks) ? '' : ' put the volumes on XFS or Btrfs,';
-  return `Raise "max_pause" (--max-pause),${faster} or give the service a command such as pg_basebackup in the label ${BACKUP_COMMAND_LABEL_PREFIX}PATH (see docs/backups.md)`;
+  return `Raise "max_pause" (--max-pause),${faster} or give the service a command such as pg_basebackup in the label ${BACKUP_COMMAND_LABEL_PREFIX}PATH (see "mesoctl help operate/database-backups")`;
 }
 
 async function removeStaging(directory: string): Promise<void> {

@@ -9,7 +9,7 @@ import { parseVip, VIP_LABEL } from './vips.js';
 type Port = PortDefinition | PortMapping;
 
 const DCOS_NAME = /\.(thisdcos|dcos)\.directory\b/;
-const USE_DNS = 'use the DNS name of the app (docs/discovery.md#dns)';
+const USE_DNS = 'use the DNS name of the app (see "mesoctl help operate/dns")';
 
 export function* vipWarnings(
   spec: AppSpec,
