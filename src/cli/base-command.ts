@@ -1,5 +1,6 @@
 /** Base class of all commands. It provides the global flags and leaves error printing to `main`. */
 
+import { MesoError } from '../base/error.js';
 import type { MutatesCluster } from '../client/contexts/guard-context.js';
 import { Command, Errors, Flags, type Interfaces } from './oclif.js';
 import { normalizeFlagSpelling, splitAtDoubleDash } from './shared/args/arguments.js';
@@ -72,15 +73,19 @@ export abstract class BaseCommand extends Command {
 
   /** Rewrites usage errors and rethrows everything, so that `main` formats all errors. */
   override async catch(error: Error): Promise<never> {
-    if (!(error instanceof Errors.CLIError) || error instanceof Errors.ExitError) throw error;
-    const { rewriteUsageError, requiresTrailingCommand } = await import('./shared/errors/usage-error.js');
-    const { flags, baseFlags, usage = '' } = this.ctor;
-    const flagNames = Object.keys({ ...baseFlags, ...flags });
-    throw rewriteUsageError(error, {
-      id: this.id,
-      flagNames,
-      needsCommand: requiresTrailingCommand(usage),
-      argv: this.argv,
-    });
+    const isUsageError = error instanceof Errors.CLIError && !(error instanceof Errors.ExitError);
+    const isBadInput = error instanceof MesoError && error.code === 'BAD_INPUT';
+    if (!isUsageError && !isBadInput) throw error;
+    const { suggestCorrections } = await import('./shared/errors/corrected-command.js');
+    const { args, strict, usage } = this.ctor;
+    const flags = { ...this.ctor.baseFlags, ...this.ctor.flags };
+    const corrections = suggestCorrections({ id: this.id ?? '', args, flags, strict, usage }, process.argv.slice(2));
+    if (isBadInput) {
+      // The parser accepts surplus words of `task exec`, which then rejects them itself.
+      if (corrections.length === 0) throw error;
+      throw new MesoError(error.code, error.message, { details: error.details, suggestions: corrections });
+    }
+    const { rewriteUsageError } = await import('./shared/errors/usage-error.js');
+    throw rewriteUsageError(error, { id: this.id, flagNames: Object.keys(flags), corrections, argv: this.argv });
   }
 }

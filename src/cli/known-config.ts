@@ -75,7 +75,7 @@ export function findCommandId(root: string, argv: readonly string[]): string | u
 function describeCommand(id: string, command: Command.Class): Record<string, Command.Cached> {
   const { args, description, strict, usage } = command;
   const flags = Object.fromEntries(
-    Object.entries(command.flags ?? {}).map(([name, flag]) => [name, { ...flag, name }]),
+    Object.entries({ ...command.baseFlags, ...command.flags }).map(([name, flag]) => [name, { ...flag, name }]),
   );
   const names = { id, aliases: [], hiddenAliases: [], hidden: false };
   return { [id]: { ...names, args, description, flags, strict, usage } };

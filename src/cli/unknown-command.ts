@@ -7,7 +7,7 @@ import { typoDistance } from '../base/text/nearest.js';
 import { sh } from '../base/text/shell-word.js';
 import { Errors, type Hook, type Interfaces } from './oclif.js';
 import { suggestEquivalentCommands } from './shared/args/aliases.js';
-import { requiresTrailingCommand } from './shared/errors/usage-error.js';
+import { suggestCorrections } from './shared/errors/corrected-command.js';
 
 /** Commands that stop tasks or delete data. Similar spelling is never a reason to suggest one of them. */
 const DESTRUCTIVE =
@@ -23,8 +23,9 @@ export function unknownCommandError(words: readonly string[], config: Interfaces
   const commands = config.commands.filter(({ hidden }) => hidden !== true).map(({ id }) => id.split(':'));
   const whole = commands.find((command) => command.every((word, i) => word === words[i]));
   if (whole !== undefined) {
-    const { usage = '' } = config.findCommand(whole.join(':')) ?? {};
-    return tooManyWords(whole, words.slice(whole.length), requiresTrailingCommand(usage));
+    const syntax = config.findCommand(whole.join(':'));
+    const corrections = syntax === undefined ? [] : suggestCorrections(syntax, process.argv.slice(2));
+    return tooManyWords(whole, words.slice(whole.length), corrections);
   }
   const nouns = [...new Set(commands.flatMap(([noun = '', verb]) => (verb === undefined ? [] : [noun])))];
   const noun = nouns.find((one) => one === words[0]);
@@ -46,15 +47,10 @@ export function unknownCommandError(words: readonly string[], config: Interfaces
 }
 
 /** Reports extra arguments. oclif treats words after a command without arguments as part of its name. */
-function tooManyWords(
-  command: readonly string[],
-  extra: readonly string[],
-  isCommandMissing: boolean,
-): Errors.CLIError {
-  const rest = isCommandMissing ? ['--', ...extra] : ['--help'];
+function tooManyWords(command: readonly string[], extra: readonly string[], corrections: string[]): Errors.CLIError {
   return new Errors.CLIError(`unexpected argument${extra.length > 1 ? 's' : ''}: ${extra.join(' ')}`, {
     exit: 2,
-    suggestions: [sh`mesoctl ${command} ${rest}`],
+    suggestions: corrections.length > 0 ? corrections : [sh`mesoctl ${command} --help`],
   });
 }
 

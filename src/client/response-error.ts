@@ -34,6 +34,13 @@ const CODE_OF_STATUS: Readonly<Record<number, MesoErrorCode>> = {
 const GENERIC_401 = '401 Unauthorized';
 const GENERIC_403 = '403 Forbidden';
 
+/** An agent serves the masters' paths too, and names its own type of call when it cannot decode a request. */
+const AGENT_CALL_TYPE = /^Failed to parse body into Call protobuf: (mesos\.v1\.agent|mesoctl\.agent\.v1)\.Call\b/;
+/** The response of the built-in scheduler to a path that every master serves. */
+const NO_MASTER_ENDPOINT = /No endpoint at \/(api\/v1|api\/v1\/scheduler|api\/mesoctl\/v1)"/;
+const MASTER_ADDRESS_ADVICE =
+  'pass the address of a mesoctl master, whose default port is 5050: --master HOST:PORT (MESOCTL_MASTER)';
+
 /** A response whose body has been read. */
 interface BufferedResponse extends PipelinedResponse {
   /** The WWW-Authenticate header of a 401. */
@@ -63,11 +70,31 @@ export function bufferedResponseToError(answer: BufferedResponse, what: string, 
   const reason = excerpt === '' ? `HTTP status ${status}` : excerpt;
   const unknown = authenticationErrorOf(answer, { what, reason, role });
   if (unknown !== undefined) return unknown;
+  const details = { status, address: formatAddress(address), call: what, reason };
+  const code = CODE_OF_STATUS[status] ?? 'PROTOCOL';
+  if (role === 'master' && status === 400 && AGENT_CALL_TYPE.test(text))
+    return notAMasterError(code, 'it is an agent', details);
+  if (role === 'master' && status === 404 && NO_MASTER_ENDPOINT.test(text))
+    return notAMasterError(code, "it does not serve the masters' API", details);
   const verb = status === 504 ? 'could not confirm' : 'refused';
-  return new MesoError(CODE_OF_STATUS[status] ?? 'PROTOCOL', `${formatAddress(address)} ${verb} ${what}: ${reason}`, {
-    details: { status, address: formatAddress(address), call: what, reason },
+  return new MesoError(code, `${formatAddress(address)} ${verb} ${what}: ${reason}`, {
+    details,
     // That command shows the user's identity and access level.
     suggestions: status === 403 && reason.startsWith(GENERIC_403) ? ['mesoctl whoami'] : [],
+  });
+}
+
+/** Returns the error for a server that was addressed as a master, but has responded as no master does. */
+export function notAMasterError(
+  code: MesoErrorCode,
+  evidence: string,
+  details: { readonly address: string },
+): MesoError {
+  const message = `${details.address} is not a master: ${evidence}`;
+  // Some commands print only the reason.
+  return new MesoError(code, message, {
+    details: { ...details, reason: message },
+    suggestions: [MASTER_ADDRESS_ADVICE],
   });
 }
 
@@ -128,7 +155,7 @@ export function explainMissingExtensionApi(error: MesoError): MesoError {
     `${String(address)} has no mesoctl extension API: the server is an Apache Mesos master, or is not a master`,
     {
       details: { address, call },
-      suggestions: ['pass the address of a mesoctl master: --master HOST:PORT (MESOCTL_MASTER)'],
+      suggestions: [MASTER_ADDRESS_ADVICE],
     },
   );
 }

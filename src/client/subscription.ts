@@ -13,8 +13,10 @@ import { isTransient, MesoError } from '../base/error.js';
 import { isRejection, type Rejection } from '../base/rejection.js';
 import { pause } from '../base/system/pause.js';
 import { systemRandom } from '../base/system/random.js';
+import { formatAddress } from '../net/address.js';
 import { readRecordBatches } from './event-records.js';
 import type { HttpResponse } from './http-request.js';
+import { notAMasterError } from './response-error.js';
 
 /** The reconnect backoff that Mesos recommends for schedulers (docs/protocol.md#event-streams). */
 const RECONNECT_BACK_OFF: BackOffOptions = { firstMs: 200, maxMs: 15_000 };
@@ -97,11 +99,13 @@ async function* connection<Event>(
 ): AsyncGenerator<readonly Event[], void> {
   const response = await source.open(signal);
   let heartbeatMs = heartbeats.initialMs;
+  let hasRecords = false;
   try {
     for await (const records of readRecordBatches(response, {
       silenceTimeoutMs: () => heartbeatMs * heartbeats.maxMissed,
       signal,
     })) {
+      hasRecords = true;
       const events: Event[] = [];
       for (const record of records) {
         const event = source.decode(record, response);
@@ -115,6 +119,11 @@ async function* connection<Event>(
       }
       yield events;
     }
+  } catch (error) {
+    if (hasRecords || !(error instanceof MesoError) || error.code !== 'PROTOCOL') throw error;
+    // An agent reads SUBSCRIBE as one of its own calls, and responds with a single message.
+    const address = formatAddress(response.address);
+    throw notAMasterError('PROTOCOL', 'its response is not an event stream, so it may be an agent', { address });
   } finally {
     source.onClosed();
   }

@@ -3,6 +3,8 @@ import { Args, Flags } from '../cli/oclif.js';
 import { showFlags } from '../cli/shared/args/client-flags.js';
 import { servicesFlags } from '../cli/shared/args/services-flags.js';
 
+const KINDS = ['project', 'app', 'job', 'route', 'task', 'framework', 'role', 'agent'];
+
 export default class Why extends BaseCommand {
   static override summary = 'Explain why a workload gets no offers or has terminated, and suggest a fix.';
   static override description = [
@@ -24,10 +26,7 @@ export default class Why extends BaseCommand {
   };
   static override baseFlags = servicesFlags;
   static override args = {
-    kind: Args.string({
-      description: 'kind of object to explain',
-      options: ['project', 'app', 'job', 'route', 'task', 'framework', 'role', 'agent'],
-    }),
+    kind: Args.string({ description: 'kind of object to explain', options: KINDS }),
     id: Args.string({ description: 'name or ID of the object; for a route, a URL or port' }),
   };
   static override flags = {
@@ -52,7 +51,13 @@ export default class Why extends BaseCommand {
   };
 
   async run(): Promise<void> {
-    const { args, flags } = await this.parse(Why);
+    // The parser accepts any kind, so that the error can use the flags to look up a name.
+    const lenientArgs = { ...Why.args, kind: Args.string({ ignoreStdin: true }) };
+    const { args, flags } = await this.parse({ flags: Why.flags, baseFlags: Why.baseFlags, args: lenientArgs });
+    if (args.kind !== undefined && !KINDS.includes(args.kind)) {
+      const { missingKindError } = await import('../cli/inspect/why/missing-kind.js');
+      throw await missingKindError({ word: args.kind, id: args.id, kinds: KINDS, argv: this.argv }, flags);
+    }
     if (flags.at !== undefined)
       return (await import('../cli/inspect/problem/show-history.js')).runWhyAt(flags.at, args, flags);
     if (args.kind === 'project') {

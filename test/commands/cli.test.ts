@@ -84,7 +84,7 @@ describe('the CLI without a cluster', () => {
     [['help', 'task', 'lanch'], 'unknown command "task lanch". Did you mean "task launch"?', 'task launch'],
     [['task', 'frobnicate'], 'unknown command "task frobnicate"', 'task'],
     [['frobnicate'], 'unknown command "frobnicate"', undefined],
-    [['dev', 'now'], 'unexpected argument: now', 'dev'],
+    [['doctor', 'now'], 'unexpected argument: now', 'doctor'],
     [['why', '--cpu', '2'], 'unknown flag --cpu. Did you mean --cpus?', 'why'],
     [['task', 'list', '--watch=no'], '--watch=no: --watch accepts only true or false', 'task list'],
   ])('%j prints a usage error with a hint, and does not prompt', async (args, message, help) => {
@@ -104,7 +104,17 @@ describe('the CLI without a cluster', () => {
   });
 
   it.each([
-    [['run', 'date', '-u'], 'unexpected argument: date', 'mesoctl task launch -- date'],
+    [['run', 'date', '-u'], 'unexpected argument: date', 'mesoctl task launch -- date -u'],
+    [['-c', 'prod', 'run', 'ls', '-la'], 'unexpected argument: ls', 'mesoctl task launch -c prod -- ls -la'],
+    [['dev', 'now'], 'unexpected argument: now', 'mesoctl dev -- now'],
+    [['app', 'deploy', '-f', 'web.yaml'], 'unknown flag -f', 'mesoctl app deploy web.yaml'],
+    [['project', 'deploy', 'a.yaml'], 'unexpected argument: a.yaml', 'mesoctl project deploy -f a.yaml'],
+    [['why', 'ap', 'web'], '"ap" is not a kind of object', 'mesoctl why app web'],
+    [
+      ['exec', '-it', 'web', 'sh'],
+      'expected the task, followed by -- and the command',
+      'mesoctl task exec -it web -- sh',
+    ],
     [['exec', 'web', 'ls'], 'expected the task, followed by -- and the command', 'mesoctl task exec web -- ls'],
     [['delete', 'web'], 'unknown command "delete"', 'mesoctl task kill TASK'],
     [['stop'], 'no task specified', 'mesoctl task kill'],

@@ -36,6 +36,37 @@ afterAll(async () => {
 
 const job = (...args: string[]) => mesoctl(['job', ...args], env);
 
+test('why with a name but no kind suggests the kind that has the name, and keeps the flags', async () => {
+  await job('schedule', 'nightly', '--cron', '0 3 * * *', '--', 'true');
+  await mesoctl(['app', 'run', 'unplaced', '--cpus', '999', '--detach', '--', 'true'], env);
+  await mesoctl(['task', 'launch', '--name', 'solo', '--', 'true'], env);
+  const suggestionsFor = async (name: string) => {
+    const { status, stderr } = await mesoctl(['why', name, '--json'], env);
+    expect([status, JSON.parse(stderr).error.code]).toEqual([2, 'USAGE']);
+    return JSON.parse(stderr).error.try;
+  };
+  expect(await suggestionsFor('nightly')).toEqual(['mesoctl why job nightly --json']);
+  expect(await suggestionsFor('unplaced')).toEqual(['mesoctl why app unplaced --json']);
+  expect(await suggestionsFor('solo')).toEqual(['mesoctl why task solo --json']);
+  expect(await suggestionsFor('absent')).toHaveLength(4);
+  await job('delete', 'nightly', '--yes');
+  await mesoctl(['app', 'delete', 'unplaced', '--yes'], env);
+});
+
+test.each([
+  ['task list', 'agent', 1],
+  ['app list', 'agent', 2],
+  ['app list', 'scheduler', 3],
+  ['task launch -- true', 'agent', 2],
+  ['task launch -- true', 'scheduler', 3],
+] as const)('%s says that the port of the %s is not that of a master', async (line, server, status) => {
+  const address = new URL(server === 'agent' ? (cluster.agents[0]?.url ?? '') : api).host;
+  expect(await mesoctl(line.split(' '), { MESOCTL_MASTER: address })).toMatchObject({
+    status,
+    stderr: expect.stringMatching(`^Error: ${address} is not a master: .*\nTry: .*--master HOST:PORT`),
+  });
+});
+
 test('job run returns the output and exit status of the command, and the run stays in the history', async () => {
   expect(await job('run', 'once', '--', 'sh', '-c', 'echo done; exit 3')).toMatchObject({
     status: 3,
@@ -83,7 +114,8 @@ test('job run exits with 125 if the command succeeds and some of its output is l
 test('job run reports a missing program in one sentence', async () => {
   expect(await job('run', 'bad', '--', './nope')).toMatchObject({
     status: 1,
-    stderr: 'Error: bad failed: ./nope: no such file or directory.\nTry: mesoctl job show bad    TASK_FAILED 1\n',
+    stderr:
+      'Error: bad failed: ./nope: no such file or directory. By default a task starts in an empty sandbox on its agent, not in your directory: use an absolute path on the agent.\nTry: mesoctl job show bad    TASK_FAILED 1\n',
   });
 });
 

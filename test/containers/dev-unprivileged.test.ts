@@ -163,10 +163,10 @@ describe.skipIf(!isCheckoutReadable)(
       await until('the port is closed', () => !host.run('ss', ['-ltn']).includes(`:${port} `));
     });
 
-    it('suggests installing slirp4netns or omitting --publish when neither network helper exists', async () => {
+    it('suggests installing slirp4netns or running the agent as root when neither network helper exists', async () => {
       uninstall('pasta');
       uninstall('slirp4netns');
-      expect((await publish('unpublished')).stderr).toMatch(/apt-get install slirp4netns.+leave out --publish/s);
+      expect((await publish('unpublished')).stderr).toMatch(/apt-get install slirp4netns.+run the agent as root/s);
       const { stdout } = await mesoctl('why', 'app', 'unpublished');
       expect(stdout).toContain('slirp4netns');
       expect(stdout).not.toContain('app logs');

@@ -109,7 +109,7 @@ describe('basic app commands', () => {
     const { status, stderr } = await mesoctl(['app', 'run', 'bad', '--', './nope'], env);
     expect(stderr.replace(/agent show \S+/, 'agent show NODE')).toBe(
       [
-        'Error: bad failed to start 3 times: ./nope: no such file or directory. The scheduler will keep restarting the app.',
+        'Error: bad failed to start 3 times: ./nope: no such file or directory. By default a task starts in an empty sandbox on its agent, not in your directory: use an absolute path on the agent. The scheduler will keep restarting the app.',
         'Try: mesoctl why app bad   or   mesoctl app set bad --force -- COMMAND    TASK_FAILED 1\n',
       ].join('\n'),
     );

@@ -12,7 +12,7 @@ export default class UpgradeCheck extends BaseCommand {
   static override examples = [
     'mesoctl upgrade check',
     'mesoctl upgrade check m2 --wait --timeout 5mins  before stopping and after restarting m2',
-    'mesoctl upgrade check --to 0.1.0                 check a downgrade',
+    'mesoctl upgrade check --to 0.4.0                 check a downgrade',
     "mesoctl upgrade check --json | jq -r '.next.masters[0]'",
   ];
   static override helpExtras = {

@@ -3,7 +3,6 @@
  * returns warnings for likely mistakes.
  */
 
-import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import type { FlagTable, FlagValues } from '../../base/flags/flag.js';
@@ -85,6 +84,14 @@ function checkPeers({ name, peers, join }: Pick<MasterConfig, 'name' | 'peers' |
   });
 }
 
+/** Returns the flags of the command line as words, with a placeholder for the token. */
+function flagWordsOf({ flags, configFile }: ConfigSources): string[] {
+  return Object.entries({ ...flags, config: configFile }).flatMap(([name, value]: [string, unknown]) => {
+    if (typeof value === 'boolean') return [`--${value ? '' : 'no-'}${name}`];
+    return typeof value === 'string' ? [`--${name}`, name === 'token' ? 'TOKEN' : value] : [];
+  });
+}
+
 export function loadAgentConfig(sources: ConfigSources): LoadedConfig<AgentConfig> {
   const {
     values,
@@ -95,7 +102,10 @@ export function loadAgentConfig(sources: ConfigSources): LoadedConfig<AgentConfi
   const { masters } = values;
   if (masters === undefined)
     throw new MesoError('BAD_INPUT', 'no master address given: pass it as an argument or with --master', {
-      suggestions: [sh`mesoctl agent join ${hostname()}:5050`],
+      // By default a master listens only on 127.0.0.1, to which this machine's name may not resolve.
+      suggestions: ['127.0.0.1:5050', 'MASTER_HOST:5050'].map(
+        (master) => sh`mesoctl agent join ${[master, ...flagWordsOf(sources)]}`,
+      ),
     });
   checkIsolatorFlags(values);
   checkOversubscription(values);

@@ -334,7 +334,7 @@ export const MASTER_FLAGS = {
   recoveryAgentRemovalLimitPercent: flagWithDefault(
     {
       name: 'recovery-agent-removal-limit',
-      summary: 'stop if more than this share of agents fails to reregister after a leader change',
+      summary: 'stop if more than this percentage of agents fails to reregister after a leader change',
       kind: kinds.percent,
       group: 'limits',
       aliases: ['recovery-slave-removal-limit'],

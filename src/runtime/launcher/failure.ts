@@ -55,6 +55,9 @@ const REASONS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   },
 };
 
+const RELATIVE_PATH_ADVICE =
+  'By default a task starts in an empty sandbox on its agent, not in your directory: use an absolute path on the agent';
+
 /** Formats an errno as, for example, "ENOENT: no such file or directory". */
 export function describeErrno(errno: number): string {
   const [name, text] = getSystemErrorMap().get(-errno) ?? [`errno ${errno}`, 'unknown error'];
@@ -63,7 +66,8 @@ export function describeErrno(errno: number): string {
 
 export function describeLaunchFailure({ stage, errno, detail }: LaunchFailure): string {
   const what = STAGES[stage]?.(detail) ?? `complete launch stage ${stage} (${detail})`;
-  const reason = REASONS[stage]?.[errno];
+  const isRelativePath = stage === STAGE_EXEC && errno === ENOENT && /^[^/]+\//.test(detail);
+  const reason = isRelativePath ? `${describeErrno(errno)}. ${RELATIVE_PATH_ADVICE}` : REASONS[stage]?.[errno];
   return `cannot ${what}${errno === 0 ? '' : `: ${reason ?? describeErrno(errno)}`}`;
 }
 

@@ -46,18 +46,21 @@ export class RootlessNetworks {
    */
   async prepare({ containerId, containerInfo }: ContainerSpec): Promise<void> {
     const [info, ...others] = namedNetworks(containerInfo);
-    if (info === undefined) throw unavailable('cannot share a network between containers. Run it as root');
-    if (info.name !== BRIDGE || others.length > 0)
-      throw unavailable(`has only the network "${BRIDGE}". Run it as root`);
+    if (info === undefined) throw unavailable('cannot share a network between containers');
+    if (info.name !== BRIDGE || others.length > 0) throw unavailable(`has only the network "${BRIDGE}"`);
     if (!this.#options.hasUserNamespaces)
-      throw unavailable('needs user namespaces for container networks. Add namespaces/user to --isolation');
+      throw unavailable(
+        'needs user namespaces for container networks',
+        "Add namespaces/user to the agent's --isolation",
+      );
     const program = await findUserModeProgram();
     if (program === undefined)
       throw unavailable(
-        `needs slirp4netns or pasta for container networks. Install one (${installCommandFor('slirp4netns')})`,
+        'needs slirp4netns or pasta for container networks',
+        `Install one (${installCommandFor('slirp4netns')})`,
       );
     if (!(await canOpenTun()))
-      throw unavailable('needs /dev/net/tun for container networks. Give its user access to that device');
+      throw unavailable('needs /dev/net/tun for container networks', 'Give its user access to that device');
     await this.#records.save(containerId, { info, program });
   }
 
@@ -92,9 +95,12 @@ export class RootlessNetworks {
   }
 }
 
-function unavailable(reasonAndFix: string): MesoError {
+/** The agent cannot tell which flag, key or default has selected the network, so the advice changes only the agent. */
+function unavailable(reason: string, fix?: string): MesoError {
+  const advice = fix === undefined ? 'Run the agent as root' : `${fix}, or run the agent as root`;
+  const cause = 'An image with ports, a published port or a scope selects such a network';
   return new MesoError(
     'LAUNCH_FAILED',
-    `an agent without root ${reasonAndFix}, or leave out --publish and --network to use the host's network`,
+    `an agent without root ${reason}. ${advice}${fix === undefined ? '' : `. ${cause}`}`,
   );
 }

@@ -75,40 +75,6 @@ describe('rewriteUsageError', () => {
     const flagNames = ['services', 'instances', 'mem', 'json'];
     expect(rewriteUsageError(error, { id: 'app:run', flagNames }).message).toBe(`unknown flag ${flag}${hint}`);
   });
-
-  it.each([
-    ['-it ubuntu bash', ['-it --image ubuntu -- bash', '-it -- ubuntu bash']],
-    ['-d nginx:1.27', ['-d --image nginx:1.27', '-d -- nginx:1.27']],
-    ['-d sleep 60', ['-d -- sleep 60']],
-    ['-it --image ubuntu bash', ['-it --image ubuntu -- bash']],
-    ['sleep -d 60', ['-- sleep 60']],
-  ])('keeps the flags of "%s" and recognizes an image', async (line, expected) => {
-    const argv = line.split(' ');
-    const flags = {
-      image: Flags.string(),
-      detach: Flags.boolean({ char: 'd' }),
-      interactive: Flags.boolean({ char: 'i' }),
-      tty: Flags.boolean({ char: 't' }),
-    };
-    const error = (await Parser.parse([...argv], { flags }).catch((thrown: unknown) => thrown)) as Errors.CLIError;
-    const used = { id: 'task:launch', flagNames: Object.keys(flags), needsCommand: true, argv };
-    expect(rewriteUsageError(error, used).suggestions).toEqual(expected.map((rest) => `mesoctl task launch ${rest}`));
-  });
-
-  it('suggests no image for a command without --image', async () => {
-    const argv = ['web', '-t', 'bash'];
-    const parsed = Parser.parse([...argv], { flags: { tty: Flags.boolean({ char: 't' }) }, args: ARGS });
-    const error = (await parsed.catch((thrown: unknown) => thrown)) as Errors.CLIError;
-    const { suggestions } = rewriteUsageError(error, { id: 'task:exec', flagNames: ['tty'], needsCommand: true, argv });
-    expect(suggestions).toEqual(['mesoctl task exec web -t -- bash']);
-  });
-
-  it('suggests -- before the command to run', async () => {
-    const parsed = Parser.parse(['date', '+%s'], { flags: FLAGS, args: {} });
-    const error: unknown = await parsed.catch((thrown: unknown) => thrown);
-    const used = { id: 'task:launch', flagNames: [], needsCommand: true };
-    expect(rewriteUsageError(error as Errors.CLIError, used).suggestions).toEqual(['mesoctl task launch -- date +%s']);
-  });
 });
 
 it.each([

@@ -440,7 +440,11 @@ describe('validation', () => {
   it('requires a master address for an agent', () => {
     const error = errorOf(() => loadAgentConfig({ flags: {}, env: {} }));
     expect(error.code).toBe('BAD_INPUT');
-    expect(error.suggestions.join()).toContain('mesoctl agent join');
+    expect(error.suggestions).toEqual(['mesoctl agent join 127.0.0.1:5050', 'mesoctl agent join MASTER_HOST:5050']);
+    const flags = { resources: 'cpus:2;mem:64', insecure: true, 'switch-user': false, port: undefined };
+    expect(errorOf(() => loadAgentConfig({ flags, env: {} })).suggestions[0]).toBe(
+      "mesoctl agent join 127.0.0.1:5050 --resources 'cpus:2;mem:64' --insecure --no-switch-user",
+    );
     expect(loadAgentConfig({ flags: {}, env: { MESOS_MASTER: 'a,b:1' } }).config.masters).toEqual(['a:5050', 'b:1']);
   });
 

@@ -120,6 +120,15 @@ describe('a launch plan', () => {
 });
 
 describe('a launch failure', () => {
+  it.each([
+    ['./script.sh', true],
+    ['bin/serve', true],
+    ['/opt/bin/serve', false],
+    ['python3', false],
+  ])('mentions the empty sandbox only if the missing program has a relative path: %s', (detail, isMentioned) => {
+    expect(describeLaunchFailure({ stage: 18, errno: 2, detail }).includes('empty sandbox')).toBe(isMentioned);
+  });
+
   it('says what was tried and why it failed', () => {
     expect(describeLaunchFailure({ stage: 18, errno: 2, detail: '/bin/x' })).toBe(
       'cannot execute "/bin/x": ENOENT: no such file or directory',

@@ -49,19 +49,27 @@ export function normalizeDashes(argv: readonly string[]): readonly string[] {
   return end < 0 ? before : [...before, '--', ...argv.slice(end + 1)];
 }
 
-/** Moves leading flags after the command: `--master M task launch x` becomes `task launch x --master M`. */
-export function moveLeadingFlags(argv: readonly string[]): readonly string[] {
-  const { before, after } = splitAtDoubleDash(argv);
+/** Splits off the flags that precede the command. */
+export function splitLeadingFlags(argv: readonly string[]): {
+  readonly leading: readonly string[];
+  readonly rest: readonly string[];
+} {
   let at = 0;
-  while (at < before.length) {
-    const [name = '', inlineValue] = splitAssignment(before[at] ?? '');
+  while (at < argv.length) {
+    const [name = '', inlineValue] = splitAssignment(argv[at] ?? '');
     const takesValue = LEADING_FLAGS[name];
     if (takesValue === undefined) break;
     at += takesValue && inlineValue === undefined ? 2 : 1;
   }
-  const rest = before.slice(at);
-  if (at === 0 || rest.length === 0) return argv;
-  return [...rest, ...before.slice(0, at), ...(after === undefined ? [] : ['--', ...after])];
+  return { leading: argv.slice(0, at), rest: argv.slice(at) };
+}
+
+/** Moves leading flags after the command: `--master M task launch x` becomes `task launch x --master M`. */
+export function moveLeadingFlags(argv: readonly string[]): readonly string[] {
+  const { before, after } = splitAtDoubleDash(argv);
+  const { leading, rest } = splitLeadingFlags(before);
+  if (leading.length === 0 || rest.length === 0) return argv;
+  return [...rest, ...leading, ...(after === undefined ? [] : ['--', ...after])];
 }
 
 /**

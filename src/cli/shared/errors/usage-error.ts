@@ -12,8 +12,8 @@ export interface CommandInvocation {
   /** The oclif command ID, such as `task:list`. */
   readonly id: string | undefined;
   readonly flagNames: readonly string[];
-  /** Whether the usage requires a command after `--`. See `requiresTrailingCommand`. */
-  readonly needsCommand?: boolean | undefined;
+  /** Corrected command lines, which are suggested instead of the help. */
+  readonly corrections?: readonly string[] | undefined;
   /** The arguments that the user typed. */
   readonly argv?: readonly string[] | undefined;
 }
@@ -45,43 +45,13 @@ const EQUIVALENTS: ReadonlyMap<string, string> = new Map([
   ['--replicas', '--instances'],
 ]);
 
-/** Whether the usage string requires a command after `--`. */
-export function requiresTrailingCommand(usage: string | readonly string[]): boolean {
-  return usage.includes('[flags] -- COMMAND [ARG...]');
-}
-
 export function rewriteUsageError(
   error: Errors.CLIError,
-  { id = '', flagNames, needsCommand: isMissing = false, argv = [] }: CommandInvocation,
+  { id = '', flagNames, corrections = [], argv = [] }: CommandInvocation,
 ): Errors.CLIError {
-  const command = id.split(':');
-  const { args } = error as { readonly args?: unknown };
-  const suggestions =
-    isMissing && isTexts(args)
-      ? suggestDoubleDash(command, args, { argv, flagNames })
-      : [sh`mesoctl ${command} --help`];
+  const known = corrections.length > 0 ? corrections : (error.suggestions ?? []);
+  const suggestions = known.length > 0 ? [...known] : [sh`mesoctl ${id.split(':')} --help`];
   return new Errors.CLIError(messageFor(error, id, flagNames, argv), { exit: 2, suggestions });
-}
-
-/**
- * Repeats the command line with `--` before the unexpected arguments. If it may follow `docker run -it IMAGE COMMAND`,
- * that reading comes first.
- */
-function suggestDoubleDash(
-  command: readonly string[],
-  args: readonly string[],
-  { argv = [], flagNames }: Omit<CommandInvocation, 'id'>,
-): string[] {
-  const { after = [], before } = splitAtDoubleDash(argv);
-  const flags = before.slice(0, -args.length);
-  // Among flags, an argument cannot be told from a flag's value.
-  if (args.some((arg, i) => arg !== before[flags.length + i])) return [sh`mesoctl ${command} -- ${args}`];
-  const start = [...command, ...flags];
-  const [image = '', ...words] = [...args, ...after];
-  const plain = sh`mesoctl ${start} -- ${[image, ...words]}`;
-  const mayBeImage = /^\w[\w./-]*:\S+$/.test(image) || flags.some((flag) => /^-[di]*t[di]*$/.test(flag));
-  if (!mayBeImage || !flagNames.includes('image') || flags.map(withoutValue).includes('--image')) return [plain];
-  return [sh`mesoctl ${[...start, '--image', image, ...(words.length > 0 ? ['--', ...words] : [])]}`, plain];
 }
 
 function messageFor(error: Errors.CLIError, id: string, flagNames: readonly string[], argv: readonly string[]): string {

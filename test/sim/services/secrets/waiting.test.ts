@@ -30,7 +30,7 @@ describe('an app whose secret is unavailable', () => {
     });
     expect(sim.why.summary).toBe(`web is deploying, with 0 of 2 instances ready: ${MISSING}.`);
     expect(sim.why.commands).toContain('mesoctl secret set shop/db --role db');
-    expect(describeApp(sim.report, 0)).toMatch(new RegExp(`VERDICT .* 0 of 2 instances ready: ${MISSING}`));
+    expect(describeApp(sim.report, 0)).toMatch(new RegExp(`STATUS .* 0 of 2 instances ready: ${MISSING}`));
     expect(sim.set('good').taskVersions).toBe('1 1');
     expect([sim.run().report.state, sim.report.versions.length]).toEqual(['running', 1]);
   });
