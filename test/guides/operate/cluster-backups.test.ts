@@ -1,0 +1,5 @@
+import { STORAGE_VARIES } from '../data-fixtures.js';
+import { ONE_MACHINE } from '../harness/clusters.js';
+import { testGuide } from '../harness/guide.js';
+
+testGuide('operate/cluster-backups.md', { setup: ONE_MACHINE, varies: STORAGE_VARIES });

@@ -1,0 +1,4 @@
+import { cluster } from '../harness/clusters.js';
+import { testGuide } from '../harness/guide.js';
+
+testGuide('recover/lost-master.md', { setup: cluster({ masters: ['m1', 'm2', 'm3'], agents: [] }) });
