@@ -1,5 +1,5 @@
 /**
- * Destroys every machine of a cluster under pgbench, and follows docs/disaster-recovery.md on new ones. Only the Git remote, the S3 server and
+ * Destroys every machine of a cluster under pgbench, and follows docs/recover/lost-cluster.md on new ones. Only the Git remote, the S3 server and
  * backup.env survive. The workstation is replaced too, with its builder's cache.
  */
 import { randomUUID } from 'node:crypto';
@@ -21,7 +21,7 @@ import { AUDIT, BIN, query, WAIT } from './postgres.js';
 
 vi.setConfig({ testTimeout: 900_000, hookTimeout: 600_000 });
 
-const PAGE = readFileSync(join(projectRoot, 'docs/disaster-recovery.md'), 'utf8');
+const PAGE = readFileSync(join(projectRoot, 'docs/recover/lost-cluster.md'), 'utf8');
 const [SQL_PORT, HTTP_PORT] = [31_432, 31_080];
 const PASSWORD = randomUUID();
 const REPOSITORY = {

@@ -18,7 +18,7 @@ export const AUDIT = `select count(*) from pgbench_history having ${BALANCES.map
 
 /** Returns the manual's backup command for PostgreSQL. */
 export function documentedBackupCommand(): string {
-  const page = readFileSync(new URL('../../docs/backups.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/operate/database-backups.md', import.meta.url), 'utf8');
   return /^ +pg_basebackup .*\n.*/m.exec(page)?.[0] ?? expect.unreachable();
 }
 

@@ -1,6 +1,6 @@
 /**
- * Runs the commands of docs/recipes.md as a team's member on two agents, and `project run` and `reaches` on the same
- * projects. A reboot only restarts the agent, which has no tasks then.
+ * Runs the commands of the guides to staging, password rotation and reboots as a team's member on two agents, and
+ * `project run` and `reaches` on the same projects. A reboot only restarts the agent, which has no tasks then.
  */
 import {
   chmodSync,
@@ -27,7 +27,6 @@ import { WAIT } from './postgres.js';
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });
 
-const PAGE = readFileSync(join(projectRoot, 'docs/recipes.md'), 'utf8');
 /** An address of the tier's private network that containers on the bridge can reach. */
 const IP = '192.0.2.73';
 const HOSTS = ['node-1', 'node-2'];
@@ -76,7 +75,6 @@ const environmentOf = (account: string) => ({
   MESOCTL_MASTER: cluster.addresses,
   MESOCTL_CA_FILE: `${dir}/ca.pem`,
   MESOCTL_TOKEN_FILE: `${dir}/${account}.token`,
-  PR: '17',
 });
 const attempt = (script: string, account = 'ann') =>
   execa('bash', ['-ec', script], {
@@ -90,9 +88,18 @@ async function run(script: string, account?: string): Promise<string> {
   return stdout;
 }
 
-function commandsOf(heading: string): string {
-  const section = PAGE.split(/^## /m).find((one) => one.startsWith(heading)) ?? expect.unreachable();
-  return Array.from(section.matchAll(/^```sh\n(.*?)^```/gms), ([, block]) => block).join('');
+function sectionOf(page: string, heading: string): string {
+  const sections = readFileSync(join(projectRoot, 'docs', page), 'utf8').split(/^## /m);
+  return sections.find((one) => one.startsWith(heading)) ?? expect.unreachable(`${page} has "${heading}"`);
+}
+
+/** Returns the commands that follow a prompt, without their output. */
+function commandsOf(page: string, heading: string): string {
+  return (sectionOf(page, heading).match(/(?<=^ *\$ ).*/gm) ?? expect.unreachable(heading)).join('\n');
+}
+
+function scriptOf(page: string, heading: string): string {
+  return /^```sh\n(.*?)^```/ms.exec(sectionOf(page, heading))?.[1] ?? expect.unreachable(heading);
 }
 
 const psql = (project: string, sql: string) => run(`mesoctl app exec ${project}/db -- psql -U postgres -Atc "${sql}"`);
@@ -140,7 +147,7 @@ afterAll(async () => {
 });
 
 step('deploys production and staging, and a preview that leaves nothing behind', async () => {
-  await run(commandsOf('Staging'));
+  for (const heading of ['Deploy production', 'Deploy a preview']) await run(commandsOf('apps/staging.md', heading));
   const left = await run('for noun in project volume secret; do mesoctl $noun list -o name; done');
   expect([left.includes('shop-staging'), left.includes('shop-pr')]).toEqual([true, false]);
 });
@@ -151,7 +158,8 @@ step('rotates the password while every request succeeds', async () => {
     "CREATE ROLE app; CREATE ROLE app1 LOGIN PASSWORD 'first' IN ROLE app; CREATE ROLE app2 IN ROLE app",
   );
   await untilLogged('shop', 'app1');
-  await run(commandsOf('Rotating'));
+  write('rotate.sh', scriptOf('apps/rotate-password.md', 'Switch to the other login'));
+  await run('sh rotate.sh -f compose.yaml -f production.yaml');
   await untilLogged('shop', 'app2');
   const log = await run('mesoctl project logs shop web --stdout --since 1h');
   expect(log.slice(log.indexOf('app1'))).toMatch(/^app1(?!.*failed).*app2/s);
@@ -218,7 +226,7 @@ step('says that a deployment waits for a run of its migration that a user has st
 step("refreshes staging, which has no backups, with production's data", async () => {
   await psql('shop', 'CREATE TABLE orders AS SELECT 42');
   await run('mesoctl volume backup shop --init');
-  await run(commandsOf('Refreshing'));
+  await run(commandsOf('apps/staging.md', 'Refresh staging'));
   expect(await psql('shop-staging', 'TABLE orders')).toBe('42');
   await untilLogged('shop-staging', 'app1');
 });
@@ -233,7 +241,7 @@ step('reboots each machine once it is drained, and ends with a working project',
       write(`boot-${host}`, 'second');
     }
   };
-  await Promise.all([run(commandsOf('Rebooting'), 'ops'), reboots()]);
+  await Promise.all([run(scriptOf('operate/reboot.md', 'Reboot every agent'), 'ops'), reboots()]);
   expect(await run('mesoctl agent list', 'ops')).not.toMatch(/DRAIN/i);
   await run(`mesoctl project run shop web -- 'until ${QUERY}; do sleep 1; done'`);
 });

@@ -1,5 +1,5 @@
 /**
- * Release 0.2.0 creates a project, and 0.3.0 backs it up. Steps 3 and 4 of docs/disaster-recovery.md then run as written
+ * Release 0.2.0 creates a project, and 0.3.0 backs it up. Steps 3 and 4 of docs/recover/lost-cluster.md then run as written
  * on a new cluster of this build. disaster-recovery.test.ts covers steps 1 and 2, which read no backup.
  */
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
@@ -19,7 +19,7 @@ import { BUILD_TIMEOUT_MS, checkOutRelease, RELEASE_0_2_SECRETS, RELEASE_0_3 } f
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 2 * BUILD_TIMEOUT_MS });
 
-const PAGE = readFileSync(join(projectRoot, 'docs/disaster-recovery.md'), 'utf8');
+const PAGE = readFileSync(join(projectRoot, 'docs/recover/lost-cluster.md'), 'utf8');
 const service = (...volumes: string[]) => ({
   image: 'busybox',
   command: ['sleep', '9999'],

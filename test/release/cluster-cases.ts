@@ -105,7 +105,7 @@ export function declareClusterTests(scratch: string, commit: string, releases: R
       for (const name of NODES)
         copyFileSync(releases.newest().ownDeb, at(name).pathOf(`/tmp/mesoctl_${version}_amd64.deb`));
       assert.doesNotMatch(await listed('master', 'version'), new RegExp(version));
-      const output = await at(WORKSTATION).run(scriptOfManual('upgrading.md', 'apt-get install'));
+      const output = await at(WORKSTATION).run(scriptOfManual('operate/upgrades.md', 'apt-get install'));
       // The first report precedes the upgrade, and the last one follows it.
       const rollbacks = output.match(/^ROLLBACK (.*\n)( .*\n)*/gm) ?? [];
       for (const report of [rollbacks[0], rollbacks.at(-1)])

@@ -1,4 +1,4 @@
-/** A machine with systemd powers off while PostgreSQL runs. The steps follow docs/operations.md#powering-off-an-agent. */
+/** A machine with systemd powers off while PostgreSQL runs. The steps follow docs/reference/daemons.md#powering-off-an-agent. */
 import assert from 'node:assert/strict';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { until } from '../harness/process.mjs';

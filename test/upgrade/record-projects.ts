@@ -97,7 +97,7 @@ async function addBatchRuns(client: ClusterClient, { binPath }: Recording): Prom
   await client.run(binPath, ['quota', 'set', 'eng', '--preemptible']);
 }
 
-/** Moves a volume to the second agent as docs/volumes.md describes, and keeps the outdated copy. */
+/** Moves a volume to the second agent as docs/apps/move-data.md describes, and keeps the outdated copy. */
 async function moveVolume(client: ClusterClient, { binPath, scratchDir }: Recording): Promise<void> {
   const mesoctl = (...args: string[]) => client.run(binPath, args);
   const archive = join(scratchDir, 'moved.tar');

@@ -1,5 +1,4 @@
-import { STORAGE_VARIES } from '../data-fixtures.js';
 import { ONE_MACHINE } from '../harness/clusters.js';
 import { testGuide } from '../harness/guide.js';
 
-testGuide('operate/cluster-backups.md', { setup: ONE_MACHINE, varies: STORAGE_VARIES });
+testGuide('operate/cluster-backups.md', { setup: ONE_MACHINE, varies: [/[\d,]+ bytes/, /log index \d+/] });

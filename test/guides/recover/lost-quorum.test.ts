@@ -1,4 +1,3 @@
-import { STORAGE_VARIES } from '../data-fixtures.js';
 import { cluster } from '../harness/clusters.js';
 import { testGuide } from '../harness/guide.js';
 
@@ -7,6 +6,6 @@ testGuide('recover/lost-quorum.md', {
 $ mesoctl app run web --image nginx:1.27
 $ mesoctl task list -o name >tasks
 $ mesoctl master snapshot save cluster.snapshot && mesoctl security export --out cluster.pem`,
-  varies: STORAGE_VARIES,
+  varies: [/[\d,]+ bytes/, /log index \d+/],
   verify: (lab) => lab.run('$ test -s tasks && mesoctl task list -o name | diff tasks -'),
 });
