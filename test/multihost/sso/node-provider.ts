@@ -7,6 +7,8 @@ const MODELS = ['AccessToken', 'DeviceCode', 'Grant', 'IdToken', 'Interaction', 
 
 export interface NodeProvider extends IdentityProvider {
   readonly refreshTokens: readonly string[];
+  /** Calls `listener` with the code that a person must confirm, whenever a device flow starts. */
+  onDeviceCode(listener: (userCode: string) => unknown): void;
 }
 
 export async function startNodeProvider(issuer: string, redirects: readonly string[]): Promise<NodeProvider> {
@@ -44,6 +46,7 @@ export async function startNodeProvider(issuer: string, redirects: readonly stri
     stop: await serveHttps(issuer, (request, response) =>
       request.url?.startsWith('/interaction/') ? void interact(request, response) : serve(request, response),
     ),
+    onDeviceCode: (listener) => provider.on('device_authorization.success', (_, { user_code }) => listener(user_code)),
     setPerson: (name, groups) => people.set(name, groups),
     deletePerson: (name) => people.delete(name),
     async signIn(page, name) {

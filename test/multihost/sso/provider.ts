@@ -32,7 +32,7 @@ export function certificateFor(origin: string): { readonly cert: string; readonl
 /** Returns a function that stops the server. */
 export async function serveHttps(origin: string, listener: RequestListener): Promise<() => void> {
   const { hostname, port } = new URL(origin);
-  const server = createServer(certificateFor(origin), listener).listen(Number(port), hostname);
+  const server = createServer(certificateFor(origin), listener).listen(Number(port || 443), hostname);
   await once(server, 'listening');
   return () => server.close().closeAllConnections();
 }

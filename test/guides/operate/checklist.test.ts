@@ -1,0 +1,4 @@
+import { THREE_MACHINES } from '../harness/clusters.js';
+import { testGuide } from '../harness/guide.js';
+
+testGuide('operate/checklist.md', { setup: THREE_MACHINES });
