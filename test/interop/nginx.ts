@@ -1,4 +1,4 @@
-/** Debian's nginx on loopback, configured with the example of docs/networking.md. */
+/** Debian's nginx on loopback, configured with the example for commands in docs/operate/reverse-proxy.md. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assertPresent } from '../../src/base/assert.js';
@@ -14,8 +14,8 @@ export async function startNginx(
   httpVersion: string,
 ) {
   const [master, api] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const manual = readFileSync(join(projectRoot, 'docs/networking.md'), 'utf8');
-  const example = assertPresent(/```nginx\n([^`]+)```/.exec(manual)?.[1], 'the manual has an nginx example')
+  const manual = readFileSync(join(projectRoot, 'docs/operate/reverse-proxy.md'), 'utf8');
+  const example = assertPresent(/```nginx\n(upstream [^`]+)```/.exec(manual)?.[1], 'the manual has an nginx example')
     .replace('proxy_http_version 1.1', `proxy_http_version ${httpVersion}`)
     .replace(/listen (\d+)/g, (_, port) => `listen ${port === '5050' ? master : api}`)
     .replace(/10\.0\.0\.(\d):(\d+)/g, (_, n, port) => new URL((port === '5050' ? masters : apis)[n - 1] ?? '').host);

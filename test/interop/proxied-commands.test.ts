@@ -1,6 +1,6 @@
 /**
- * Commands that stream, behind nginx with the example of docs/networking.md. A client behind a proxy does not trust the
- * loopback addresses of an open cluster, so it reaches the leader, the scheduler and the agent through the relay.
+ * Commands that stream, behind nginx with the example of docs/operate/reverse-proxy.md. A client behind a proxy
+ * does not trust the loopback addresses of an open cluster, so it reaches the leader, the scheduler and the agent through the relay.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

@@ -12,6 +12,7 @@ import type * as api from '../../src/wire/gen/mesoctl-api.js';
 import { SSO_PATH, type SsoInfo } from '../../src/wire/sso-protocol.js';
 import { CliRun } from '../e2e/cli-process.js';
 import { CLIENTS } from '../failover/network.js';
+import { parsePage } from '../guides/harness/page.js';
 import { isLong } from '../harness/long.js';
 import { projectRoot } from '../harness/process.mjs';
 import { createSteps, type Step } from '../harness/steps.js';
@@ -24,7 +25,9 @@ import { type NodeProvider, startNodeProvider } from './sso/node-provider.js';
 import { CLIENT, type IdentityProvider, PROVIDER_CA } from './sso/provider.js';
 import { TeamCluster } from './team-cluster.js';
 
-const MANUAL = readFileSync(join(projectRoot, 'docs/sso.md'), 'utf8');
+const MANUAL = ['docs/operate/sso.md', 'docs/apps/from-ci.md']
+  .map((page) => readFileSync(join(projectRoot, page), 'utf8'))
+  .join('\n');
 const NOT_ALLOWED = 4;
 const step = createSteps();
 const directory = mkdtempSync(join(tmpdir(), 'mesoctl-sso-'));
@@ -81,11 +84,17 @@ function advanceClock(minutes: number): void {
   cluster.site.setClock(aheadMs);
 }
 
-/** Returns the code blocks below a heading of the manual, with this cluster's address and the mock issuers. */
+/**
+ * Returns the code blocks below a heading of the manual, with this cluster's address and the mock issuers. A console
+ * block is reduced to its commands, one on each line.
+ */
 function manualBlocks(heading: string): string[] {
   const section = MANUAL.split(/^##+ /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
-  return [...section.matchAll(/^```\w+\n([^`]+)```/gm)].map(([, block = '']) =>
-    block.replaceAll('m1:5050', address()).replaceAll(/issuer: (github|gitlab)/g, `issuer: "${ci.origin}/$1"`),
+  const commandsOf = (block: string) => parsePage(block).flatMap((one) => (one.kind === 'command' ? one.text : []));
+  return [...section.matchAll(/^```(\w+)\n(.*?)^```/gms)].map(([block, language, body = '']) =>
+    (language === 'console' ? commandsOf(block).join('\n').replaceAll('\\\n', '') : body)
+      .replaceAll('10.0.0.1:5050', address())
+      .replaceAll(/issuer: (github|gitlab)/g, `issuer: "${ci.origin}/$1"`),
   );
 }
 
@@ -139,7 +148,7 @@ describe('CI', () => {
     );
 
   step("a new team deploys from GitHub with the manual's commands, which are at most five", async () => {
-    const [team = '', commands = '', workflow = ''] = manualBlocks('Deploy from CI');
+    const [team = '', commands = '', workflow = ''] = manualBlocks('Deploy from GitHub Actions without a secret');
     const steps: { run?: string }[] = parse(workflow).jobs.deploy.steps;
     const [ofAdmin, ofJob] = [commands.trim().split('\n'), steps.flatMap(({ run }) => run ?? [])];
     expect(ofAdmin.length + ofJob.length).toBeLessThanOrEqual(5);
@@ -157,7 +166,7 @@ describe('CI', () => {
   });
 
   step("a team deploys from GitLab with the manual's job", async () => {
-    const [rule = '', job = ''] = manualBlocks('GitLab');
+    const [rule = '', job = ''] = manualBlocks('Deploy from GitLab without a secret');
     await cluster.setTeam('blog', parse(rule));
     aud = JSON.parse(await cluster.output('admin', 'sso', 'show', '--json')).ci_audience;
     const { id_tokens, script } = parse(job.replace('mesoctl:CLUSTER_ID', aud)).deploy;
@@ -218,10 +227,8 @@ describe.each([
 ] as const)('people at %s', (product, provider, [admin, mover, leaver, outsider]) => {
   step("the manual's command sets the provider", async () => {
     const [command = ''] = manualBlocks('Set up the provider');
-    await cluster.shell(
-      'admin',
-      `echo '${CLIENT.secret}' | ${command.replace('https://id.example.com', provider().issuer)}`,
-    );
+    writeFileSync(join(directory, 'client-secret'), CLIENT.secret);
+    await cluster.shell('admin', `cd ${directory}; ${command.replace('https://id.example.com', provider().issuer)}`);
     await cluster.until(
       'the follower has the provider',
       async () => (await cluster.request(undefined, urlOf(SSO_PATH))).json<SsoInfo>().issuer === provider().issuer,

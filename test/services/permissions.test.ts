@@ -1,6 +1,6 @@
 /**
  * Sends every route and call of master, agent and services as every level, bound to a role and unbound, to a real secured cluster. The result is the
- * permission table in docs/security.md; UPDATE_GOLDEN=1 rewrites it.
+ * permission table in docs/reference/permissions.md; UPDATE_GOLDEN=1 rewrites it.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Agent, IncomingMessage } from 'node:http';
@@ -13,7 +13,7 @@ import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 import { DEFINITIONS, listProbes, type Probe, type ProbeRequest, type Target } from './permission-probes.js';
 
-const DOCS = join(import.meta.dirname, '../../docs/security.md');
+const DOCS = join(import.meta.dirname, '../../docs/reference/permissions.md');
 const TABLE = /(?<=<!-- permission table: generated -->\n)[\s\S]*?(?=<!-- end of permission table -->)/;
 const ROLES = ['a', 'b'] as const;
 const BOUND = { roles: { names: ['a'] } };
@@ -241,13 +241,14 @@ function formatTable(rows: ReadonlyMap<Probe, readonly string[]>): string {
       if (probe.server === server)
         groups.set(cells.join(' | '), [...(groups.get(cells.join(' | ')) ?? []), `\`${probe.name}\``]);
     const lines = Array.from(groups, ([cells, names]) => `| ${names.join(', ')} | ${cells} |`);
-    const head = `| ${server} | ${CALLERS.map((name) => name.replace('-', ', ')).join(' | ')} |`;
+    const callers = CALLERS.map((name) => name.replace('-bound', ', restricted'));
+    const head = `| ${server === 'services' ? 'built-in scheduler' : server} | ${callers.join(' | ')} |`;
     return [head, `|${'---|'.repeat(CALLERS.length + 1)}`, ...lines].join('\n');
   });
   return `\n${sections.join('\n\n')}\n\n`;
 }
 
-test('every route and call allows what the table in docs/security.md says', { timeout: 240_000 }, async () => {
+test('every route and call allows what the manual's table says', { timeout: 240_000 }, async () => {
   const rows = new Map<Probe, string[]>();
   const broken = new Set<string>();
   const helpOf = async (server: Probe['server']) =>

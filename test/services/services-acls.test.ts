@@ -1,4 +1,4 @@
-/** Apps in a secured cluster whose master has --no-root-submissions and the --acls example of docs/security.md. */
+/** Apps in a secured cluster whose master has --no-root-submissions and the manual's example of --acls. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -7,7 +7,7 @@ import type { Daemon } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 
-const DOCS = readFileSync(join(import.meta.dirname, '../../docs/security.md'), 'utf8');
+const DOCS = readFileSync(join(import.meta.dirname, '../../docs/reference/permissions.md'), 'utf8');
 const EXAMPLE = /```json\n(\{\n {2}"permissive"[^`]*)```/.exec(DOCS)?.[1] ?? '';
 
 let cluster: SecuredCluster;

@@ -1,4 +1,7 @@
-/** A secured cluster whose follower is served below a path prefix by Debian's nginx, configured as in docs/web.md. */
+/**
+ * A secured cluster whose follower is served below a path prefix by Debian's nginx, configured as in
+ * docs/operate/reverse-proxy.md.
+ */
 import { strict as assert } from 'node:assert';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,8 +26,8 @@ export async function setUpProxiedCluster(secured: SecuredCluster, commands: Com
   const follower = masters[responses.findIndex(({ status }) => status === 307)];
   assert.ok(follower);
   const [port] = await freePorts(1);
-  const manual = readFileSync(join(projectRoot, 'docs/web.md'), 'utf8');
-  const example = String(/```nginx\n([^`]+)```/.exec(manual)?.[1])
+  const manual = readFileSync(join(projectRoot, 'docs/operate/reverse-proxy.md'), 'utf8');
+  const example = String(/```nginx\n *# mesoctl\.conf\n([^`]+)```/.exec(manual)?.[1])
     .replace('listen 443', `listen 127.0.0.1:${port}`)
     .replace(/server [\d.:]+;/g, `server ${follower.address};`)
     .replaceAll('/ops.', '/node.')

@@ -9,6 +9,10 @@ declare module 'oidc-provider' {
     ) => { addOIDCScope(scope: string): void; save(): Promise<string> };
     callback(): RequestListener;
     on(event: 'refresh_token.saved', listener: (token: { readonly jti: string }) => void): void;
+    on(
+      event: 'device_authorization.success',
+      listener: (context: unknown, body: { readonly user_code: string }) => void,
+    ): void;
     interactionFinished(request: IncomingMessage, response: ServerResponse, result: object): Promise<void>;
   }
 }

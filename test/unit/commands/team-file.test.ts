@@ -23,11 +23,12 @@ async function read(text: string): Promise<Team> {
   return (await readTeamFiles([directory]))[0] as Team;
 }
 
-const exampleOf = (page: string) => /```yaml\n(.*?)```/s.exec(readFileSync(join(projectRoot, page), 'utf8'))?.[1] ?? '';
-const EXAMPLE = exampleOf('docs/teams.md');
+const exampleOf = (page: string) =>
+  /```yaml\n(# \S+\nkind: team\n.*?)```/s.exec(readFileSync(join(projectRoot, page), 'utf8'))?.[1] ?? '';
+const EXAMPLE = exampleOf('docs/operate/teams.md');
 
 test("the manual's file for CI is valid", async () => {
-  expect(await read(exampleOf('docs/sso.md'))).toMatchObject({ name: 'shop', ci: [{ issuer: 'github' }] });
+  expect(await read(exampleOf('docs/apps/from-ci.md'))).toMatchObject({ name: 'shop', ci: [{ issuer: 'github' }] });
 });
 
 test("the manual's file and all other keys survive printing", async () => {
