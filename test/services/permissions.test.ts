@@ -248,7 +248,7 @@ function formatTable(rows: ReadonlyMap<Probe, readonly string[]>): string {
   return `\n${sections.join('\n\n')}\n\n`;
 }
 
-test('every route and call allows what the manual's table says', { timeout: 240_000 }, async () => {
+test('every route and call allows what the table in the manual says', { timeout: 240_000 }, async () => {
   const rows = new Map<Probe, string[]>();
   const broken = new Set<string>();
   const helpOf = async (server: Probe['server']) =>
