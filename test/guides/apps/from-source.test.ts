@@ -11,7 +11,7 @@ async function installBuilder(lab: Lab): Promise<void> {
   const env = { ...builderEnvironment(directory), CONTAINERS_REGISTRIES_CONF: join(directory, 'registries.conf') };
   for (const [name, value] of Object.entries(env)) await lab.run(`$ export ${name}=${value}`);
   // As with Debian's podman-docker, the first builder on PATH is podman under Docker's name.
-  lab.install('/usr/bin/podman', 'docker');
+  await lab.run('$ mkdir bin && ln -s /usr/bin/podman bin/docker && PATH=$HOME/bin:$PATH');
 }
 
 // The sizes of the layers depend on the stand-in image and on compression.
