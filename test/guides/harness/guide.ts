@@ -24,7 +24,8 @@ export interface GuideOptions {
 
 const IS_RECORDING = process.env.MESOCTL_RECORD_MANUAL === '1';
 const REPEAT_DEADLINE_MS = 90_000;
-const REPEAT_INTERVAL_MS = 700;
+/** A long wait repeats its command less often, which leaves the CPU to what it waits for. */
+const REPEAT_INTERVALS_MS = { first: 500, step: 250, last: 2500 };
 const GUIDE_TIMEOUT_MS = 900_000;
 /** These commands change nothing, and show a state that may arise a moment later. */
 const READ_ONLY =
@@ -108,12 +109,13 @@ class GuideRun {
     const { shown, text, until } = command;
     const isRepeatable = until !== undefined || (!IS_RECORDING && READ_ONLY.test(text));
     const deadline = performance.now() + REPEAT_DEADLINE_MS;
-    for (;;) {
+    const { first, last, step } = REPEAT_INTERVALS_MS;
+    for (let intervalMs = first; ; intervalMs = Math.min(intervalMs + step, last)) {
       const result = await this.lab.execute(command);
       const isShown = IS_RECORDING || shown === undefined || matches(shown.lines, linesOf(result.output), command);
       if (!isRepeatable || (isShown && findFailure(command, result) === undefined) || performance.now() > deadline)
         return result;
-      await sleep(REPEAT_INTERVAL_MS);
+      await sleep(intervalMs);
     }
   }
 }

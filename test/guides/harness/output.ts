@@ -20,6 +20,7 @@ const ALWAYS_VARIES: readonly RegExp[] = [
   /(?<![\d.])\d\d?:\d\d(?::\d\d(?:\.\d+)?)?\b/,
   new RegExp(String.raw`(?<![\w.])${DURATION}(?: ?${DURATION})*\b`),
   /\b(?:31\d{3}|32000)\b/,
+  /\b\d+ of \d+ offers\b/,
   /(?<=\b(?:pid|PID|process)[ =:]+)\d+/,
 ];
 
