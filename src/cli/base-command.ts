@@ -80,7 +80,7 @@ export abstract class BaseCommand extends Command {
     const { args, strict, usage } = this.ctor;
     const flags = { ...this.ctor.baseFlags, ...this.ctor.flags };
     const corrections = suggestCorrections({ id: this.id ?? '', args, flags, strict, usage }, process.argv.slice(2));
-    if (isBadInput) {
+    if (error instanceof MesoError) {
       // The parser accepts surplus words of `task exec`, which then rejects them itself.
       if (corrections.length === 0) throw error;
       throw new MesoError(error.code, error.message, { details: error.details, suggestions: corrections });
