@@ -1,0 +1,9 @@
+import { join } from 'node:path';
+import { projectRoot } from '../../harness/process.mjs';
+import { cluster } from '../harness/clusters.js';
+import { testGuide } from '../harness/guide.js';
+
+testGuide('batch/engines.md', {
+  prepare: (lab) => lab.install(join(projectRoot, 'integrations/openmpi/gang_mpirun.py'), 'gang-mpirun'),
+  setup: cluster({ agents: ['m1', 'm2'] }),
+});

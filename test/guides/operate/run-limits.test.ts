@@ -1,0 +1,5 @@
+import { RUN_SUFFIX } from '../batch/run-names.js';
+import { ONE_MACHINE } from '../harness/clusters.js';
+import { testGuide } from '../harness/guide.js';
+
+testGuide('operate/run-limits.md', { setup: ONE_MACHINE, varies: [RUN_SUFFIX] });
