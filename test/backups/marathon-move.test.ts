@@ -1,4 +1,4 @@
-/** Runs the commands of the move in docs/from-marathon.md, while clients write to a PostgreSQL server of Marathon. */
+/** Runs the commands of the move in docs/migrate/marathon-volumes.md, while clients write to a PostgreSQL server of Marathon. */
 import { chmodSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -15,7 +15,7 @@ import { type MarathonApp, startResidentMarathon } from './resident-marathon.js'
 
 vi.setConfig({ testTimeout: 300_000 });
 
-const PAGE = readFileSync(join(projectRoot, 'docs/from-marathon.md'), 'utf8');
+const PAGE = readFileSync(join(projectRoot, 'docs/migrate/marathon-volumes.md'), 'utf8');
 const SQL_PORT = 5432;
 const COUNT = 'select count(*) from orders';
 const VOLUME = { type: 'MESOS', volumes: [{ containerPath: 'data', mode: 'RW', persistent: { size: 10 } }] };

@@ -1,4 +1,4 @@
-// Runs the example of docs/frameworks.md that keeps its state in the masters' store, unmodified. One of two instances
+// Runs the example of docs/frameworks/failover.md that keeps its state in the masters' store, unmodified. One of two instances
 // holds the lease, and the other takes over when it is killed.
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -36,7 +36,7 @@ function start(name: string, program: string): StartedProcess {
 }
 
 test('the standby scheduler takes over the same framework when the lease holder is killed', async () => {
-  const page = readFileSync(join(projectRoot, 'docs/frameworks.md'), 'utf8');
+  const page = readFileSync(join(projectRoot, 'docs/frameworks/failover.md'), 'utf8');
   const code = page.split('```').find((part) => part.startsWith('ts\n') && part.includes('store.lease('));
   const program = join(directory, 'mine.mjs');
   writeFileSync(program, (await transform(code?.slice('ts\n'.length) ?? '', { loader: 'ts' })).code);

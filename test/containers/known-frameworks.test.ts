@@ -1,7 +1,7 @@
 /**
  * Replays the calls of Marathon, Chronos, Aurora, Spark and Singularity (test/e2e/frameworks) against one master and
  * agent, next to the built-in services, and checks the responses that they depend on. The real frameworks do not run
- * here. docs/migration.md describes the same for their users.
+ * here. The guides in docs/migrate describe the same for their users.
  */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';

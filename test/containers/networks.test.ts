@@ -11,8 +11,9 @@ import { projectRoot, until } from '../harness/process.mjs';
 import { makeSystemRoot } from '../harness/system-root.js';
 
 const PLUGINS_DIR = '/usr/lib/cni';
-/** The CNI configuration from docs/containers.md, verbatim. */
-const WEB = /^\{"cniVersion"[^`]+/m.exec(readFileSync(join(projectRoot, 'docs/containers.md'), 'utf8'))?.[0] ?? '';
+/** The CNI configuration from docs/reference/containers.md, verbatim. */
+const WEB =
+  /^\{"cniVersion"[^`]+/m.exec(readFileSync(join(projectRoot, 'docs/reference/containers.md'), 'utf8'))?.[0] ?? '';
 
 describe('a task with its own network', () => {
   let host: FakeHost;

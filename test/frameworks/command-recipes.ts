@@ -1,4 +1,4 @@
-/** The recipes of docs/migration.md that consist of mesoctl commands. Mesos and Chronos are stand-ins. */
+/** The recipes of docs/migrate that consist of mesoctl commands. Mesos and Chronos are stand-ins. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { expect, it, onTestFinished } from 'vitest';
@@ -16,7 +16,7 @@ export function testCommandRecipes(getCluster: () => FrameworkCluster, timeout: 
     const old = await OldMesos.start(clusterOf10());
     onTestFinished(() => old.close());
     const values = { 'old-master:5050': old.master, 'https:': 'http:', USER: 'ann:secret' };
-    const output = await run(substitute(readShellBlocks('Check your cluster').join(''), values));
+    const output = await run(substitute(readShellBlocks('mesos.md').join(''), values));
     expect(output.match(/Yes: all workloads can run on mesoctl/g), output).toHaveLength(2);
   });
 
@@ -27,7 +27,9 @@ export function testCommandRecipes(getCluster: () => FrameworkCluster, timeout: 
     await once(chronos.listen(4400, '127.0.0.1'), 'listening');
     onTestFinished(() => void chronos.close());
     await getCluster().services();
-    const script = substitute(readShellBlocks('Chronos jobs').join(''), { '//chronos:': '//127.0.0.1:' });
+    const script = substitute(readShellBlocks('chronos.md#Import without editing').join(''), {
+      '//chronos:': '//127.0.0.1:',
+    });
     const output = await run(`echo '${chronosJobs('Daily_Report')}' >jobs.json\n${script}cat jobs.yaml`);
     expect(output).toContain('served-job');
     expect(output).toContain('0 3 * * *');
@@ -37,7 +39,8 @@ export function testCommandRecipes(getCluster: () => FrameworkCluster, timeout: 
   });
 
   it('task launch and task exec replace mesos-execute and mesos task exec', { timeout }, async () => {
-    const find = (verb: string) => new RegExp(`mesoctl task ${verb} [^\`]+`).exec(readSection('Migration steps'))?.[0];
+    const find = (verb: string) =>
+      new RegExp(`mesoctl task ${verb} [^\`]+`).exec(readSection('mesos.md#Replace the Mesos tools'))?.[0];
     const cluster = getCluster();
     const script = substitute(find('launch') ?? '', {
       '--master ...': `--master ${cluster.addresses}`,

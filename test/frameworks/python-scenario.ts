@@ -1,4 +1,4 @@
-/** The recipes of docs/migration.md for Toil, task_processing, libmesos and avmesos, which share one cluster. */
+/** The recipes of docs/migrate for Toil, task_processing, libmesos and avmesos, which share one cluster. */
 import { afterAll, beforeAll, expect } from 'vitest';
 import { findProcesses } from '../harness/process.mjs';
 import { createSteps, type Step } from '../harness/steps.js';
@@ -24,7 +24,7 @@ export function testPythonFrameworks({ isSecured, isDisturbed }: { isSecured: bo
 
   beforeAll(async () => {
     zooKeeper = await ZooKeeperServer.start();
-    const masterStart = substitute(readShellBlocks('libmesos')[0] ?? '', { 'zk1:2181': zooKeeper.address });
+    const masterStart = substitute(readShellBlocks('libmesos.md')[0] ?? '', { 'zk1:2181': zooKeeper.address });
     const masterArgs = masterStart.split(' ').slice(3, -1);
     cluster = await FrameworkCluster.start({ isSecured, masterArgs, agentArgs: await toilAgentArgs() });
   }, TIMEOUT_MS);
@@ -60,7 +60,7 @@ export function testPythonFrameworks({ isSecured, isDisturbed }: { isSecured: bo
 
   step('avmesos runs a task', async () => {
     const prefix = await installHttpFrameworks();
-    const avmesos = new Recipe(cluster, 'avmesos', readStartScript(cluster, 'avmesos'), { prefix });
+    const avmesos = new Recipe(cluster, 'avmesos', readStartScript(cluster, 'avmesos.md'), { prefix });
     expect(await avmesos.succeeded()).toContain('update: TASK_FINISHED');
   });
 
@@ -71,11 +71,11 @@ async function startFrameworks(): Promise<void> {
   // PyMesos aborts Toil if a leader change interrupts a call. At its limit, Toil has no offers to decline.
   await cluster.mesoctl(`quota set toil --limit cpus=${TOIL_JOBS},mem=${TOIL_JOBS * 256}`);
   toil = await startWorkflow(cluster, { jobs: TOIL_JOBS, cpus: 1 });
-  taskProcessing = new Recipe(cluster, 'taskproc', readStartScript(cluster, 'task_processing'), {
+  taskProcessing = new Recipe(cluster, 'taskproc', readStartScript(cluster, 'task-processing.md'), {
     prefix: await installHttpFrameworks(),
   });
   const prefix = await installLibmesos();
-  const script = substitute(readStartScript(cluster, 'libmesos'), {
+  const script = substitute(readStartScript(cluster, 'libmesos.md'), {
     'zk1:2181': zooKeeper.address,
     '10.0.0.9': '127.0.0.1',
     ' python ': ` LD_LIBRARY_PATH=${prefix}/lib ${prefix}/bin/python `,

@@ -1,4 +1,4 @@
-/** Runs the shell blocks of docs/migration.md. */
+/** Runs the shell blocks of the guides in docs/migrate. */
 import {
   copyFileSync,
   cpSync,
@@ -14,20 +14,22 @@ import { expect } from 'vitest';
 import { mesoctlPath, projectRoot, StartedProcess } from '../harness/process.mjs';
 import type { FrameworkCluster } from './framework-cluster.js';
 
-export function readSection(title: string): string {
-  const sections = readFileSync(join(projectRoot, 'docs/migration.md'), 'utf8').split(/^##+ /m);
-  const section = sections.find((text) => text.startsWith(`${title}\n`));
-  if (section === undefined) throw new Error(`docs/migration.md has no section "${title}"`);
+/** `source` is a page of docs/migrate, as in "toil.md", or one section of it, as in "chronos.md#Its title". */
+export function readSection(source: string): string {
+  const [name = '', title] = source.split('#');
+  const page = readFileSync(join(projectRoot, 'docs/migrate', name), 'utf8');
+  const section = title === undefined ? page : page.split(/^##+ /m).find((text) => text.startsWith(`${title}\n`));
+  if (section === undefined) throw new Error(`docs/migrate/${name} has no section "${title}"`);
   return section;
 }
 
-export function readShellBlocks(title: string): string[] {
-  return Array.from(readSection(title).matchAll(/^```sh\n(.*?)^```/gms), ([, code = '']) => code);
+export function readShellBlocks(source: string): string[] {
+  return Array.from(readSection(source).matchAll(/^```sh\n(.*?)^```/gms), ([, code = '']) => code);
 }
 
 /** Returns a framework's last block, preceded in a secured cluster by the block that creates its account. */
-export function readStartScript(cluster: FrameworkCluster, title: string): string {
-  return readShellBlocks(title)
+export function readStartScript(cluster: FrameworkCluster, source: string): string {
+  return readShellBlocks(source)
     .slice(cluster.secured ? -2 : -1)
     .join('');
 }

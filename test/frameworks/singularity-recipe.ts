@@ -1,4 +1,4 @@
-/** Sets up a cluster and Singularity with the settings and commands that docs/migration.md prints. */
+/** Sets up a cluster and Singularity with the settings and commands that docs/migrate/singularity.md prints. */
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -8,16 +8,16 @@ import { mesoctlPath, projectRoot } from '../harness/process.mjs';
 import { FrameworkCluster, type FrameworkClusterOptions } from './framework-cluster.js';
 import { readSection, readShellBlocks, substitute } from './recipe.js';
 
-const SECURED_SECTION = 'Singularity in a secured cluster';
+const SECURED_SECTION = 'singularity.md#Connect to a secured cluster';
 const [ACCOUNT_COMMANDS = '', DAEMON_COMMANDS = ''] = readShellBlocks(SECURED_SECTION);
 
-function readYaml(title: string, values: Readonly<Record<string, string>>) {
-  return parse(substitute(/^```yaml\n(.*?)^```/ms.exec(readSection(title))?.[1] ?? '', values));
+function readYaml(source: string, values: Readonly<Record<string, string>>) {
+  return parse(substitute(/^```yaml\n(.*?)^```/ms.exec(readSection(source))?.[1] ?? '', values));
 }
 
 function flagsOf(command: string): string[] {
   const flags = new RegExp(`^mesoctl ${command} (.+) \\.\\.\\.$`, 'm').exec(DAEMON_COMMANDS)?.[1];
-  if (flags === undefined) throw new Error(`Singularity's section of docs/migration.md lacks "mesoctl ${command}"`);
+  if (flags === undefined) throw new Error(`docs/migrate/singularity.md lacks "mesoctl ${command}"`);
   return flags.split(' ');
 }
 
@@ -53,7 +53,10 @@ export function readToken({ daemons }: FrameworkCluster): string {
 
 /** `zooKeeper` is HOST:PORT. */
 export function readSettings(cluster: FrameworkCluster, zooKeeper: string): object {
-  const open = readYaml('Singularity', { 'm1:5050,m2:5050,m3:5050': cluster.addresses, 'zk1:2181': zooKeeper });
+  const open = readYaml('singularity.md#Configure Singularity', {
+    'm1:5050,m2:5050,m3:5050': cluster.addresses,
+    'zk1:2181': zooKeeper,
+  });
   const secured = cluster.secured && readYaml(SECURED_SECTION, { TOKEN: readToken(cluster) });
   return { ...open, mesos: { ...open.mesos, ...secured?.mesos } };
 }

@@ -1,5 +1,5 @@
 /**
- * Singularity 1.5.0, configured by docs/migration.md, on two agents that share a real Docker Engine. The disturbances
+ * Singularity 1.5.0, configured by docs/migrate/singularity.md, on two agents that share a real Docker Engine. The disturbances
  * run in the secured cluster, and in the long form also in the open one.
  */
 import { spawn } from 'node:child_process';

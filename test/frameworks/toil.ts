@@ -1,4 +1,4 @@
-/** Runs python/workflow.py on Toil, as docs/migration.md describes. */
+/** Runs python/workflow.py on Toil, as docs/migrate/toil.md describes. */
 import { expect } from 'vitest';
 import { freePorts } from '../harness/cluster.mjs';
 import type { FrameworkCluster } from './framework-cluster.js';
@@ -7,7 +7,7 @@ import { Recipe, readShellBlocks, readStartScript, substitute } from './recipe.j
 
 /** Returns the flags that agents need for Toil. */
 export async function toilAgentArgs(): Promise<string[]> {
-  const command = substitute(readShellBlocks('Toil')[0] ?? '', { '/opt/toil': await installHttpFrameworks() });
+  const command = substitute(readShellBlocks('toil.md')[0] ?? '', { '/opt/toil': await installHttpFrameworks() });
   return Array.from(command.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word).slice(4);
 }
 
@@ -25,7 +25,7 @@ export interface WorkflowOptions {
 export async function startWorkflow(cluster: FrameworkCluster, options: WorkflowOptions): Promise<Recipe> {
   const { jobs, cpus, seconds = 86_400, restarts = 0 } = options;
   const [port] = await freePorts(1);
-  const script = substitute(readStartScript(cluster, 'Toil'), { ':5055': `:${port}` }).trimEnd();
+  const script = substitute(readStartScript(cluster, 'toil.md'), { ':5055': `:${port}` }).trimEnd();
   // Without an endpoint, Toil connects a socket to an outside address to find its own.
   expect(script).toContain('--mesosEndpoint 127.0.0.1:');
   const restart = ` || ${script.split('\n').at(-1)} --restart`;

@@ -47,7 +47,7 @@ export function testUpgrade(release: Release): void {
   step('the release runs the workload', async () => {
     // The recipe for task_processing does not work before 142d5a1c5, so its driver connects directly to those releases.
     const script = hasProjects
-      ? substitute(readStartScript(cluster, 'task_processing'), { 'tasks.py': 'batches.py' })
+      ? substitute(readStartScript(cluster, 'task-processing.md'), { 'tasks.py': 'batches.py' })
       : `python pymesos_batches.py ${cluster.daemons.master.address}`;
     framework = new Recipe(cluster, 'taskproc', script, { prefix: await installHttpFrameworks() });
     await framework.until('its tasks have started', () => framework.countFiles('started-') === 2);

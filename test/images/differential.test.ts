@@ -224,7 +224,7 @@ async function expectBothToFail(flags: readonly string[], cause: string): Promis
   expect(status).not.toBe(0);
 }
 
-/** Applies the differences from Docker that docs/containers.md lists. */
+/** Applies the differences from Docker that docs/reference/containers.md lists. */
 function withDocumentedDifferences(reports: Record<string, Report>, mode: Mode, { volumes }: ProbeCase) {
   if (mode === 'Docker containerizer') return reports;
   const losesSetuid = mode === 'user namespace' && volumes?.some((path) => /seeded|alias/.test(path));

@@ -160,8 +160,8 @@ describe('flags of Mesos', () => {
     expect(named.filter((flag) => flag !== '--version' && !own.has(flag.slice(2)))).toEqual([]);
   });
 
-  it('that docs/migration.md compares all exist', () => {
-    const page = readFileSync(join(projectRoot, 'docs/migration.md'), 'utf8');
+  it('that docs/reference/mesos-flags.md compares all exist', () => {
+    const page = readFileSync(join(projectRoot, 'docs/reference/mesos-flags.md'), 'utf8');
     const [, rows = ''] = /\n\| Flag \| Behaviour in mesoctl \|\n([\s\S]*?)\n\n/.exec(page) ?? [];
     const named = rows.split('\n').flatMap((row) => row.split('|')[1]?.match(/(?<=`--)\w[\w-]+/g) ?? []);
     expect(named.length).toBeGreaterThan(20);
@@ -273,8 +273,8 @@ describe.each(Object.entries(CLUSTERS))('migrate check of Mesos %s', (_, make) =
 });
 
 describe('the migration report', () => {
-  it('matches the example in docs/migration.md', async () => {
-    const page = readFileSync(join(projectRoot, 'docs/migration.md'), 'utf8');
+  it('matches the example in docs/migrate/mesos.md', async () => {
+    const page = readFileSync(join(projectRoot, 'docs/migrate/mesos.md'), 'utf8');
     const [, example = ''] = /```text\n([\s\S]*?)```/.exec(page) ?? [];
     const web = [0, 1, 2, 3, 4, 5].map((n) => task(1, n, { container: DOCKER_CONTAINER }));
     const image = { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name: 'python:3.12-slim' } } } };

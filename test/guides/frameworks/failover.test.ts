@@ -1,0 +1,5 @@
+import { ONE_MACHINE } from '../harness/clusters.js';
+import { testGuide } from '../harness/guide.js';
+import { PYTHON_LIBRARY } from './python-library.js';
+
+testGuide('frameworks/failover.md', { setup: ONE_MACHINE + PYTHON_LIBRARY });

@@ -1,0 +1,3 @@
+import { testProxyGuide } from './fixtures.js';
+
+testProxyGuide('toil.md');
