@@ -33,4 +33,8 @@ async function startPrivateRegistry(lab: Lab): Promise<void> {
   lab.defer(() => server.close().closeAllConnections());
 }
 
-testGuide('operate/registries.md', { prepare: startPrivateRegistry, setup: `${ONE_MACHINE}\n$ kill $! && wait $!` });
+testGuide('operate/registries.md', {
+  prepare: startPrivateRegistry,
+  setup: `${ONE_MACHINE}\n$ kill $! && wait $!`,
+  varies: [/ [\d.]+M /],
+});
