@@ -147,7 +147,7 @@ async function explainResizeQuota(
   const quota = reasons.find(({ code }) => code === 'QUOTA_LIMIT' || code === 'HEADROOM');
   const advice = {
     text: `Raise the quota of role ${role}, or request less.`,
-    commands: [sh`mesoctl role show ${role}`],
+    commands: [sh`mesoctl why role ${role}`],
   };
   return quota && toEvidence(`Quota withholds the resources: ${quota.message}.`, advice);
 }

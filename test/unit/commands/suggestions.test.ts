@@ -18,6 +18,18 @@ const COMMANDS = SOURCES.filter((name) => name.startsWith('commands/')).map((nam
   name.slice(0, -3).split('/').slice(1),
 );
 
+test('every command that a message suggests exists', () => {
+  const known = new Set(COMMANDS.map((words) => words.slice(0, 2).join(' ')));
+  const nouns = new Set(COMMANDS.flatMap(([noun, verb]) => (verb === undefined ? [] : noun)));
+  const suggested = SOURCES.flatMap((name) =>
+    [...readFileSync(join(projectRoot, 'src', name), 'utf8').matchAll(/[`'"]mesoctl (([a-z]+) [a-z]+)\b/g)]
+      .filter(([, , noun]) => nouns.has(noun))
+      .map(([, command = '']) => ({ name, command })),
+  );
+  expect(suggested.length).toBeGreaterThan(500);
+  expect(suggested.filter(({ command }) => !known.has(command))).toEqual([]);
+});
+
 describe('quoting', () => {
   const firstWords = new Set(COMMANDS.map(([first = '']) => first));
 

@@ -53,7 +53,7 @@ const QUOTA_STEPS = {
 /** Returns advice for a workload that is blocked by its role's quota limit or by other roles' quota guarantees. */
 export function adviseOnQuota(role: string, cause: keyof typeof QUOTA_STEPS): Advice {
   const isLimit = cause === 'limit-used' || cause === 'exceeds-limit';
-  return { text: QUOTA_STEPS[cause], commands: [isLimit ? sh`mesoctl role show ${role}` : 'mesoctl role list'] };
+  return { text: QUOTA_STEPS[cause], commands: [isLimit ? sh`mesoctl why role ${role}` : 'mesoctl role list'] };
 }
 
 /** Returns a phrase that follows the name of the job or run, such as "waits for render/k3x9ab". */
