@@ -1,0 +1,3 @@
+import { testGuide } from '../harness/guide.js';
+
+testGuide('operate/dns.md');
