@@ -31,7 +31,7 @@ const buildSecret = fields({ from: nonEmptyText.optional(), env: nonEmptyText.op
   'needs exactly one of "from" and "env"',
 );
 
-/** Schema of the `build` object (docs/apps/from-source.md). The key names follow the Compose Build Specification. */
+/** Schema of the `build` object (docs/reference/builds.md). The key names follow the Compose Build Specification. */
 export const build = fields({
   context: nonEmptyText.optional(),
   dockerfile: nonEmptyText.optional(),
@@ -160,7 +160,7 @@ export const containerKeys = {
   ),
   build: key(
     buildSchema,
-    'A directory with a Dockerfile, or [an object with build options](docs/apps/from-source.md). The deploy command builds the image, pushes it, and deploys the result as `image`.',
+    'A directory with a Dockerfile, or [an object with build options](docs/reference/builds.md). The deploy command builds the image, pushes it, and deploys the result as `image`.',
   ),
   cmd: key(
     z.string({ error: 'must be one shell command. For a list of words, use "args"' }).min(1),

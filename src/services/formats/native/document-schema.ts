@@ -167,7 +167,7 @@ const serviceKeys = {
   ),
   request_check: key(
     flag,
-    'By default, [failed requests](docs/explanations/rollouts.md) through an ingress can fail a deployment, and are reported as a problem. Set `false` to turn off both checks.',
+    'By default, [failed requests](docs/reference/deployments.md) through an ingress can fail a deployment, and are reported as a problem. Set `false` to turn off both checks.',
     true,
   ),
   restart: key(
