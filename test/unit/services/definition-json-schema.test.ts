@@ -33,8 +33,8 @@ describe('the definitions in the manual', () => {
       .map((document) => ({ page, name: document.get('name') ?? document.get('id'), document })),
   );
 
-  it.each(['tutorial.md', 'reference/definition-files.md'])('include an app, a pod and a job in %s', (name) => {
-    const kinds = examples.filter(({ page }) => page === name).map(({ document }) => document.get('kind'));
+  it.each(['apps/', 'reference/definition-files.md'])('include an app, a pod and a job in %s', (name) => {
+    const kinds = examples.filter(({ page }) => page.startsWith(name)).map(({ document }) => document.get('kind'));
     expect(kinds).toEqual(expect.arrayContaining(['app', 'pod', 'job']));
   });
 

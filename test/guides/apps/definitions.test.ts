@@ -1,4 +1,0 @@
-import { ONE_MACHINE } from '../harness/clusters.js';
-import { testGuide } from '../harness/guide.js';
-
-testGuide('apps/definitions.md', { setup: ONE_MACHINE });
