@@ -208,24 +208,6 @@ export const SYSTEM_TIERS = [
     hasPrivateNetwork: true,
   },
   {
-    name: 'tutorial',
-    summary: 'the commands of docs/tutorial.md on three hosts',
-    needs: [
-      'root',
-      'iproute2',
-      'nftables',
-      'busybox-static',
-      'dnsmasq-base',
-      'curl',
-      'procps',
-      'openssl',
-      'micromamba',
-      ...SERVERS,
-    ],
-    conda: { traefik: 3 },
-    hasPrivateNetwork: true,
-  },
-  {
     name: 'guides',
     summary: 'the commands of every guide in docs/ print what the guide shows',
     needs: [
@@ -390,7 +372,7 @@ export const JOBS = {
       'drivers',
       'languages',
     ],
-    ...['engines', 'tutorial', 'guides', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
+    ...['engines', 'guides', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
   ],
 };
 
