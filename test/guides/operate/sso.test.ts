@@ -1,17 +1,20 @@
+import { execFileSync } from 'node:child_process';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { request } from 'playwright-core';
-import { CLIENTS } from '../../failover/network.js';
 import { startNodeProvider } from '../../multihost/sso/node-provider.js';
 import { CLIENT, PROVIDER_CA } from '../../multihost/sso/provider.js';
 import { cluster } from '../harness/clusters.js';
 import { testGuide } from '../harness/guide.js';
 
 const ISSUER = 'https://id.example.com';
+/** A second address of the test's own network namespace. The image mirror has port 443 of the first. */
+const PROVIDER_IP = '10.0.0.251';
 
 testGuide('operate/sso.md', {
   async prepare(lab) {
-    appendFileSync(join(lab.scratchDir, 'hosts'), `${lab.network.ipOf(CLIENTS)} ${new URL(ISSUER).hostname}\n`);
+    execFileSync('ip', ['address', 'add', `${PROVIDER_IP}/32`, 'dev', 'lo']);
+    appendFileSync(join(lab.scratchDir, 'hosts'), `${PROVIDER_IP} ${new URL(ISSUER).hostname}\n`);
     const { home } = lab.machine('m1');
     writeFileSync(join(home, 'client-secret'), CLIENT.secret);
     writeFileSync(join(home, 'provider-ca.pem'), PROVIDER_CA.certificate);
