@@ -47,7 +47,7 @@ const identityKeys = {
   name: nonEmptyText.describe('A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`.'),
   role: key(
     nonEmptyText,
-    'The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`.',
+    'The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else.',
   ),
 };
 
