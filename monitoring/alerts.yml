@@ -1,4 +1,4 @@
-# Prometheus alerting rules for mesoctl. Load them with `rule_files` (see docs/monitoring.md).
+# Prometheus alerting rules for mesoctl. Load them with `rule_files` (see docs/operate/monitoring.md).
 # Each cluster needs its own scrape jobs.
 groups:
   - name: mesoctl

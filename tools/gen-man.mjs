@@ -6,6 +6,7 @@ import { dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { ManPage, sentence, tagline } from './man-page.mjs';
 import { CommandSection } from './manual/command-reference.mjs';
+import { relativeToReference } from './manual/links.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const outDir = join(root, 'man');
@@ -194,7 +195,9 @@ function commandReference() {
   return [
     '# Commands\n',
     'This page describes every command, argument and flag. It is generated from the same text as `mesoctl COMMAND --help` and the man pages.',
-    '[The command line](cli.md) explains how commands select a cluster, and lists their common exit statuses. A command lists only the exit statuses that are particular to it.\n',
+    relativeToReference(
+      '[The command line](docs/reference/cli.md) explains how commands select a cluster, and lists their common exit statuses. A command lists only the exit statuses that are particular to it.\n',
+    ),
     ...groups.map(({ members, title }) => `- **${title}:** ${members.map(linkTo).join(', ')}`),
     '',
     common,

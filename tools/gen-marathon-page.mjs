@@ -5,7 +5,7 @@ import { sections as definitions } from '../test/unit/services/compatibility/mar
 import { extension } from '../test/unit/services/compatibility/marathon-keys.ts';
 import { sections as routes } from '../test/unit/services/compatibility/marathon-routes.ts';
 import { sections as metronome } from '../test/unit/services/compatibility/metronome.ts';
-import { relativeToReference } from './manual-links.mjs';
+import { relativeToReference } from './manual/links.mjs';
 
 const path = new URL('../docs/reference/marathon-compatibility.md', import.meta.url);
 

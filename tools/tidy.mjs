@@ -89,8 +89,8 @@ const files = ['src', 'test', 'docs', 'tools', 'bin', 'examples', 'man', 'packag
   walk(join(root, dir)),
 );
 const texts = new Map(
-  readdirSync(root)
-    .filter((name) => /\.(md|mjs|cjs|ts)$/.test(name))
+  [...readdirSync(root), ...readdirSync(join(root, 'clients')).map((name) => `clients/${name}/README.md`)]
+    .filter((name) => /\.(md|mjs|cjs|ts)$/.test(name) && existsSync(join(root, name)))
     .map((name) => [name, readFileSync(join(root, name), 'utf8')]),
 );
 for (const path of files) {

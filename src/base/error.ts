@@ -45,7 +45,7 @@ export type MesoErrorCode =
   | 'DISK'
   | 'INTERNAL';
 
-/** Maps each error code to a CLI exit status (docs/cli.md#exit-statuses). */
+/** Maps each error code to a CLI exit status (docs/reference/cli.md#exit-statuses). */
 export const EXIT_STATUS_OF_ERROR: Readonly<Record<MesoErrorCode, number>> = {
   NO_MASTER: 5,
   NO_LEADER: 5,

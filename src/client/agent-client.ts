@@ -1,5 +1,5 @@
 /**
- * Client for the parts of an agent's v1 operator API that frameworks and the CLI use. See docs/protocol.md#agent-calls.
+ * Client for the parts of an agent's v1 operator API that frameworks and the CLI use. See docs/reference/protocol.md#agent-calls.
  */
 import type { Agent, IncomingMessage } from 'node:http';
 import { MesoError } from '../base/error.js';
@@ -84,7 +84,7 @@ export class AgentClient {
     return this.#request({ path: PATH, call: agent.Call, response: agent.Response, what, isRepeatable }, call, signal);
   }
 
-  /** Sends an extension API call (docs/extension-api.md#agents). PULL_IMAGE resolves when the pull has finished. */
+  /** Sends an extension API call (docs/reference/extension-api.md#agents). PULL_IMAGE resolves when the pull has finished. */
   callExtension(call: extension.Call, signal?: AbortSignal): Promise<extension.Response> {
     const api = { path: EXTENSION_PATH, call: extension.Call, response: extension.Response };
     const responseTimeoutMs = call.type === 'PULL_IMAGE' ? MAX_TIMER_DELAY_MS : undefined;

@@ -1,6 +1,6 @@
 /**
  * An interactive session with a process in a task's container. Output streams in the response to the launch call, and
- * input streams in a separate request. Both apply backpressure. See docs/protocol.md#agent-calls.
+ * input streams in a separate request. Both apply backpressure. See docs/reference/protocol.md#agent-calls.
  */
 import type { ClientRequest } from 'node:http';
 import { MesoError } from '../base/error.js';

@@ -54,7 +54,7 @@ export interface SchedulerClientOptions extends Omit<LeaderRouteOptions, 'master
    * holds the lease.
    */
   readonly lease?: (() => string | undefined) | undefined;
-  /** Asks for task digests (docs/extension-api.md#task-digests). `hasTaskDigests` tells whether the master agreed. */
+  /** Asks for task digests (docs/reference/extension-api.md#task-digests). `hasTaskDigests` tells whether the master agreed. */
   readonly taskDigests?: boolean | undefined;
   /** Combines consecutive acknowledgements of one tick, if the master supports that. They succeed or fail together. */
   readonly acknowledgementBatches?: boolean | undefined;
@@ -153,12 +153,12 @@ export class SchedulerClient {
     return this.#stream?.hasTaskDigests === true;
   }
 
-  /** Whether the master serves offer requests (docs/protocol.md#offer-requests). */
+  /** Whether the master serves offer requests (docs/reference/protocol.md#offer-requests). */
   get hasOfferRequests(): boolean {
     return this.#stream?.hasOfferRequests === true;
   }
 
-  /** Whether `call` may send `more_accepts` (docs/protocol.md#accept-batches). Other masters ignore that field. */
+  /** Whether `call` may send `more_accepts` (docs/reference/protocol.md#accept-batches). Other masters ignore that field. */
   get hasAcceptBatches(): boolean {
     return this.#stream?.hasAcceptBatches === true;
   }

@@ -1,7 +1,7 @@
 /**
  * Client for the small durable key-value store in the masters' registry, which replaces ZooKeeper for frameworks. It
  * provides compare-and-set writes within one namespace, and leases for leader election. See
- * docs/extension-api.md#the-store.
+ * docs/reference/extension-api.md#the-key-value-store.
  *
  * Invariant: a write that may have been applied is never retried. Calls that were rate-limited or found no leader are
  * retried for ten seconds.

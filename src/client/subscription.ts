@@ -18,7 +18,7 @@ import { readRecordBatches } from './event-records.js';
 import type { HttpResponse } from './http-request.js';
 import { notAMasterError } from './response-error.js';
 
-/** The reconnect backoff that Mesos recommends for schedulers (docs/protocol.md#event-streams). */
+/** The reconnect backoff that Mesos recommends for schedulers (docs/reference/protocol.md#event-streams). */
 const RECONNECT_BACK_OFF: BackOffOptions = { firstMs: 200, maxMs: 15_000 };
 
 /** The connection was lost, and the client will reconnect automatically. */
@@ -57,7 +57,7 @@ export interface HeartbeatOptions {
   readonly maxMissed: number;
 }
 
-/** The Mesos convention for detecting a partition (docs/protocol.md#event-streams). */
+/** The Mesos convention for detecting a partition (docs/reference/protocol.md#event-streams). */
 const MESOS_HEARTBEATS: HeartbeatOptions = { initialMs: 15_000, maxMissed: 5 };
 
 /** Yields events until the signal aborts or the consumer stops. Throws non-retryable errors. */

@@ -1,6 +1,6 @@
 /**
  * Extracts how a task exited from its TaskStatus. The API has no exit status field, so agents write it into `message`
- * in a wording that Mesos has never changed (docs/protocol.md#how-tasks-end). Only this file parses that text. Pure.
+ * in a wording that Mesos has never changed (docs/reference/protocol.md#how-tasks-end). Only this file parses that text. Pure.
  */
 
 import { SIGRTMIN } from '../base/signals.js';

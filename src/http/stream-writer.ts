@@ -1,6 +1,6 @@
 /**
  * Writes a long-lived event stream. Each record is one HTTP chunk, because popular clients assume that
- * (docs/protocol.md#event-streams). It never compresses or blocks. Unread data is queued, and the stream is closed
+ * (docs/reference/protocol.md#event-streams). It never compresses or blocks. Unread data is queued, and the stream is closed
  * above a limit so that a stalled subscriber cannot exhaust memory (src/DESIGN.md#back-pressure).
  *
  * Chunks are framed here and written once per event-loop tick, because Node would make four writes per record.

@@ -35,7 +35,7 @@ export interface LogPart {
   readonly isEnd: boolean;
 }
 
-/** The native API (docs/api.md). A change takes effect at most once, although it is resent during a failover. */
+/** The native API (docs/reference/api.md). A change takes effect at most once, although it is resent during a failover. */
 export type Api = {
   readonly [Id in OperationId]: object extends RequestOf<Id>
     ? (request?: RequestOf<Id>, options?: CallOptions) => Promise<ResponseOf<Id>>

@@ -1,7 +1,7 @@
 /**
  * Extends ACKNOWLEDGE and ACCEPT to carry several messages. An HTTP request costs more than an acknowledgement
- * (docs/extension-api.md#acknowledgement-batches), and the launches of a gang must arrive together
- * (docs/protocol.md#accept-batches). The extra fields are declared here, so that the v1 schema stays identical to Mesos's.
+ * (docs/reference/extension-api.md#acknowledgement-batches), and the launches of a gang must arrive together
+ * (docs/reference/protocol.md#accept-batches). The extra fields are declared here, so that the v1 schema stays identical to Mesos's.
  */
 import { encodeProtobuf } from './codec.js';
 import * as scheduler from './gen/scheduler.js';

@@ -1,6 +1,6 @@
 /**
  * The task labels that make an image behave as under `docker run`, whichever containerizer runs it. Labels carry the request because the
- * messages of Mesos have no field for it, and older agents ignore them. Pure. See docs/protocol.md#docker-semantics.
+ * messages of Mesos have no field for it, and older agents ignore them. Pure. See docs/reference/protocol.md#running-as-under-docker.
  */
 import type * as mesos from './gen/mesos.js';
 import { isSystemContainer } from './system-container.js';

@@ -1,6 +1,6 @@
 /**
  * The task labels that set the permissions, owners and storage of secret volumes, for which Mesos has no fields. Their
- * values are JSON objects whose keys are the volumes' `container_path`. Pure. See docs/protocol.md#secrets.
+ * values are JSON objects whose keys are the volumes' `container_path`. Pure. See docs/reference/protocol.md#secrets.
  */
 import { isJsonObject } from '../base/json-object.js';
 import { type Rejection, reject } from '../base/rejection.js';

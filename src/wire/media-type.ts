@@ -87,7 +87,7 @@ export function parseAgentContentType(headers: {
 /**
  * Chooses the response type of an agent call, preferring JSON, then protobuf, then RecordIO. Message-Accept selects the
  * format within RecordIO and is otherwise rejected with 406. Streaming responses always use RecordIO framing
- * (docs/protocol.md#agent-calls).
+ * (docs/reference/protocol.md#agent-calls).
  */
 export function negotiateAgentResponse(headers: {
   readonly accept: HeaderValue;

@@ -1,6 +1,6 @@
 /**
  * The table of everything that expires or fills up. Daemons take `LimitReading`s, and the leader derives its problems
- * and metrics from their rows. A test keeps the table of docs/problems.md equal to this one. Pure.
+ * and metrics from their rows. A test keeps the table of docs/reference/problems.md equal to this one. Pure.
  */
 
 import { formatBytes, formatCount } from '../base/text/format.js';

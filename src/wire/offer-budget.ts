@@ -1,5 +1,5 @@
 /**
- * A framework's request for a limited number of offers (docs/protocol.md#offer-budgets). It travels in a REQUEST call,
+ * A framework's request for a limited number of offers (docs/reference/protocol.md#offer-budgets). It travels in a REQUEST call,
  * which Mesos and masters before 0.3.0 ignore.
  */
 import type * as mesos from './gen/mesos.js';

@@ -1,5 +1,5 @@
 /**
- * Offer requests, with which a framework says which offers it needs (docs/protocol.md#offer-requests). The v1 schema is
+ * Offer requests, with which a framework says which offers it needs (docs/reference/protocol.md#offer-requests). The v1 schema is
  * fixed, so an update travels as JSON in a REQUEST call, and its report as JSON in a MESSAGE event without an agent id.
  */
 import type * as mesos from './gen/mesos.js';

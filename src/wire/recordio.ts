@@ -1,6 +1,6 @@
 /**
  * RecordIO framing: a decimal length, a newline and the payload. The encoder returns one buffer per record, because
- * clients expect one HTTP chunk each (docs/protocol.md#event-streams). The decoder accepts any chunking in linear time
+ * clients expect one HTTP chunk each (docs/reference/protocol.md#event-streams). The decoder accepts any chunking in linear time
  * and buffers at most one partial record. Its memory grows with the received bytes, not the announced length. A
  * `Rejection` is permanent.
  */

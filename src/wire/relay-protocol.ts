@@ -1,4 +1,4 @@
-/** The path and headers of a request that a master relays to another daemon (docs/extension-api.md#relay). */
+/** The path and headers of a request that a master relays to another daemon (docs/reference/extension-api.md#relay). */
 
 /** It is not below the API's path, because earlier masters would handle a request to a subpath themselves. */
 export const RELAY_PATH = '/relay';

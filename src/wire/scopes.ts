@@ -1,4 +1,4 @@
-/** Scope membership and limits, shared by the scheduler, the master and the agent. See docs/networking.md#scopes. */
+/** Scope membership and limits, shared by the scheduler, the master and the agent. See docs/reference/networking.md#scopes. */
 import { type Rejection, reject } from '../base/rejection.js';
 import { parseSubnet } from '../base/subnet.js';
 import type { ScopeID } from './gen/mesoctl-scopes.js';

@@ -1,4 +1,4 @@
-/** The JSON bodies of the single sign-on route (docs/extension-api.md#single-sign-on). */
+/** The JSON bodies of the single sign-on route (docs/reference/extension-api.md#single-sign-on). */
 
 export const SSO_PATH = '/api/mesoctl/v1/sso';
 

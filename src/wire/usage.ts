@@ -1,4 +1,4 @@
-/** How usage is attributed, summed and queried (docs/usage.md). Pure. */
+/** How usage is attributed, summed and queried (docs/operate/usage.md). Pure. */
 import { type Rejection, reject } from '../base/rejection.js';
 import type { Amounts, GetUsage, Load } from './gen/mesoctl-usage.js';
 import type * as mesos from './gen/mesos.js';

@@ -1,4 +1,4 @@
-/** The JSON documents and deadlines of an agent's `/volumes` routes. See docs/extension-api.md#volumes. */
+/** The JSON documents and deadlines of an agent's `/volumes` routes. See docs/reference/extension-api.md#volumes. */
 import { isRejection, type Rejection, reject } from '../base/rejection.js';
 import { parseDuration } from '../base/text/duration.js';
 

@@ -1,5 +1,5 @@
 /**
- * Replays one queue of CPU, GPU and multi-node jobs on mesoctl and on Slurm with backfill. See docs/performance.md#a-mixed-queue.
+ * Replays one queue of CPU, GPU and multi-node jobs on mesoctl and on Slurm with backfill. See docs/explanations/performance.md#a-mixed-queue.
  *
  *   npm run bench -- mixed-queue [--systems mesoctl,slurm] [--jobs 300] [--seed 1]
  *

@@ -1,4 +1,4 @@
-/** Secures an open cluster with the steps of docs/security.md#from-an-open-cluster while its tasks keep running. */
+/** Secures an open cluster with the steps of docs/operate/secure-open-cluster.md while its tasks keep running. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';

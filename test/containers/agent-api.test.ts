@@ -1,6 +1,6 @@
 /**
  * The agent API: state, containers, and files by virtual path, which must never lead out of a sandbox. Also checks that
- * many short tasks leak nothing. See docs/protocol.md#agent-calls.
+ * many short tasks leak nothing. See docs/reference/protocol.md#agent-calls.
  */
 import { readdirSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * Checks and health checks on a real agent. Commands run in the task's container; HTTP and TCP checks call a server in
- * this test, whose network the tasks share. See docs/protocol.md#checks-of-tasks. test/unit/agent/checks.test.ts tests
+ * this test, whose network the tasks share. See docs/reference/protocol.md#checks-of-tasks. test/unit/agent/checks.test.ts tests
  * the rules.
  */
 import { readdirSync, writeFileSync } from 'node:fs';

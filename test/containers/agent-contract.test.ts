@@ -1,7 +1,7 @@
 /**
  * The wire contract of a real agent that runs a task: every API call, valid and invalid, in JSON and protobuf, and
  * every key of the v0 endpoints. Other files, such as test/containers/agent-api.test.ts, test what the calls do. See
- * docs/protocol.md#agent-calls.
+ * docs/reference/protocol.md#agent-calls.
  */
 import { rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
  * Task termination on a real agent: kill policies, tasks that resist a kill, time limits, and framework teardown. No
- * process may outlive its task. See docs/protocol.md#how-tasks-end.
+ * process may outlive its task. See docs/reference/protocol.md#how-tasks-end.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * Volumes on mounted PATH and MOUNT disks, shared volumes and volume resizing, with real daemons. See
- * docs/protocol.md#persistent-volumes.
+ * docs/reference/protocol.md#persistent-volumes.
  */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

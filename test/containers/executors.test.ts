@@ -1,6 +1,6 @@
 /**
  * A custom executor (many-tasks-executor.mjs) with a scheduler on the SDK. The executor runs many tasks in one
- * container, survives an agent restart, and releases its resources when it exits. See docs/protocol.md#executor-calls.
+ * container, survives an agent restart, and releases its resources when it exits. See docs/reference/protocol.md#executor-calls.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';

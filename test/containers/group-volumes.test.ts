@@ -1,4 +1,4 @@
-/** A persistent volume that an executor holds for all tasks of its group. See docs/protocol.md#volumes-of-containers. */
+/** A persistent volume that an executor holds for all tasks of its group. See docs/reference/protocol.md#volumes-of-containers. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

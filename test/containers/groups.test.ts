@@ -1,6 +1,6 @@
 /**
  * Task groups on a real agent, with a scheduler on the SDK. Each task has its own container under the default executor.
- * See docs/protocol.md#task-groups.
+ * See docs/reference/protocol.md#task-groups.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 /**
- * The lab of docs/batch.md: accounts that are bound to their Unix users submit from their homes. The agent has simulated
+ * The lab of docs/explanations/queue.md: accounts that are bound to their Unix users submit from their homes. The agent has simulated
  * GPUs, and finds the users in its own copy of /etc/passwd.
  */
 import { execFileSync } from 'node:child_process';

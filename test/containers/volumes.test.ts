@@ -1,7 +1,7 @@
 /**
  * The lifecycle of a reservation and a persistent volume with real daemons: creation by a scheduler, use by tasks, kill
  * -9 of the agent and the master, a drain, invalid operations, and removal by an operator. See
- * docs/protocol.md#persistent-volumes.
+ * docs/reference/protocol.md#persistent-volumes.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 // Tests the scheduler API's wire format against a real master: headers, chunks, content types, validation order and
 // error messages. Bodies are literal or encoded by the codec. See src/wire/proto/DESIGN.md#requests-and-answers and
-// docs/protocol.md#event-streams.
+// docs/reference/protocol.md#event-streams.
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { isRejection } from '../../src/base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../src/wire/codec.js';

@@ -1,5 +1,5 @@
 /**
- * Deploys from source with the real buildah, podman and Docker (docs/images.md).
+ * Deploys from source with the real buildah, podman and Docker (docs/apps/from-source.md).
  */
 
 import { spawn } from 'node:child_process';

@@ -1,6 +1,6 @@
 /**
  * Third-party clients use a secured cluster of three masters. The CA, accounts and tokens are created with the CLI, as
- * an operator would. Each client gets only what docs/security.md lists: the CA file, a name and a secret.
+ * an operator would. Each client gets only what docs/explanations/security-model.md lists: the CA file, a name and a secret.
  */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -200,7 +200,7 @@ test('curl works with --cacert and -u, and with -L --location-trusted at a follo
   }
 });
 
-// This is the setup of docs/monitoring.md.
+// This is the setup of docs/operate/monitoring.md.
 test('Prometheus scrapes masters with a token, and agents with a password that does not allow /flags', async () => {
   await asAdmin('user', 'create', 'prometheus', '--level', 'view');
   const scrapeToken = await asAdmin('token', 'create', '--user', 'prometheus', '--ttl', 'never');

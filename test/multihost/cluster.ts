@@ -1,9 +1,9 @@
 /**
  * A secured cluster of one or three masters and three agents, each in its own network namespace, set up with the commands of
- * docs/security.md. The test process is a seventh host. It needs a tier with `hasPrivateNetwork`.
+ * docs/explanations/security-model.md. The test process is a seventh host. It needs a tier with `hasPrivateNetwork`.
  *
  * - Each agent has the attribute `node:NAME` and the image IMAGE. It was given only the master `joinedAt`.
- * - The agents and the test process resolve names through a dnsmasq on loopback, as in docs/discovery.md.
+ * - The agents and the test process resolve names through a dnsmasq on loopback, as in docs/reference/discovery.md.
  * - Every name below `.test` resolves to the test process, where an ingress can run.
  * - The users `ann` (role a), `bob` (role b) and `admin` have logged in at `joinedAt`.
  */

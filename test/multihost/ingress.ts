@@ -47,7 +47,7 @@ export class IngressRun extends CliRun {
   }
 }
 
-/** Starts an ingress as docs/routes.md does, with the new account `edge`. It ends with the cluster. */
+/** Starts an ingress as docs/apps/https.md does, with the new account `edge`. It ends with the cluster. */
 export async function startJudgingIngress(cluster: MultihostCluster): Promise<IngressRun> {
   const token = await cluster.output('admin', 'user', 'create', 'edge', '--level', 'ingress', '--renewable');
   await cluster.logIn('edge', token.trim());

@@ -1,6 +1,6 @@
 /**
  * A secured cluster in a private network, with a non-loopback address for each master and agent. It is set up with the
- * commands of docs/security.md. Given a clock file, all its processes use the clock of clock.cjs.
+ * commands of docs/explanations/security-model.md. Given a clock file, all its processes use the clock of clock.cjs.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';

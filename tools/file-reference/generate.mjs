@@ -1,7 +1,7 @@
 // `npm run file-reference` generates the reference pages and the JSON Schema of definition files. `--check` only compares.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { relativeToReference } from '../manual-links.mjs';
+import { relativeToReference } from '../manual/links.mjs';
 import { buildJsonSchema, buildNativeSchemas, buildOlderSchemas, isScalar, membersOf } from './json-schema.mjs';
 
 const introduction = (name) => readFileSync(new URL(`${name}.md.in`, import.meta.url), 'utf8');

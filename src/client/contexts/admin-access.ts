@@ -14,7 +14,7 @@ import type { AdminSocket } from './admin-socket.js';
 import type { ChosenCluster, ResolvedCluster } from './choose-cluster.js';
 import { sendHttpOverSocket } from './socket-request.js';
 
-/** Response of the admin socket. See docs/security.md#the-admin-socket */
+/** Response of the admin socket. See docs/reference/authentication.md#the-admin-socket */
 interface AdminTicket {
   readonly ticket: string;
   readonly expiresAt: number;

@@ -1,4 +1,4 @@
-/** Parsers for authorization flag values. Pure. See docs/security.md#acls. */
+/** Parsers for authorization flag values. Pure. See docs/reference/permissions.md#acls. */
 
 import type { FlagKind } from '../../base/flags/flag.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';

@@ -1,4 +1,4 @@
-/** Serves `GET /metrics` for Prometheus on both daemons. Mesos does not use this path. See docs/monitoring.md. */
+/** Serves `GET /metrics` for Prometheus on both daemons. Mesos does not use this path. See docs/operate/monitoring.md. */
 import type { Exchange } from '../../http/exchange.js';
 import { readDiskSpace } from '../../runtime/sandbox/disk-space.js';
 import { Exposition } from './exposition.js';

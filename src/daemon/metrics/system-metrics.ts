@@ -1,4 +1,4 @@
-/** Host load, CPU and memory metrics, published by both daemons. See docs/protocol.md#metrics. */
+/** Host load, CPU and memory metrics, published by both daemons. See docs/reference/protocol.md#metrics. */
 import { readFileSync } from 'node:fs';
 import { cpus, freemem, loadavg, totalmem } from 'node:os';
 

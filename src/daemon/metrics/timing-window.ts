@@ -1,6 +1,6 @@
 /**
  * A Mesos-style timer metric: the last duration and its distribution over a sliding window (`X_ms`, `X_ms/p99`, ...).
- * See docs/protocol.md#metrics.
+ * See docs/reference/protocol.md#metrics.
  *
  * The window advances in twelfths. Values go into buckets that are 2% wide, which gives constant-time recording,
  * limited memory and a quantile error of at most 1%.

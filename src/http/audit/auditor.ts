@@ -1,6 +1,6 @@
 /**
  * Selects and formats audit log entries: changes, logins, denied requests, commands run in containers and file reads.
- * Other reads are not logged. See docs/security.md#the-audit-log.
+ * Other reads are not logged. See docs/reference/permissions.md#the-audit-log.
  *
  * Invariants: no entry contains a secret, because only a call's identifying fields are logged. Denials of anonymous
  * clients are rate-limited per address, so they cannot flood the log.

@@ -117,7 +117,7 @@ export interface AllocatorLending {
   selectDue<B>(borrowers: Iterable<B>, resourcesOf: (borrower: B) => Resources, terminating: Resources): B[];
 }
 
-/** Offer requests (docs/protocol.md#offer-requests). Any run serves updates, and one over all agents also standing requests. */
+/** Offer requests (docs/reference/protocol.md#offer-requests). Any run serves updates, and one over all agents also standing requests. */
 export interface AllocatorRequests {
   /** Returns why the updates, which are for different roles, cannot be applied. */
   check(frameworkId: string, updates: readonly OfferRequestUpdate[]): Rejection | undefined;

@@ -1,5 +1,5 @@
 /**
- * Selects the tasks to preempt for a claim (docs/extension-api.md#preemption). The master and the simulator share it.
+ * Selects the tasks to preempt for a claim (docs/reference/extension-api.md#preemption). The master and the simulator share it.
  * No selected victim could be spared without losing a piece.
  */
 import { groupBy } from '../../base/group-by.js';

@@ -121,7 +121,7 @@ export interface ShareRank {
   readonly weight: number;
 }
 
-/** The structured data of a reason. `code` determines which fields are set (see the table in docs/extension-api.md). */
+/** The structured data of a reason. `code` determines which fields are set (see the table in docs/reference/extension-api.md). */
 export interface ReasonDetail {
   readonly code: ExplainReasonCode;
   readonly shortages?: readonly ResourceShortfall[] | undefined;

@@ -1,4 +1,4 @@
-/** Device access rules and their defaults. Pure. See docs/protocol.md#isolators. */
+/** Device access rules and their defaults. Pure. See docs/reference/protocol.md#isolators. */
 /** Bit flags for `access`, matching the kernel's BPF_DEVCG_ACC_* values. */
 export const MAY_MKNOD = 1;
 export const MAY_READ = 2;

@@ -1,6 +1,6 @@
 /**
  * Plans the source, sandbox path and post-processing of each URI by the rules of Mesos
- * (docs/protocol.md#fetching-files). As an extension, a `#sha256=...` suffix gives the expected checksum. Pure.
+ * (docs/reference/protocol.md#fetching-files). As an extension, a `#sha256=...` suffix gives the expected checksum. Pure.
  */
 import { posix } from 'node:path';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';

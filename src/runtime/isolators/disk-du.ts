@@ -1,6 +1,6 @@
 /**
  * disk/du: measures sandboxes and writable layers, but not volumes, and kills containers over quota with
- * --enforce-container-disk-quota. See docs/protocol.md#isolators.
+ * --enforce-container-disk-quota. See docs/reference/protocol.md#isolators.
  */
 
 import { BYTES_PER_MB } from '../../base/byte-units.js';

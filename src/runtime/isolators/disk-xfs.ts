@@ -1,6 +1,6 @@
 /**
  * disk/xfs: enforces disk requests with XFS or ext4 project quotas. Polling finds containers that bypass the quota or
- * are to be killed for exceeding it (--xfs-kill-containers). See docs/protocol.md#isolators.
+ * are to be killed for exceeding it (--xfs-kill-containers). See docs/reference/protocol.md#isolators.
  */
 
 import type { RangeList } from '../../offers/resources/resource-value.js';

@@ -1,7 +1,7 @@
 /**
  * The isolator interface. Hooks are called in declaration order. `cleanup` runs in reverse isolator order and must
  * tolerate unknown containers. Isolators are independent. Each must persist external resources before acquiring them
- * (`state/container-state-store.ts`), because `cleanup` may run after a restart. See docs/protocol.md#isolators.
+ * (`state/container-state-store.ts`), because `cleanup` may run after a restart. See docs/reference/protocol.md#isolators.
  */
 
 import { MesoError } from '../../base/error.js';

@@ -1,6 +1,6 @@
 /**
  * network/ports: detects containers that listen on unallocated host TCP ports, and kills them with
- * --enforce-container-ports. See docs/protocol.md#isolators.
+ * --enforce-container-ports. See docs/reference/protocol.md#isolators.
  */
 
 import type { RangeList } from '../../offers/resources/resource-value.js';

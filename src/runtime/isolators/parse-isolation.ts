@@ -1,4 +1,4 @@
-/** Parses --isolation, including Mesos aliases and unsupported Mesos isolators. Pure. See docs/protocol.md#isolators. */
+/** Parses --isolation, including Mesos aliases and unsupported Mesos isolators. Pure. See docs/reference/protocol.md#isolators. */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { ISOLATOR_DEFINITIONS } from './definitions.js';
 import { AUTO_ISOLATION, BUILT_IN_ISOLATORS, DEFAULT_ISOLATION, ISOLATORS, type IsolatorName } from './names.js';

@@ -1,6 +1,6 @@
 /**
  * Read-only operator access to attached directories, for LIST_FILES and READ_FILE in the v1 API and the /files
- * endpoints (docs/protocol.md#agent-calls). Resolves virtual paths to host files.
+ * endpoints (docs/reference/protocol.md#agent-calls). Resolves virtual paths to host files.
  *
  * Never exposes anything outside an attached directory, even through a link. Opens only regular files, because a FIFO
  * would block and a device could have side effects. Buffers at most 1 MiB of a file at a time.

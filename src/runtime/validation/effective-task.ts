@@ -1,7 +1,7 @@
 /**
  * Removes and lists the task fields that have no effect on this agent. Mesos runs such tasks and real frameworks send
  * them, so the fields are reported instead of rejected. Container validation and launch see only the result. Pure. See
- * docs/task-fields.md.
+ * docs/reference/task-fields.md.
  */
 
 import type * as mesos from '../../wire/gen/mesos.js';

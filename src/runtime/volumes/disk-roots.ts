@@ -1,7 +1,7 @@
 /**
  * Validates the disks of --resources before the agent registers. A volume on an unmounted disk would end up on another
  * disk, and DESTROY wipes a whole MOUNT disk. Relative roots of PATH disks are created; all others must exist. See
- * docs/protocol.md#persistent-volumes.
+ * docs/reference/protocol.md#persistent-volumes.
  */
 import { mkdir, readFile, realpath, stat } from 'node:fs/promises';
 import { isAbsolute, normalize } from 'node:path';

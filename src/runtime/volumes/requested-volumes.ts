@@ -1,6 +1,6 @@
 /**
  * Interprets `ContainerInfo.volumes`: the mount point of each volume, and whether its source is in the container's
- * sandbox or in the parent's, which sibling containers can share. Pure. See docs/protocol.md#volumes-of-containers.
+ * sandbox or in the parent's, which sibling containers can share. Pure. See docs/reference/protocol.md#volumes-of-containers.
  */
 import { basename, dirname, relative } from 'node:path';
 import { MesoError } from '../../base/error.js';

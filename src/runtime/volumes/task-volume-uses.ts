@@ -1,6 +1,6 @@
 /**
  * Determines the persistent volumes that a task adds to its custom executor's sandbox. Pure. See
- * docs/protocol.md#persistent-volumes.
+ * docs/reference/protocol.md#persistent-volumes.
  */
 import { posix } from 'node:path';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';

@@ -4,7 +4,7 @@
  *
  * A volume is destroyed by an atomic rename into `destroyed/`, where its data is deleted without following links
  * (remove-tree.ts). A mount point is emptied instead, and a full disk is freed in place. Creation rejects a non-empty
- * directory, which may hold another user's data. See docs/protocol.md#persistent-volumes.
+ * directory, which may hold another user's data. See docs/reference/protocol.md#persistent-volumes.
  */
 
 import type { Dirent } from 'node:fs';

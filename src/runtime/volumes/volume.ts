@@ -1,6 +1,6 @@
 /**
  * Maps a persistent volume to its host directory and describes how a task mounts it. Pure. See
- * docs/protocol.md#persistent-volumes.
+ * docs/reference/protocol.md#persistent-volumes.
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';

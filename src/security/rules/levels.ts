@@ -1,5 +1,5 @@
 /**
- * Authorization by account level, within the roles and users that the account is restricted to. Pure; docs/security.md
+ * Authorization by account level, within the roles and users that the account is restricted to. Pure; docs/explanations/security-model.md
  * has the table. A restricted account is denied if the object's role or user is unknown.
  */
 import { type AccessLevel, type Caller, visibleRoles } from '../caller.js';

@@ -1,7 +1,7 @@
 /**
  * Checks containers against a team's policy, for masters, agents and the services scheduler. It lists the permissions
  * that a container requires (its "needs"), and compares each with the team's grants. Pure. See
- * docs/security.md#what-a-team-can-reach.
+ * docs/explanations/security-model.md#what-a-team-can-reach.
  *
  * Invariant: the tables below have a rule for every field. A field without a rule is a compile error, and is refused at
  * run time.

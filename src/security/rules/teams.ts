@@ -1,4 +1,4 @@
-/** Which team a role belongs to, and which rights teams give to an account. Pure. See docs/teams.md. */
+/** Which team a role belongs to, and which rights teams give to an account. Pure. See docs/operate/teams.md. */
 import type { Team } from '../../wire/gen/mesoctl-teams.js';
 import { topLevelRole } from '../../wire/validation/roles.js';
 import { GROUP_PREFIX } from '../../wire/validation/team-call.js';

@@ -1,5 +1,5 @@
 /**
- * The rule for a secret that was created with `job` (docs/secrets.md#secrets-of-a-job). Pure; the masters, the agents
+ * The rule for a secret that was created with `job` (docs/reference/secrets.md#secrets-of-a-job). Pure; the masters, the agents
  * and the services share it.
  */
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';

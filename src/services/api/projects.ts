@@ -1,4 +1,4 @@
-/** Schemas of the projects and releases that `/mesoctl/v2` returns (docs/api.md). Commands import only the types. */
+/** Schemas of the projects and releases that `/mesoctl/v2` returns (docs/reference/api.md). Commands import only the types. */
 
 import { z } from 'zod';
 import { projectSchema, serviceSchemas } from '../formats/native/document-schema.js';

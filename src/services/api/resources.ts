@@ -1,5 +1,5 @@
 /**
- * Schemas of what the `GET` routes of `/mesoctl/v2` accept and return (docs/api.md). Client libraries are generated from
+ * Schemas of what the `GET` routes of `/mesoctl/v2` accept and return (docs/reference/api.md). Client libraries are generated from
  * them, so a released field keeps its name and meaning. Commands import only the types, because zod is slow to load.
  */
 import { z } from 'zod';

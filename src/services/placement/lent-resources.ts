@@ -1,6 +1,6 @@
 /**
  * Reads an offer's lent resources: unused quota guarantees that preemptible tasks may borrow. The master lists them as
- * attributes (docs/extension-api.md#lending).
+ * attributes (docs/reference/extension-api.md#lending).
  */
 
 import { scalarToMilli } from '../../client/remaining-offer.js';

@@ -1,4 +1,4 @@
-/** The types of `GET /mesoctl/v1/routes` (docs/extension-api.md). They are independent of any proxy. */
+/** The types of `GET /mesoctl/v1/routes` (docs/reference/extension-api.md). They are independent of any proxy. */
 
 import type { RouteAddress } from '../spec/network/routes.js';
 import type { TrafficSummary } from './traffic-summary.js';

@@ -1,4 +1,4 @@
-/** What ingresses report about the requests that they serve (docs/extension-api.md). Independent of any proxy. */
+/** What ingresses report about the requests that they serve (docs/reference/extension-api.md). Independent of any proxy. */
 
 import type { TaskEndpoint } from './routes.js';
 

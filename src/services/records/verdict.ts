@@ -1,4 +1,4 @@
-/** The outcome of an app, a change, a job or a run (docs/verdicts.md). `diagnosis/` decides it, and clients only display it. */
+/** The outcome of an app, a change, a job or a run (docs/reference/statuses.md). `diagnosis/` decides it, and clients only display it. */
 
 /**
  * All verdict states. Clients should act on the state rather than the code, because later releases may add codes but

@@ -706,7 +706,7 @@ export const Response_Why: MessageType<Response_Why> = messageType('mesoctl.api.
   { no: 7, name: "findings", label: 'repeated', kind: 'message', message: Response_Finding },
 ]);
 
-/** A reason that blocks offers. `code` determines which fields are set; see docs/extension-api.md. */
+/** A reason that blocks offers. `code` determines which fields are set; see docs/reference/extension-api.md. */
 export interface Response_Reason {
   /** stable, machine-readable code */
   code: string;

@@ -178,7 +178,7 @@ export const SetPreemptible: MessageType<SetPreemptible> = messageType('mesoctl.
   { no: 3, name: "dry_run", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** Limits on the runs of a role and its descendants, which the services scheduler enforces (docs/batch.md#run-limits). */
+/** Limits on the runs of a role and its descendants, which the services scheduler enforces (docs/reference/jobs.md#run-limits). */
 export interface RunLimits {
   role: string;
   /** if set, the values replace those of the role for this account */

@@ -2,7 +2,7 @@
 import type { Int64 } from '../int64.js';
 import { enumType, type EnumType, messageType, type MessageType } from '../schema.js';
 
-/** An account's access level (docs/security.md). */
+/** An account's access level (docs/explanations/security-model.md). */
 export type Level = 'UNKNOWN_LEVEL' | 'VIEW' | 'OPERATE' | 'ADMIN' | 'FRAMEWORK';
 export const Level: EnumType<Level> = enumType('mesoctl.security.v1.Level', { UNKNOWN_LEVEL: 0, VIEW: 1, OPERATE: 2, ADMIN: 3, FRAMEWORK: 4 });
 
@@ -56,7 +56,7 @@ export const User: MessageType<User> = messageType('mesoctl.security.v1.User', (
   { no: 11, name: "ingress", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** The person or the CI jobs behind an account (docs/sso.md). */
+/** The person or the CI jobs behind an account (docs/operate/sso.md). */
 export interface ExternalIdentity {
   /** the provider's URL, or "ci" */
   issuer: string;

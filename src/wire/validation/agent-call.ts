@@ -1,6 +1,6 @@
 /**
  * Stateless validation of agent API calls: type, payload, container ids and container settings. The agent checks
- * whether containers exist. See docs/protocol.md#agent-calls.
+ * whether containers exist. See docs/reference/protocol.md#agent-calls.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as agent from '../gen/agent.js';

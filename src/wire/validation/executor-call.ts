@@ -1,4 +1,4 @@
-/** Stateless validation of executor calls. See docs/protocol.md#executor-calls. */
+/** Stateless validation of executor calls. See docs/reference/protocol.md#executor-calls. */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as executor from '../gen/executor.js';
 import type * as mesos from '../gen/mesos.js';

@@ -1,7 +1,7 @@
 /**
  * Validates the ids of frameworks, tasks, executors, agents, operations and containers. Ids become file names, so path
  * traversal and control characters are rejected. See src/wire/proto/DESIGN.md#task-validation and
- * docs/protocol.md#agent-calls.
+ * docs/reference/protocol.md#agent-calls.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { quotedExcerpt } from '../decode-error.js';

@@ -1,4 +1,4 @@
-/** Tests which status updates result from checks and health checks (docs/protocol.md#checks-of-tasks). */
+/** Tests which status updates result from checks and health checks (docs/reference/protocol.md#checks-of-tasks). */
 import { describe, expect, test } from 'vitest';
 import type { TaskCheckResult } from '../../../src/daemon/agent/core/protocol.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

@@ -1,4 +1,4 @@
-/** What a project command prints and how it exits, for scripted responses of the scheduler (docs/verdicts.md). */
+/** What a project command prints and how it exits, for scripted responses of the scheduler (docs/reference/statuses.md). */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { MesoError } from '../../../src/base/error.js';
 import { InterruptSignalListener } from '../../../src/cli/shared/input/interrupts.js';

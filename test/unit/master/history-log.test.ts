@@ -1,4 +1,4 @@
-/** What the history records and returns, and when its problems are announced (docs/notifications.md). */
+/** What the history records and returns, and when its problems are announced (docs/operate/notifications.md). */
 import { describe, expect, it } from 'vitest';
 import { describeExtensionCall, describeOperatorCall } from '../../../src/daemon/master/history/describe-calls.js';
 import { HistoryLog } from '../../../src/daemon/master/history/history-log.js';

@@ -1,4 +1,4 @@
-/** The conditions and thresholds of docs/problems.md, on hand-written views. problems.test.ts uses a real core. */
+/** The conditions and thresholds of docs/reference/problems.md, on hand-written views. problems.test.ts uses a real core. */
 import { describe, expect, it } from 'vitest';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
 import { diagnose } from '../../../src/daemon/master/problems/diagnose.js';

@@ -1,4 +1,4 @@
-/** The rules of docs/jobs.md#failed-launches. */
+/** The rules of docs/reference/jobs.md#failed-launches. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ALL_WORK, LaunchFailures } from '../../../src/services/core/state/launch-failures.js';
 

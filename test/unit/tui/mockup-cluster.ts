@@ -1,5 +1,5 @@
 /**
- * The example cluster of docs/top.md, as the events that its master would send: "prod", with 1,000 agents, 6,400 CPUs,
+ * The example cluster of docs/operate/top.md, as the events that its master would send: "prod", with 1,000 agents, 6,400 CPUs,
  * 14 frameworks and 6 roles. One agent is unreachable, one role is starved, one framework is disconnected and one task
  * ran out of memory. The data is deterministic, and the usage of agents, frameworks and roles is the sum of the tasks
  * and offers.

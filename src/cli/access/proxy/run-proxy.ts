@@ -1,6 +1,6 @@
 /**
  * Implements `proxy`: a local plain HTTP port to a secured cluster, for clients without TLS or token support. Each
- * connection is forwarded unmodified through a tunnel to the leader. See docs/security.md#clients-without-tls.
+ * connection is forwarded unmodified through a tunnel to the leader. See docs/reference/authentication.md#clients-without-tls.
  *
  * Invariants: a client whose tunnel cannot be opened receives the reason as an HTTP response, and closing either side
  * closes the other.

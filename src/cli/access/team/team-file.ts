@@ -1,4 +1,4 @@
-/** Reads and validates team files (docs/teams.md#keys). */
+/** Reads and validates team files (docs/reference/teams.md#keys). */
 
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';

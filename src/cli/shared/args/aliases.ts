@@ -85,7 +85,7 @@ const SUGGESTIONS: Readonly<Record<string, readonly string[]>> = {
   rollback: ['mesoctl app history APP', 'mesoctl app rollback APP'],
   rollout: ['mesoctl app show APP', 'mesoctl app history APP'],
   cron: ['mesoctl job schedule NAME --cron PATTERN -- COMMAND'],
-  // Slurm's commands (docs/batch.md#for-slurm-users).
+  // Slurm's commands (docs/batch/from-slurm.md#translate-your-commands).
   sbatch: ['mesoctl job run -d -o %j.out -- ./SCRIPT'],
   srun: ['mesoctl job run -- COMMAND'],
   salloc: ['mesoctl job run -it -- bash'],

@@ -18,7 +18,7 @@ export interface CommandInvocation {
   readonly argv?: readonly string[] | undefined;
 }
 
-/** Slurm's flags, and the flags of the job commands that replace them (docs/batch.md#for-slurm-users). */
+/** Slurm's flags, and the flags of the job commands that replace them (docs/batch/from-slurm.md#translate-your-commands). */
 const SLURM_EQUIVALENTS: ReadonlyMap<string, string> = new Map([
   ['--account', '--role'],
   ['--chdir', '--workdir'],

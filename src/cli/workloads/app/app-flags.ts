@@ -60,7 +60,8 @@ export const appFlags = {
     helpValue: 'N',
   }),
   role: Flags.string({
-    summary: 'role to allocate resources from (*, or the only role of your account)',
+    summary:
+      'role to allocate resources from (the only role of your account, or else *; marathon with a persistent volume)',
     helpValue: 'ROLE',
     default: '*',
   }),

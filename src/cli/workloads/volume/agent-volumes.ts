@@ -1,4 +1,4 @@
-/** Client of an agent's `/volumes` routes (docs/extension-api.md#volumes). */
+/** Client of an agent's `/volumes` routes (docs/reference/extension-api.md#volumes). */
 
 import type { IncomingMessage } from 'node:http';
 import { MesoError } from '../../../base/error.js';

@@ -1,4 +1,4 @@
-/** The permissions required by each call of the agent's APIs. docs/security.md documents the actions. */
+/** The permissions required by each call of the agent's APIs. docs/explanations/security-model.md documents the actions. */
 import { authorizedPerObject, type CallPermissions, requiresAction } from '../../../http/auth/access.js';
 import type * as agent from '../../../wire/gen/agent.js';
 import type * as executor from '../../../wire/gen/executor.js';

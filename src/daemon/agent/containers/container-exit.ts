@@ -1,4 +1,4 @@
-/** Converts a container termination into a WAIT_CONTAINER response. See docs/protocol.md#agent-calls. */
+/** Converts a container termination into a WAIT_CONTAINER response. See docs/reference/protocol.md#agent-calls. */
 import type { ContainerTermination } from '../../../runtime/containerizer.js';
 import type * as agent from '../../../wire/gen/agent.js';
 

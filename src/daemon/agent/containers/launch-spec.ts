@@ -1,4 +1,4 @@
-/** Converts a LAUNCH_CONTAINER call into a container spec. See docs/protocol.md#agent-calls. */
+/** Converts a LAUNCH_CONTAINER call into a container spec. See docs/reference/protocol.md#agent-calls. */
 
 import { assertPresent } from '../../../base/assert.js';
 import { type Rejection, reject } from '../../../base/rejection.js';

@@ -14,7 +14,7 @@ export const MAX_WAITING_OPERATIONS = 10_000;
 export const DEFAULT_KILL_GRACE_MS = 3_000;
 /**
  * Part of the executor shutdown grace period reserved for reaping and the final update
- * (docs/protocol.md#how-tasks-end).
+ * (docs/reference/protocol.md#how-tasks-end).
  */
 export const SHUTDOWN_GRACE_MARGIN_MS = 2_000;
 /** Interval between attempts to destroy a container that has not exited. */

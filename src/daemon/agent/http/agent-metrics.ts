@@ -1,5 +1,5 @@
 /**
- * Collects the agent's `/metrics/snapshot`, with the names and meanings of Mesos (docs/protocol.md#metrics). Only the
+ * Collects the agent's `/metrics/snapshot`, with the names and meanings of Mesos (docs/reference/protocol.md#metrics). Only the
  * system metrics perform I/O.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Builds the ExecutorInfo that Mesos would generate for a command task. No such process exists here, but Mesos tools
- * look for tasks under executors. See docs/protocol.md#how-tasks-end.
+ * look for tasks under executors. See docs/reference/protocol.md#how-tasks-end.
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { redactCommandSecrets, redactContainerSecrets } from '../../../wire/hide-secrets.js';

@@ -1,6 +1,6 @@
 /**
  * Lists containers with their status and statistics, queried with limited concurrency. See
- * docs/protocol.md#agent-calls.
+ * docs/reference/protocol.md#agent-calls.
  */
 import type * as agent from '../../../wire/gen/agent.js';
 import type * as mesos from '../../../wire/gen/mesos.js';

@@ -1,6 +1,6 @@
 /**
  * Handles `POST /api/v1/executor`. It validates the call and the sender's claims; the core looks up the executor and
- * acts. See docs/protocol.md#executor-calls.
+ * acts. See docs/reference/protocol.md#executor-calls.
  */
 import { reject } from '../../../base/rejection.js';
 import * as executor from '../../../wire/gen/executor.js';

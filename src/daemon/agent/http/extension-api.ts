@@ -1,4 +1,4 @@
-/** Handles `POST /api/mesoctl/v1`, the agent calls that the Mesos API lacks. See docs/extension-api.md. */
+/** Handles `POST /api/mesoctl/v1`, the agent calls that the Mesos API lacks. See docs/reference/extension-api.md. */
 
 import { lstat, realpath } from 'node:fs/promises';
 import { getErrorMessage } from '../../../base/error.js';

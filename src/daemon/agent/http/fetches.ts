@@ -1,6 +1,6 @@
 /**
  * Handles `GET /fetches`, the download progress of task images and files. It extends the Mesos API; see
- * docs/extension-api.md#files-of-tasks.
+ * docs/reference/extension-api.md#files-of-tasks.
  */
 import type { DownloadProgress } from '../../../wire/download-progress.js';
 import { listContainerDownloads } from '../shell/downloads.js';

@@ -1,6 +1,6 @@
 /**
  * Handles the agent's `POST /api/v1`: read calls and container calls (containers/). It responds with 503 until the
- * agent has recovered. See docs/protocol.md#agent-calls.
+ * agent has recovered. See docs/reference/protocol.md#agent-calls.
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';

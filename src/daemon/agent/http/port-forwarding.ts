@@ -1,6 +1,6 @@
 /**
  * Connects clients to loopback ports of tasks. It requires the same permission as `exec`, because a caller with `exec`
- * could open the same connection. See docs/extension-api.md#port-forwarding.
+ * could open the same connection. See docs/reference/extension-api.md#port-forwarding.
  */
 import { once } from 'node:events';
 import { type Duplex, finished } from 'node:stream';

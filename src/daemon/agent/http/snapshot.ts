@@ -1,4 +1,4 @@
-/** Builds the parts of GET_STATE from the core's view. See docs/protocol.md#agent-calls. */
+/** Builds the parts of GET_STATE from the core's view. See docs/reference/protocol.md#agent-calls. */
 import type * as agent from '../../../wire/gen/agent.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { redactExecutorSecrets } from '../../../wire/hide-secrets.js';

@@ -1,4 +1,4 @@
-/** Serves `/volumes`: the agent's persistent volumes, their usage, and their contents as tar streams. See docs/extension-api.md#volumes. */
+/** Serves `/volumes`: the agent's persistent volumes, their usage, and their contents as tar streams. See docs/reference/extension-api.md#volumes. */
 
 import { getErrorMessage } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';

@@ -1,4 +1,4 @@
-/** Combines an image's ENTRYPOINT and CMD with a task's command. See docs/protocol.md#images. */
+/** Combines an image's ENTRYPOINT and CMD with a task's command. See docs/reference/protocol.md#images. */
 import { MesoError } from '../../../base/error.js';
 import type { ContainerSpec } from '../../../runtime/containerizer.js';
 import { usesDockerDaemon } from '../../../runtime/containerizer-names.js';

@@ -1,7 +1,7 @@
 /**
  * Runs the built-in resource estimator and QoS controller periodically. They offer allocated but idle resources as
  * revocable, and reclaim them before other tasks suffer. The core applies the results (core/lifecycle/revocable.ts). See
- * docs/protocol.md#oversubscription.
+ * docs/reference/protocol.md#oversubscription.
  */
 import { getErrorMessage } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';

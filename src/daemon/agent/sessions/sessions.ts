@@ -1,6 +1,6 @@
 /**
  * Manages exec sessions in task containers (LAUNCH_NESTED_CONTAINER_SESSION). A session is killed when its client
- * disconnects. Recent exit statuses are retained for later wait calls. See docs/protocol.md#agent-calls.
+ * disconnects. Recent exit statuses are retained for later wait calls. See docs/reference/protocol.md#agent-calls.
  */
 
 import { getErrorMessage, MesoError } from '../../../base/error.js';

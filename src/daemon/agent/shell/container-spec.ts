@@ -1,5 +1,5 @@
 /**
- * Builds the container spec of a task, or of an executor and its first task. See docs/protocol.md#requests-and-limits.
+ * Builds the container spec of a task, or of an executor and its first task. See docs/reference/protocol.md#requests-and-limits.
  */
 
 import { assertPresent } from '../../../base/assert.js';

@@ -1,7 +1,7 @@
 /**
  * Builds the complete environment of a task or executor. Nothing is inherited from the agent. Later sources override
  * earlier ones: defaults, --executor-environment-variables, the image, the MESOS_* variables, the task's variables, and
- * finally the role, which a task must not forge. See docs/protocol.md#task-environment.
+ * finally the role, which a task must not forge. See docs/reference/protocol.md#task-environment.
  */
 import { mergeDictionaries } from '../../../base/merged.js';
 import { formatDuration } from '../../../base/text/duration.js';

@@ -1,7 +1,7 @@
 /**
  * Locates the persistent volumes of a task or executor at launch and chowns them to its user. A shared volume keeps its
  * owner while another task uses it. Task volumes are also attached to running custom executors. See
- * docs/protocol.md#persistent-volumes.
+ * docs/reference/protocol.md#persistent-volumes.
  */
 
 import { posix } from 'node:path';

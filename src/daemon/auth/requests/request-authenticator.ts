@@ -1,6 +1,6 @@
 /**
  * Authenticates a request by access token, ticket, --credentials secret, browser session (cookie plus key) or one-time
- * token. See docs/security.md.
+ * token. See docs/explanations/security-model.md.
  *
  * Invariants: a realm without authentication ignores all credentials, as in Mesos. A cookie alone never authenticates,
  * because browsers send it to every port of a host. No response or log line contains a secret.

@@ -1,7 +1,7 @@
 /**
  * The admin Unix socket. Any process that can connect is a cluster admin: `POST /ticket` returns a ticket for the
  * masters. File permissions are the only access control, and only the owner can access the parent directory. See
- * docs/security.md#the-admin-socket.
+ * docs/reference/authentication.md#the-admin-socket.
  */
 import { rmSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';

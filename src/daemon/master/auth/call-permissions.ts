@@ -1,4 +1,4 @@
-/** The permissions required by each call of the master's APIs. docs/security.md describes the actions for users. */
+/** The permissions required by each call of the master's APIs. docs/explanations/security-model.md describes the actions for users. */
 import { authorizedPerObject, type CallPermissions, requiresAction } from '../../../http/auth/access.js';
 import type * as master from '../../../wire/gen/master.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';

@@ -1,6 +1,6 @@
 /** Fixed limits and intervals of the master core, each with its reason. Settings are in options.ts. */
 
-/** Heartbeat interval of scheduler and operator streams (docs/protocol.md#event-streams). */
+/** Heartbeat interval of scheduler and operator streams (docs/reference/protocol.md#event-streams). */
 export const HEARTBEAT_INTERVAL_MS = 15_000;
 
 /**

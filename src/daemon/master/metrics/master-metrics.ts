@@ -1,6 +1,6 @@
 /**
  * Collects `/metrics/snapshot` and the master's part of `/metrics`: core counters, shell timings and system metrics.
- * See docs/protocol.md#metrics.
+ * See docs/reference/protocol.md#metrics.
  */
 import { statSync } from 'node:fs';
 import type { Clock } from '../../../base/clock.js';

@@ -1,4 +1,4 @@
-/** Limits of the store (docs/extension-api.md#the-store). Per-call limits are in wire/validation/store-call.ts. */
+/** Limits of the store (docs/reference/extension-api.md#the-key-value-store). Per-call limits are in wire/validation/store-call.ts. */
 
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { teamShareOf } from '../../../security/rules/shares.js';

@@ -1,5 +1,5 @@
 /**
- * Applies the run limits configured on the masters (docs/batch.md#run-limits). A run is subject to the limits of its
+ * Applies the run limits configured on the masters (docs/reference/jobs.md#run-limits). A run is subject to the limits of its
  * role and of all ancestor roles. Pure.
  */
 import { formatDuration } from '../../../base/text/duration.js';

@@ -1,4 +1,4 @@
-// Checks the rows about definitions in docs/marathon-compatibility.md against the code.
+// Checks the rows about definitions in docs/reference/marathon-compatibility.md against the code.
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { taskEnvironment } from '../../../../src/daemon/agent/shell/task-environment.js';

@@ -1,4 +1,4 @@
-/** The keys of Marathon's apps, pods and groups, and the variables of their tasks, for docs/marathon-compatibility.md. */
+/** The keys of Marathon's apps, pods and groups, and the variables of their tasks, for docs/reference/marathon-compatibility.md. */
 import { APP_KEYS } from './marathon-app-keys.js';
 import { different, ignored, keys, supported, VERSION } from './marathon-keys.js';
 import { POD_KEYS, podOf } from './marathon-pod-keys.js';

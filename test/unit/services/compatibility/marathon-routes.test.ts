@@ -1,4 +1,4 @@
-/** Checks the routes and events of docs/marathon-compatibility.md against the real port and core. */
+/** Checks the routes and events of docs/reference/marathon-compatibility.md against the real port and core. */
 import { expect, it } from 'vitest';
 import { MARATHON_ROUTES } from '../../../../src/services/http/marathon/marathon-api.js';
 import { taskIdOf } from '../../../../src/services/records/instances.js';

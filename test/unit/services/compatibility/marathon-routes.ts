@@ -1,4 +1,4 @@
-/** Marathon's routes and events, for docs/marathon-compatibility.md. */
+/** Marathon's routes and events, for docs/reference/marathon-compatibility.md. */
 import type { Row, Section } from './rows.js';
 
 const supported = (name: string, note = ''): Row => ({ name, status: 'supported', note });

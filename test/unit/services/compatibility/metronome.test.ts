@@ -1,4 +1,4 @@
-/** Each Metronome row of docs/marathon-compatibility.md is true. */
+/** Each Metronome row of docs/reference/marathon-compatibility.md is true. */
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';

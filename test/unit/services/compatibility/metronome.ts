@@ -1,4 +1,4 @@
-/** Metronome's keys and routes, for docs/marathon-compatibility.md. */
+/** Metronome's keys and routes, for docs/reference/marathon-compatibility.md. */
 
 import { fileKeys, keys, SHARED_VOLUMES } from './marathon-keys.js';
 import type { Json, KeyRow, Row, Section, Status } from './rows.js';

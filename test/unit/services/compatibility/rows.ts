@@ -1,4 +1,4 @@
-/** The row format of docs/marathon-compatibility.md. Tables are plain data, because tools/gen-marathon-page.mjs loads them without Vitest. */
+/** The row format of docs/reference/marathon-compatibility.md. Tables are plain data, because tools/gen-marathon-page.mjs loads them without Vitest. */
 
 export type Json = Readonly<Record<string, unknown>>;
 

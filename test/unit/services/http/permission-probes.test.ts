@@ -1,4 +1,4 @@
-// The permission table in docs/security.md comes from these probes, so a route without a probe would have no row.
+// The permission table in docs/explanations/security-model.md comes from these probes, so a route without a probe would have no row.
 import { expect, it, vi } from 'vitest';
 import { Router } from '../../../../src/http/router.js';
 import { EXTENSION_ROUTES } from '../../../../src/services/http/extension/extension-api.js';

@@ -1,4 +1,4 @@
-/** The rules of docs/batch.md#run-limits. */
+/** The rules of docs/reference/jobs.md#run-limits. */
 import { expect, it } from 'vitest';
 import { RunLimitTable } from '../../../../src/services/core/model/run-limits.js';
 import { jobSpec } from '../../../sim/services/job-simulation.js';

@@ -1,4 +1,4 @@
-/** The rules of docs/verdicts.md for apps and their changes. */
+/** The rules of docs/reference/statuses.md for apps and their changes. */
 import { describe, expect, it } from 'vitest';
 import { judgeChange, rolloutFailureOf } from '../../../../src/services/diagnosis/app-verdict.js';
 import { assessApp } from '../../../../src/services/diagnosis/assess-app.js';

@@ -1,4 +1,4 @@
-/** The rules of docs/verdicts.md for runs. */
+/** The rules of docs/reference/statuses.md for runs. */
 import { describe, expect, it } from 'vitest';
 import { adviseOnEarlierFailure } from '../../../../src/services/diagnosis/run-advice.js';
 import { judgeRun } from '../../../../src/services/diagnosis/run-verdict.js';

@@ -271,7 +271,7 @@ struct AppDocument {
   std::string kind{"app"};
   /// A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`.
   std::string name{};
-  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`.
+  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else.
   std::optional<std::string> role{};
   /// Backs up the persistent volumes of an app or of a whole project. The keys are `secret`, `cron`, `timezone`, `keep`, `max_pause` and `exclude`.
   Box<BackupSpec> backup{};
@@ -400,7 +400,7 @@ struct JobDocument {
   std::string kind{"job"};
   /// A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`.
   std::optional<std::string> name{};
-  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`.
+  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else.
   std::optional<std::string> role{};
   /// Labels of the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};
@@ -556,7 +556,7 @@ struct PodDocument {
   std::string kind{"pod"};
   /// A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`.
   std::string name{};
-  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`.
+  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else.
   std::optional<std::string> role{};
   /// Labels of the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};
@@ -793,7 +793,7 @@ struct ProjectDocument {
   std::string kind{"project"};
   /// A name such as `shop`, which consists of a-z, 0-9 and `-`.
   std::string name{};
-  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`.
+  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else.
   std::optional<std::string> role{};
   /// Labels of the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};

@@ -194,7 +194,7 @@ class AppDocument(TypedDict):
     name: str
     """A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`."""
+    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else."""
     backup: NotRequired[BackupSpec]
     """Backs up the persistent volumes of an app or of a whole project. The keys are `secret`, `cron`, `timezone`, `keep`, `max_pause` and `exclude`."""
     labels: NotRequired[Mapping[str, str]]
@@ -315,7 +315,7 @@ class JobDocument(TypedDict):
     name: NotRequired[str]
     """A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`."""
+    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else."""
     labels: NotRequired[Mapping[str, str]]
     """Labels of the workload and its tasks."""
     network: NotRequired[str]
@@ -463,7 +463,7 @@ class PodDocument(TypedDict):
     name: str
     """A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`."""
+    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else."""
     labels: NotRequired[Mapping[str, str]]
     """Labels of the workload and its tasks."""
     network: NotRequired[str]
@@ -671,7 +671,7 @@ class ProjectDocument(TypedDict):
     name: str
     """A name such as `shop`, which consists of a-z, 0-9 and `-`."""
     role: NotRequired[str]
-    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`."""
+    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else."""
     labels: NotRequired[Mapping[str, str]]
     """Labels of the workload and its tasks."""
     services: Mapping[str, ProjectServiceSpec]
@@ -1574,7 +1574,7 @@ class RunDocument(TypedDict):
     name: NotRequired[str]
     """A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `*`."""
+    """The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else."""
     labels: NotRequired[Mapping[str, str]]
     """Labels of the workload and its tasks."""
     network: NotRequired[str]

@@ -1,6 +1,6 @@
 /**
  * Schedules the checks and health checks of running tasks and reports their results. Runs of one check never overlap,
- * and they stop when the task is being killed. See docs/protocol.md#checks-of-tasks.
+ * and they stop when the task is being killed. See docs/reference/protocol.md#checks-of-tasks.
  */
 
 import type * as mesos from '../../../../wire/gen/mesos.js';

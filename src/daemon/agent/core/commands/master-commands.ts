@@ -100,7 +100,7 @@ export function updateFramework(context: TaskContext, info: mesos.FrameworkInfo)
 
 /**
  * Forwards a scheduler's message to its executor on a best-effort basis. Command executors receive none
- * (docs/protocol.md#how-tasks-end).
+ * (docs/reference/protocol.md#how-tasks-end).
  */
 export function forwardToExecutor(context: TaskContext, message: link.FrameworkMessage): void {
   const frameworkId = message.framework_id.value;

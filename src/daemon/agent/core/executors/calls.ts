@@ -1,4 +1,4 @@
-/** Validates and dispatches calls from custom executors. See docs/protocol.md#executor-calls. */
+/** Validates and dispatches calls from custom executors. See docs/reference/protocol.md#executor-calls. */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import type * as executor from '../../../../wire/gen/executor.js';
 import type { CallingExecutor } from '../model/executor-run.js';

@@ -1,7 +1,7 @@
 /**
  * Runs task groups under the built-in executor, each task in a nested container. Tasks become TASK_RUNNING once the
  * whole group has launched. A failed or killed task kills the rest of its group; other groups continue. The executor
- * terminates after its last task. See docs/protocol.md#task-groups.
+ * terminates after its last task. See docs/reference/protocol.md#task-groups.
  */
 
 import { assertPresent } from '../../../../base/assert.js';

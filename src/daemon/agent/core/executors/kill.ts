@@ -1,5 +1,5 @@
 /**
- * Kills a container: SIGTERM, a grace period, then destruction (docs/protocol.md#how-tasks-end). A custom executor
+ * Kills a container: SIGTERM, a grace period, then destruction (docs/reference/protocol.md#how-tasks-end). A custom executor
  * receives SHUTDOWN instead, so that it can stop its tasks cleanly. The intent is checkpointed before the first signal,
  * so a restarted agent resumes the kill.
  *

@@ -1,6 +1,6 @@
 /**
  * Handles executor subscriptions and their timeouts. An executor subscribes after launch, and again with its
- * unacknowledged tasks and updates after losing its stream or the agent. See docs/protocol.md#executor-calls.
+ * unacknowledged tasks and updates after losing its stream or the agent. See docs/reference/protocol.md#executor-calls.
  */
 import { assertPresent } from '../../../../base/assert.js';
 import { formatDuration } from '../../../../base/text/duration.js';

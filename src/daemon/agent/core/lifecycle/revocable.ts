@@ -1,7 +1,7 @@
 /**
  * Offers allocated but idle resources as revocable, in addition to the agent's total. oversubscription/ decides the
  * amount and which executors to preempt. The amount is sent to the master but not checkpointed; the next process
- * measures again. See docs/protocol.md#oversubscription.
+ * measures again. See docs/reference/protocol.md#oversubscription.
  */
 import type { Resources } from '../../../../offers/resources/resources.js';
 import { destroyExecutor } from '../executors/stop.js';

@@ -1,4 +1,4 @@
-/** Computes a container's requests and limits from its executor and tasks. See docs/protocol.md#requests-and-limits. */
+/** Computes a container's requests and limits from its executor and tasks. See docs/reference/protocol.md#requests-and-limits. */
 
 import type { ResourceEntry } from '../../../../offers/resources/resource-kind.js';
 import { fromMilli, type RangeList, sumRanges } from '../../../../offers/resources/resource-value.js';

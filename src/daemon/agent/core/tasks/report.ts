@@ -1,6 +1,6 @@
 /**
  * Builds task statuses, stores them in the task's record and, unless its framework is shutting down, adds them to its
- * update stream. See docs/protocol.md#status-updates.
+ * update stream. See docs/reference/protocol.md#status-updates.
  */
 
 import { assertPresent } from '../../../../base/assert.js';

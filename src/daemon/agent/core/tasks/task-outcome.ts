@@ -1,6 +1,6 @@
 /**
  * Derives a task's terminal state, source, reason and message from its container's exit and kill intent. See
- * docs/protocol.md#how-tasks-end.
+ * docs/reference/protocol.md#how-tasks-end.
  */
 import type { ContainerTermination } from '../../../../runtime/containerizer.js';
 import type { ReportedCause } from '../../../../wire/failure-cause.js';

@@ -1,4 +1,4 @@
-/** Formats raw wait(2) statuses as Mesos does, with glibc's signal descriptions. See docs/protocol.md#how-tasks-end. */
+/** Formats raw wait(2) statuses as Mesos does, with glibc's signal descriptions. See docs/reference/protocol.md#how-tasks-end. */
 
 const SIGNAL_TEXTS: readonly string[] = [
   'Unknown signal 0',

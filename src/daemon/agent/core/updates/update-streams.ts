@@ -1,7 +1,7 @@
 /**
  * The status update streams, one per task. Only a stream's oldest update is in flight, and it is retried with
  * exponential backoff until the scheduler acknowledges it. Nothing is sent while the agent is unregistered or shutting
- * down. Registration resends the head of every stream. See docs/protocol.md#status-updates.
+ * down. Registration resends the head of every stream. See docs/reference/protocol.md#status-updates.
  *
  * Invariants: an update is durable before it is sent; updates are sent in order; a stream closes when its terminal
  * update is acknowledged or its framework is removed. The stream of an unknown task also closes when it is empty.

@@ -1,6 +1,6 @@
 /**
  * Handles ATTACH_CONTAINER_INPUT, the only call with a streaming body. The first record names the container and later
- * ones carry input. When the body ends, stdin stays open for the next client. See docs/protocol.md#agent-calls.
+ * ones carry input. When the body ends, stdin stays open for the next client. See docs/reference/protocol.md#agent-calls.
  */
 import { assertPresent } from '../../../../base/assert.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';

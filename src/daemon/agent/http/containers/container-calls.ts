@@ -1,5 +1,5 @@
 /**
- * Handles the calls that launch, attach to, wait for, kill and remove a container. See docs/protocol.md#agent-calls.
+ * Handles the calls that launch, attach to, wait for, kill and remove a container. See docs/reference/protocol.md#agent-calls.
  */
 import { getErrorMessage } from '../../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';

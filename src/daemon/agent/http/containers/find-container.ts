@@ -1,6 +1,6 @@
 /**
  * Gives the wait, kill and remove calls one interface to sessions, client containers, and task and executor containers.
- * See docs/protocol.md#agent-calls.
+ * See docs/reference/protocol.md#agent-calls.
  */
 import { currentUserName } from '../../../../base/system/account.js';
 import { removeTree } from '../../../../runtime/sandbox/remove-tree.js';

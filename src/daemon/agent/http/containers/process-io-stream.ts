@@ -1,4 +1,4 @@
-/** Streams a process's output to one client as ProcessIO records. See docs/protocol.md#agent-calls. */
+/** Streams a process's output to one client as ProcessIO records. See docs/reference/protocol.md#agent-calls. */
 
 import { type Deferred, deferred } from '../../../../base/system/deferred.js';
 import type { Exchange } from '../../../../http/exchange.js';

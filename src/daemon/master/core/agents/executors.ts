@@ -1,6 +1,6 @@
 /**
  * Handles executor exits: releases their resources and sends FAILURE to the framework. The agent reports each exit, and
- * an executor that is missing from a re-registration has also exited. See docs/protocol.md#executor-calls.
+ * an executor that is missing from a re-registration has also exited. See docs/reference/protocol.md#executor-calls.
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import { sendToFramework } from '../events/framework.js';

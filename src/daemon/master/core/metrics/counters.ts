@@ -1,4 +1,4 @@
-/** Event counters under their Mesos metric names (docs/protocol.md#metrics). All start at 0. */
+/** Event counters under their Mesos metric names (docs/reference/protocol.md#metrics). All start at 0. */
 
 /** Metric name prefixes for operations: one for the total and one per type. */
 export const OPERATION_METRIC_PREFIXES: readonly string[] = [

@@ -1,5 +1,5 @@
 /**
- * Names of the per-framework metrics (docs/protocol.md#metrics), precomputed because every call and event looks one up.
+ * Names of the per-framework metrics (docs/reference/protocol.md#metrics), precomputed because every call and event looks one up.
  */
 import * as mesos from '../../../../wire/gen/mesos.js';
 import * as scheduler from '../../../../wire/gen/scheduler.js';

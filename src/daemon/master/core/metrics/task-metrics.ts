@@ -1,4 +1,4 @@
-/** Counts terminal tasks in total and by source and reason, under the Mesos metric names (docs/protocol.md#metrics). */
+/** Counts terminal tasks in total and by source and reason, under the Mesos metric names (docs/reference/protocol.md#metrics). */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { Counters } from './counters.js';
 

@@ -111,7 +111,7 @@ function applyOutcome(
   if (reported.length > 0) updateAgentTotal(context, agent, Resources.of(reported));
 }
 
-/** Counts an operation's final state under the Mesos metric names (docs/protocol.md#metrics). */
+/** Counts an operation's final state under the Mesos metric names (docs/reference/protocol.md#metrics). */
 export function countOperationOutcome(
   context: Context,
   { type }: mesos.Offer_Operation,

@@ -1,4 +1,4 @@
-/** Computes gauges on demand, under their Mesos metric names (docs/protocol.md#metrics). */
+/** Computes gauges on demand, under their Mesos metric names (docs/reference/protocol.md#metrics). */
 import type { RoleUsage } from '../../../../offers/allocator/allocator.js';
 import { fromMilli, toMilli } from '../../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';

@@ -1,6 +1,6 @@
 /**
  * Master-side Docker semantics: sets the default host user and validates tasks for agents without support. See
- * docs/protocol.md#docker-semantics.
+ * docs/reference/protocol.md#running-as-under-docker.
  */
 import { parseDockerSemantics } from '../../../../wire/docker-semantics.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';

@@ -1,4 +1,4 @@
-/** Handles the events that are specific to legacy scheduler drivers. See docs/drivers.md. */
+/** Handles the events that are specific to legacy scheduler drivers. See docs/reference/drivers.md. */
 
 import { publishChange } from '../events/publish.js';
 import { stopOffering } from '../frameworks/lifecycle.js';

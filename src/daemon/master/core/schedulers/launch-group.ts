@@ -1,5 +1,5 @@
 /**
- * Handles LAUNCH_GROUP, which launches a task group atomically under one executor. See docs/protocol.md#task-groups.
+ * Handles LAUNCH_GROUP, which launches a task group atomically under one executor. See docs/reference/protocol.md#task-groups.
  */
 
 import { isRejection } from '../../../../base/rejection.js';

@@ -1,4 +1,4 @@
-/** Resolves the secret references of a launch into the values that RunTasks carries. See docs/protocol.md#secrets. */
+/** Resolves the secret references of a launch into the values that RunTasks carries. See docs/reference/protocol.md#secrets. */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import { SECRET_OWNER_LABEL, type SecretConsumer } from '../../../../security/secrets/job-tie.js';
 import { SECRET_LIMITS } from '../../../../security/secrets/secret-rules.js';

@@ -1,6 +1,6 @@
 /**
  * Authorizes registrations, launches and operations. The actions and objects that each requires follow Mesos (its
- * src/master/authorization.cpp). Callers decide how to report a denial. See docs/security.md.
+ * src/master/authorization.cpp). Callers decide how to report a denial. See docs/explanations/security-model.md.
  */
 
 import { type Caller, isServicesCaller, rightsKey, SERVICES_PRINCIPAL } from '../../../../security/caller.js';

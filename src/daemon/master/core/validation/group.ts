@@ -1,4 +1,4 @@
-/** Validation rules for task groups, in addition to the per-task rules. See docs/protocol.md#task-groups. */
+/** Validation rules for task groups, in addition to the per-task rules. See docs/reference/protocol.md#task-groups. */
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { type LaunchContext, sameExecutor, validateLaunchExecutor } from './executor.js';

@@ -1,7 +1,7 @@
 /**
  * Extension API calls for accounts, tokens and agent tickets. Any authenticated caller may use WHOAMI, request tickets
  * and manage its own tokens. Everything else requires level admin, even under `--security optional`. See
- * docs/extension-api.md#accounts.
+ * docs/reference/extension-api.md#accounts.
  */
 
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';

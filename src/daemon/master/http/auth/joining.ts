@@ -1,7 +1,7 @@
 /**
  * The routes through which nodes get certificates: `GET /ca`, `POST /join` and `POST /renew` under the extension API.
  * The certificate issuer authenticates them by join token or client certificate, and user credentials are ignored. See
- * docs/extension-api.md#nodes.
+ * docs/reference/extension-api.md#nodes.
  */
 import { getErrorMessage } from '../../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';

@@ -1,6 +1,6 @@
 /**
  * Extension API calls that list and revoke the nodes of a secured cluster and rotate its CA. See
- * docs/extension-api.md#nodes.
+ * docs/reference/extension-api.md#nodes.
  */
 import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../../../base/clock.js';

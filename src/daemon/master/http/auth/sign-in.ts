@@ -1,6 +1,6 @@
 /**
  * Browser sign-in routes under `/api/mesoctl/v1`: `POST /login`, `/logout`, `/pass` and `/code`. See
- * docs/security.md#browsers.
+ * docs/reference/authentication.md#browsers.
  *
  * Every master verifies credentials itself. Account sessions are opened by the leader and replicated to all masters.
  */

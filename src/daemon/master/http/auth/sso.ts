@@ -1,5 +1,5 @@
 /**
- * The single sign-on route and calls (docs/extension-api.md#single-sign-on). A follower relays each step to the leader
+ * The single sign-on route and calls (docs/reference/extension-api.md#single-sign-on). A follower relays each step to the leader
  * instead of redirecting, because a page can reach only its own origin.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

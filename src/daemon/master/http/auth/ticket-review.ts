@@ -1,4 +1,4 @@
-/** Tells agents which tickets belong to an account or token that was deleted, was changed or has expired. See docs/extension-api.md#nodes. */
+/** Tells agents which tickets belong to an account or token that was deleted, was changed or has expired. See docs/reference/extension-api.md#nodes. */
 import { isRejection, reject } from '../../../../base/rejection.js';
 import { PUBLIC_ACCESS } from '../../../../http/auth/access.js';
 import type { Exchange } from '../../../../http/exchange.js';

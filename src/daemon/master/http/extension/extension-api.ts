@@ -1,5 +1,5 @@
 /**
- * `POST /api/mesoctl/v1`: the calls that the Mesos API lacks (docs/extension-api.md). Any master answers MEMBERS,
+ * `POST /api/mesoctl/v1`: the calls that the Mesos API lacks (docs/reference/extension-api.md). Any master answers MEMBERS,
  * WHOAMI and LEASE_GET, and only the leader answers the rest. Reads are served synchronously from the view, except for
  * WHY and LIST. SUBSCRIBE and `CORE_CALLS` go to the core.
  */

@@ -1,4 +1,4 @@
-/** Extension API calls of the masters' image store (docs/extension-api.md#pushed-images). */
+/** Extension API calls of the masters' image store (docs/reference/extension-api.md#pushed-images). */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import type { Exchange } from '../../../../http/exchange.js';
 import { quotedExcerpt } from '../../../../wire/decode-error.js';

@@ -1,6 +1,6 @@
 /**
  * Raft membership calls: list the masters, add or remove one, and transfer leadership. Any master reports its own view,
- * but only the leader makes changes. See docs/extension-api.md#members.
+ * but only the leader makes changes. See docs/reference/extension-api.md#members.
  */
 import { unreachable } from '../../../../base/assert.js';
 import { getErrorMessage, MesoError, type MesoErrorCode } from '../../../../base/error.js';

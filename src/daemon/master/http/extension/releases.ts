@@ -1,6 +1,6 @@
 /**
  * GET_RELEASES: the releases that agents run, and the registry format and contents that a downgraded master would have
- * to read. See docs/extension-api.md#get_releases.
+ * to read. See docs/reference/extension-api.md#get_releases.
  */
 import { getErrorMessage } from '../../../../base/error.js';
 import { type Rejection, reject } from '../../../../base/rejection.js';

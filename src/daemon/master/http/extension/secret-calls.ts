@@ -1,4 +1,4 @@
-/** Extension API calls for secrets (docs/extension-api.md#secrets), and their audit records. */
+/** Extension API calls for secrets (docs/reference/extension-api.md#secrets), and their audit records. */
 import { assertPresent } from '../../../../base/assert.js';
 import { isRejection, type Rejection } from '../../../../base/rejection.js';
 import type { Exchange } from '../../../../http/exchange.js';

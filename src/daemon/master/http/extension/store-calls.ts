@@ -1,5 +1,5 @@
 /**
- * Extension API calls for the key-value store and leases (docs/extension-api.md#the-store). This module identifies the
+ * Extension API calls for the key-value store and leases (docs/reference/extension-api.md#the-key-value-store). This module identifies the
  * caller, and namespace ownership is checked with the operation itself. The namespace `services` is reserved for the
  * masters.
  */

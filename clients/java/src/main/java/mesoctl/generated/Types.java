@@ -412,9 +412,9 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
     public AppDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
     public AppDocument role(String value) { set("role", value); return this; }
     /** Backs up the persistent volumes of an app or of a whole project. The keys are <code>secret</code>, <code>cron</code>, <code>timezone</code>, <code>keep</code>, <code>max_pause</code> and <code>exclude</code>. */
     public BackupSpec backup() { return readField("backup", objectOf(BackupSpec::new)); }
@@ -732,9 +732,9 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
     public JobDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
     public JobDocument role(String value) { set("role", value); return this; }
     /** Labels of the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
@@ -1126,9 +1126,9 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
     public PodDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
     public PodDocument role(String value) { set("role", value); return this; }
     /** Labels of the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
@@ -1670,9 +1670,9 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** A name such as <code>shop</code>, which consists of a-z, 0-9 and <code>-</code>. */
     public ProjectDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>*</code>. */
+    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
     public ProjectDocument role(String value) { set("role", value); return this; }
     /** Labels of the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
