@@ -185,7 +185,8 @@ function describeCommand(command, page) {
 }
 
 function commandReference() {
-  const groups = COMMAND_GROUPS.map(([title, names]) => ({
+  const ungrouped = BASIC_COMMANDS.map(([name]) => name).filter((name) => !name.includes(' '));
+  const groups = [['Dashboard', ungrouped], ...COMMAND_GROUPS].map(([title, names]) => ({
     title,
     members: names.flatMap((name) => commands.filter(({ words }) => words[0] === name)),
   }));

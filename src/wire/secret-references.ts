@@ -1,6 +1,6 @@
 /**
  * Finds the secret references of a task or executor, and substitutes their values. The master and the agent share this
- * traversal, so they agree on the values that a launch needs. Pure. See docs/protocol.md#secrets.
+ * traversal, so they agree on the values that a launch needs. Pure. See docs/reference/protocol.md#secrets.
  */
 import type * as link from './gen/mesoctl-link.js';
 import type * as mesos from './gen/mesos.js';

@@ -9,7 +9,7 @@ const typed = lines.filter((line) => line.startsWith('$ mesoctl '));
 
 describe('README', () => {
   it('makes the command mesoctl available before its first use', () => {
-    const link = lines.findIndex((line) => line === 'alias mesoctl="$PWD/bin/run.js"');
+    const link = lines.indexOf('alias mesoctl="$PWD/bin/run.js"');
     expect(link).toBeGreaterThan(0);
     expect(link).toBeLessThan(lines.indexOf(typed[0] ?? ''));
     expect(link).toBeLessThan(24);

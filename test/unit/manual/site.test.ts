@@ -51,7 +51,8 @@ test('the search finds a task, a topic and an error code', () => {
 
 test('markup in a page stays text, and the instructions for its test are not shown', async () => {
   const page = '# A <b>\n\n<script>x</script>\n\n<!-- until: x -->\n```console\n$ echo "<i>"\n<i>\n```\n';
-  writeFiles(join(scratch, 'source/docs'), { 'index.md': '# M\n## Part\n- [A](a.md)\n', 'a.md': page });
+  const name = 'a.md';
+  writeFiles(join(scratch, 'source/docs'), { 'index.md': `# M\n## Part\n- [A](${name})\n`, [name]: page });
   const small = join(scratch, 'small');
   await buildManual(small, join(scratch, 'source'));
   expect(read('a.html', small)).not.toMatch(/<script|<i>|A <b>|until/);

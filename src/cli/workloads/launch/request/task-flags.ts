@@ -151,7 +151,7 @@ export const taskFlags = {
     max: 1_000_000,
   }),
   'health-start-period': Flags.string({
-    summary: 'startup period in which failures are ignored (10s)',
+    summary: 'startup period in which failures are ignored (10s for a task, 5m for an app)',
     helpValue: 'DURATION',
   }),
 };
