@@ -49,7 +49,7 @@ export function findManualText(word: string, directory = BUILT): string | undefi
     if (topic !== undefined) return withFooter(read(topic.name), topic.name);
   }
   const stem = (text: string) => text.toLowerCase().replace(/s$/, '');
-  const related = topics.filter((one) => `${one.name} ${one.title}`.split(/\W+/).map(stem).includes(stem(word)));
+  const related = topics.filter((one) => `${one.name} ${one.title}`.match(/\w\w+/g)?.map(stem).includes(stem(word)));
   if (related.length === 0) return undefined;
   const width = Math.max(...related.map((one) => one.name.length));
   const rows = related.map((one) => `  mesoctl help ${one.name.padEnd(width)}  ${one.title}`);

@@ -61,7 +61,7 @@ export const MONITORED_LIMITS = {
     remedy: 'Find the directory with the most files (du --inodes -x), and have its owner delete some.',
   },
   'agent-memory': {
-    summary: "An agent's offered memory, if tasks exceed their reservations",
+    summary: 'The memory that an agent offers, if its tasks use more than they have reserved',
     cause: 'MACHINE',
     format: formatBytes,
     warnAt: 0.95,
@@ -86,7 +86,7 @@ export const MONITORED_LIMITS = {
     remedy: 'Delete files outside the work directory (du --inodes -x). A master whose disk is full exits.',
   },
   volume: {
-    summary: "A volume's size",
+    summary: "The data in a volume, compared with the volume's size",
     cause: 'OTHER',
     format: formatBytes,
     warnAt: 1,
@@ -96,7 +96,7 @@ export const MONITORED_LIMITS = {
   },
   'image-store': {
     ...SHARED,
-    summary: 'Pushed images',
+    summary: 'The space for pushed images in the image store',
     format: formatBytes,
     title: () => 'the image store is filling up',
     remedy: 'Remove old tags with "mesoctl image delete" and then prune, or raise --image-store-limit on all masters.',

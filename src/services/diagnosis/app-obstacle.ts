@@ -244,7 +244,7 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
       code: 'over-quota',
       cause: `it would exceed a quota limit of role ${spec.role}${quotaLimit && `: ${quotaLimit}`}`,
       advice: {
-        ...adviseOnQuota(spec.role, 'limit-used'),
+        ...adviseOnQuota('limit-used'),
         text:
           spec.autoscale !== undefined && isUpdating
             ? 'The update needs quota for one more instance, and waits while autoscaling uses it all. Ask for a higher limit, or deploy with an autoscale "max" below the number of running instances.'

@@ -68,7 +68,7 @@ function adviseOnQueue({ jobId, reason, role, runId }: QueuedRun, isPreemptible:
     case 'behind':
       return step('Wait, or raise its priority.', queue, sh`mesoctl job priority ${jobId} PRIORITY`);
     case 'limit':
-      return adviseOnQuota(role, reason.isPermanent ? 'exceeds-limit' : 'limit-used');
+      return adviseOnQuota(reason.isPermanent ? 'exceeds-limit' : 'limit-used');
     case 'too-large':
       if (reason.missingFeature !== undefined)
         return step(describeFeatureRemedy(reason.missingFeature), 'mesoctl agent list', sh`mesoctl job stop ${jobId}`);
@@ -91,7 +91,7 @@ function adviseOnQueue({ jobId, reason, role, runId }: QueuedRun, isPreemptible:
       return step('Upgrade the masters, and start them without --no-claims.', 'mesoctl upgrade check');
     case 'claim':
       if (reason.cause === 'QUOTA_HEADROOM') {
-        const advice = adviseOnQuota(role, reason.state === 'holding' ? 'headroom-used' : 'exceeds-headroom');
+        const advice = adviseOnQuota(reason.state === 'holding' ? 'headroom-used' : 'exceeds-headroom');
         return { ...advice, text: `${advice.text} ${isPreemptible ? NOT_LENT : MAY_BORROW}` };
       }
       if (reason.cause === 'AGENTS_CLAIMED')

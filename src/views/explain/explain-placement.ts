@@ -4,7 +4,6 @@
  */
 
 import { MesoError } from '../../base/error.js';
-import { sh } from '../../base/text/shell-word.js';
 import { relevantRejections } from '../../services/api/messages/offer-rejections.js';
 import { adviseOnQuota, shortRunName } from '../../services/api/messages/queue-messages.js';
 import type { AppReport } from '../../services/api/reports.js';
@@ -113,7 +112,7 @@ function explainClaims(
   if (own?.reason !== undefined)
     return toEvidence(
       `Quota delays it: ${own.message}.`,
-      adviseOnQuota(spec.role, own.reason === 'QUOTA_HEADROOM' ? 'headroom-used' : 'limit-used'),
+      adviseOnQuota(own.reason === 'QUOTA_HEADROOM' ? 'headroom-used' : 'limit-used'),
     );
   if (own !== undefined)
     return toEvidence(`The master holds resources for it as other tasks finish or are preempted: ${own.message}.`, {
@@ -147,7 +146,7 @@ async function explainResizeQuota(
   const quota = reasons.find(({ code }) => code === 'QUOTA_LIMIT' || code === 'HEADROOM');
   const advice = {
     text: `Raise the quota of role ${role}, or request less.`,
-    commands: [sh`mesoctl why role ${role}`],
+    commands: ['mesoctl quota list'],
   };
   return quota && toEvidence(`Quota withholds the resources: ${quota.message}.`, advice);
 }

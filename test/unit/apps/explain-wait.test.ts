@@ -97,7 +97,7 @@ test.each([
 
 test.each([
   [{}, 'The master holds resources for it', 'mesoctl offer claims'],
-  [{ reason: 'QUOTA_LIMIT' }, 'Quota delays it', 'mesoctl why role shop'],
+  [{ reason: 'QUOTA_LIMIT' }, 'Quota delays it', 'mesoctl quota list'],
   [{ reason: 'QUOTA_HEADROOM' }, 'Quota delays it', 'mesoctl role list'],
   [{ reason: 'LONG_RUNNING' }, 'Of the master', undefined],
   [{ state: 'WAITING' }, 'Of the master', undefined],

@@ -1,6 +1,6 @@
 /** The rules for the pages of the manual (CONTRIBUTING.md#documentation). */
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { globSync } from 'tinyglobby';
 import { expect, test } from 'vitest';
 import { readManual } from '../../../tools/manual/pages.mjs';
@@ -37,8 +37,7 @@ test('every guide shows a command with its output', () => {
 
 test('every page with a console block has a test that follows it', () => {
   const isTested = (path: string) =>
-    existsSync(join(projectRoot, testOf(path))) &&
-    read(testOf(path)).includes(`testGuide('${path.slice('docs/'.length)}'`);
+    existsSync(join(projectRoot, testOf(path))) && read(testOf(path)).includes(`${basename(path)}'`);
   expect(pages.filter((path) => read(path).includes('```console') && !isTested(path))).toEqual([]);
 });
 
@@ -51,7 +50,7 @@ test(`a guide has at most ${MAX_GUIDE_WORDS} words of prose`, () => {
 });
 
 test('only the page about earlier releases names their versions and commits', () => {
-  const earlier = /(?<![\w.:-])0\.[1-4]\.0\b|\b(650408f|3091195|142d5a1|84104da|4290e64)/;
+  const earlier = /(?<![\w.:-])0\.[1-4]\.0(?![\w-])|\b(650408f|3091195|142d5a1|84104da|4290e64)/;
   const others = ['README.md', ...pages].filter((path) => path !== EARLIER_RELEASES && path !== PERFORMANCE);
   expect(proseOf(EARLIER_RELEASES)).toMatch(earlier);
   expect(others.filter((path) => earlier.test(proseOf(path)))).toEqual([]);

@@ -7,7 +7,6 @@ import {
   formatMegabytes,
   formatScalar,
 } from '../../../base/text/format.js';
-import { sh } from '../../../base/text/shell-word.js';
 import { describeFeature } from '../../../wire/agent-features.js';
 import type { ClaimProgress, QueuedRun, TaskSize, WaitReason } from '../../records/queues.js';
 import { jobIdFromRunId, runIdFromTaskId } from '../../records/run-id.js';
@@ -51,9 +50,9 @@ const QUOTA_STEPS = {
 } as const;
 
 /** Returns advice for a workload that is blocked by its role's quota limit or by other roles' quota guarantees. */
-export function adviseOnQuota(role: string, cause: keyof typeof QUOTA_STEPS): Advice {
+export function adviseOnQuota(cause: keyof typeof QUOTA_STEPS): Advice {
   const isLimit = cause === 'limit-used' || cause === 'exceeds-limit';
-  return { text: QUOTA_STEPS[cause], commands: [isLimit ? sh`mesoctl why role ${role}` : 'mesoctl role list'] };
+  return { text: QUOTA_STEPS[cause], commands: [isLimit ? 'mesoctl quota list' : 'mesoctl role list'] };
 }
 
 /** Returns a phrase that follows the name of the job or run, such as "waits for render/k3x9ab". */
