@@ -6,6 +6,8 @@ import { INDEX, plainTextOf, sitePathOf } from './pages.mjs';
 
 const ENTITIES = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 const PROMPT = /^((?:[a-z][a-z0-9]*[#$]|\$) )(.*)/;
+/** A line of output with several gaps belongs to a table, and must not wrap. */
+const COLUMNS = /\S {2,}\S.* {2,}\S/;
 /** A page with more sections than this is searched rather than skimmed, and gets no list of them. */
 const MAX_LISTED_SECTIONS = 40;
 
@@ -37,13 +39,20 @@ export function renderPage(page, parts) {
     },
     code: ({ lang, text }) =>
       `<pre tabindex="0"><code>${lang === 'console' ? renderConsole(text) : escapeHtml(text)}</code></pre>\n`,
+    // On a phone, the cells of a row are stacked, and each shows the label of its column.
+    table({ header, rows }) {
+      const render = ({ tokens }) => this.parser.parseInline(tokens);
+      const labels = header.map(({ tokens }) => escapeHtml(plainTextOf(tokens)));
+      const head = header.map((cell) => (cell.text === '' ? '<td></td>' : `<th>${render(cell)}</th>`)).join('');
+      const body = rows.map((row) =>
+        row.map((cell, i) => `<td data-label="${labels[i]}">${render(cell)}</td>`).join(''),
+      );
+      return `<div class="table" tabindex="0"><table><thead><tr>${head}</tr></thead>\n<tr>${body.join('</tr>\n<tr>')}</tr></table></div>\n`;
+    },
     // The manual has no HTML, so this is text such as <name>.
     html: ({ text }) => escapeHtml(text),
   };
-  const content = new Marked({ renderer })
-    .parser(page.tokens)
-    .replaceAll('<table>', '<div class="table" tabindex="0"><table>')
-    .replaceAll('</table>', '</table></div>');
+  const content = new Marked({ renderer }).parser(page.tokens);
   const main = `<main id="main">\n${content}</main>\n${renderSections(page)}`;
   return renderDocument({ path, title: page.title, parts, main });
 }
@@ -61,7 +70,7 @@ function renderConsole(text) {
   const lines = text.split('\n').map((line) => {
     const [, prompt, command] = isContinued ? [line, '', line] : (PROMPT.exec(line) ?? []);
     isContinued = command?.endsWith('\\') ?? false;
-    if (command === undefined) return `<samp>${escapeHtml(line)}</samp>`;
+    if (command === undefined) return `<samp${COLUMNS.test(line) ? ' class="row"' : ''}>${escapeHtml(line)}</samp>`;
     return `<span class="prompt">${prompt}</span><b>${escapeHtml(command)}</b>`;
   });
   return lines.join('\n');

@@ -62,12 +62,22 @@ function wrap(text, indent) {
 export function sectionsOf({ source, title, tokens }, part) {
   const url = sitePathOf(source);
   const sections = [];
+  let current = { url, part, page: title, heading: '', text: '' };
   for (const token of tokens) {
-    if (token.type !== 'heading') {
-      if (sections.length > 0) sections.at(-1).text += ` ${wordsOf(token)}`;
-    } else if (token.depth === 1) sections.push({ url, part, page: title, heading: '', text: '' });
-    else
-      sections.push({ url: `${url}#${token.anchor}`, part, page: title, heading: plainTextOf(token.tokens), text: '' });
+    if (token.type === 'heading') {
+      const isTitle = token.depth === 1;
+      if (!isTitle)
+        current = { ...current, url: `${url}#${token.anchor}`, heading: plainTextOf(token.tokens), text: '' };
+      sections.push(current);
+    } else if (token.type === 'table' && token.rows.every(([first]) => /^`[^`]+`$/.test(first.text))) {
+      // Each row defines a code, key or flag, so a search for that name should find the row first.
+      for (const [first, ...cells] of token.rows)
+        sections.push({
+          ...current,
+          heading: plainTextOf(first.tokens),
+          text: wordsOf({ type: 'table', rows: [cells] }),
+        });
+    } else current.text += ` ${wordsOf(token)}`;
   }
   return sections.map((section) => ({ ...section, text: section.text.replace(/\s+/g, ' ').trim() }));
 }

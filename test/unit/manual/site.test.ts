@@ -44,8 +44,8 @@ test('the search finds a task, a topic and an error code', () => {
     search(query, limit).map(({ section }) => section.url.split('#')[0]);
   expect(pagesFor('rollback', 3)).toContain('apps/update.html');
   expect(pagesFor('GPU', 5)).toContain('batch/gpus-and-gangs.html');
-  expect(pagesFor('TLS_UNKNOWN_CA', 5)).toContain('reference/errors.html');
-  expect(search('TLS_UNKNOWN_CA', 1)[0]?.excerpt[1]).toBe('TLS_UNKNOWN_CA');
+  for (const code of ['TLS_UNKNOWN_CA', 'NO_LEADER']) expect(pagesFor(code, 1)).toEqual(['reference/errors.html']);
+  expect(search('gang', 1)[0]?.excerpt[1]).toMatch(/^gang/i);
   expect([search('', 5), search('xyzzy (', 5)]).toEqual([[], []]);
 });
 

@@ -31,7 +31,7 @@ function wordsOf(text: string): string[] {
 export function createSearch(sections: readonly ManualSection[]): (query: string, limit: number) => SearchHit[] {
   const index = new MiniSearch({ fields: ['page', 'title', 'text'], tokenize: wordsOf });
   index.addAll(sections.map((section, id) => ({ ...section, id, title: section.heading || section.page })));
-  const boostDocument = (id: number) => (sections[id]?.url.startsWith('reference/') === true ? REFERENCE_WEIGHT : 1);
+  const boostDocument = (id: number) => (sections[id]?.part === 'Reference' ? REFERENCE_WEIGHT : 1);
   return (query, limit) =>
     index
       .search(query, {
