@@ -24,6 +24,8 @@ export interface GuideOptions {
 
 const IS_RECORDING = process.env.MESOCTL_RECORD_MANUAL === '1';
 const REPEAT_DEADLINE_MS = 90_000;
+/** How long the recorder waits for the output on the page to appear, before it replaces that output. */
+const RECORD_DEADLINE_MS = 15_000;
 /** A long wait repeats its command less often, which leaves the CPU to what it waits for. */
 const REPEAT_INTERVALS_MS = { first: 500, step: 250, last: 2500 };
 const GUIDE_TIMEOUT_MS = 900_000;
@@ -107,14 +109,16 @@ class GuideRun {
   /** Runs a command. It repeats the command until its result is the expected one, if repeating it is safe. */
   async #repeat(command: Command): Promise<Result> {
     const { shown, text, until } = command;
-    const isRepeatable = until !== undefined || (!IS_RECORDING && READ_ONLY.test(text));
-    const deadline = performance.now() + REPEAT_DEADLINE_MS;
+    const isRepeatable = until !== undefined || READ_ONLY.test(text);
+    const startedMs = performance.now();
     const { first, last, step } = REPEAT_INTERVALS_MS;
     for (let intervalMs = first; ; intervalMs = Math.min(intervalMs + step, last)) {
       const result = await this.lab.execute(command);
-      const isShown = IS_RECORDING || shown === undefined || matches(shown.lines, linesOf(result.output), command);
-      if (!isRepeatable || (isShown && findFailure(command, result) === undefined) || performance.now() > deadline)
-        return result;
+      const waitedMs = performance.now() - startedMs;
+      const isShown = shown === undefined || matches(shown.lines, linesOf(result.output), command);
+      const isRecorded = IS_RECORDING && (shown?.lines.length === 0 || waitedMs > RECORD_DEADLINE_MS);
+      const isDone = (isShown || isRecorded) && findFailure(command, result) === undefined;
+      if (isDone || !isRepeatable || waitedMs > REPEAT_DEADLINE_MS) return result;
       await sleep(intervalMs);
     }
   }
