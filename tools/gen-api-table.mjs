@@ -21,8 +21,8 @@ const master = await source('wire/gen/master.ts');
 
 const INTRODUCTION = `# Mesos calls and endpoints
 
-This page lists the calls and endpoints of Mesos 1.12 that mesoctl's masters and agents support. [The protocol reference](docs/reference/protocol.md) describes where their behaviour differs from Mesos.
-The calls that mesoctl adds are in [the extension API](docs/reference/extension-api.md).
+This page lists the calls and endpoints of Mesos 1.12 that mesoctl's masters and agents support. For the differences from Mesos, see [the protocol reference](docs/reference/protocol.md).
+For the calls that mesoctl adds, see [the extension API](docs/reference/extension-api.md).
 
 mesoctl does not support resource providers or the profiler endpoints. To profile a daemon, use Node's own tools, such as \`NODE_OPTIONS=--perf-basic-prof\` together with \`perf\`.
 

@@ -28,7 +28,7 @@ const INTRODUCTION = `# Supported task and executor fields
 
 This page is for authors of frameworks. It lists the fields of \`TaskInfo\` and \`ExecutorInfo\` that mesoctl restricts in some way. A field that is not listed is supported.
 
-Each column is one [way to run a task](docs/frameworks/executors.md):
+Each column of the tables stands for one [way to run a task](docs/frameworks/executors.md):
 
 - **command task**: the task has a \`command\`, and the agent runs it directly.
 - **own executor**: the task has a custom executor. That executor is responsible for the task's \`data\`, \`command\`, \`container\` and checks.
@@ -38,8 +38,8 @@ Each column is one [way to run a task](docs/frameworks/executors.md):
 The cells have these meanings:
 
 - **yes**: the field is supported.
-- **yes**, followed by a name: the field is supported on agents that have that [isolator](docs/reference/isolation.md), or that have \`docker\` in \`--containerizers\`. On other agents, the task fails.
-  The exceptions are \`hostname\`, \`rlimit_info\` and \`linux_info\`, which an agent without the isolator ignores, as Mesos does.
+- **yes**, followed by a name: the field is supported only on agents that have the named [isolator](docs/reference/isolation.md). The name \`docker\` means that the agent needs \`docker\` in \`--containerizers\`. On other agents, the task fails.
+  The exceptions are \`hostname\`, \`rlimit_info\` and \`linux_info\`. An agent without the isolator ignores these fields, as a Mesos agent does.
 - **ignored**: the task runs, but the field has no effect. The agent logs a warning, and \`mesoctl task show\` lists the field.
 - **no**: the task fails, and the message of its last status update names the field.
 - **passed on**: your executor receives the field and decides how to handle it.

@@ -56,8 +56,8 @@ function describeWithMembers(schema) {
   const withDefault = (key) => (isScalar(key.schema.default) ? `${key.name}: ${key.schema.default}` : key.name);
   const members = membersOf(schema).map(withDefault);
   const fallback = isScalar(schema.default) ? ` The default is ${code(schema.default)}.` : '';
-  const list = (label, items = []) => (items.length > 0 ? ` ${label}: ${items.map(code).join(', ')}.` : '');
-  return `${schema.description}${list('Values', schema.enum)}${fallback}${list('Nested keys', members)}`;
+  const list = (label, items = []) => (items.length > 0 ? ` ${label} ${items.map(code).join(', ')}.` : '');
+  return `${schema.description}${list('The allowed values are', schema.enum)}${fallback}${list('Nested keys:', members)}`;
 }
 
 /** Describes the keys that neither the native reference nor the app's table has. Keys with equal descriptions share a row. */
@@ -68,7 +68,7 @@ function formatOlderSections(older, native) {
       return 'These keys work as they do in an [app](#app).';
     const nativeKey = native[kind]?.properties[name];
     if (nativeKey !== undefined && memberNames(schema).every((member) => memberNames(nativeKey).includes(member)))
-      return 'These keys have the same purpose as in [the native format](docs/reference/definition-files.md). Their accepted forms and their defaults may differ.';
+      return 'Each key in this row has the same purpose as in [the native format](docs/reference/definition-files.md), but its syntax and default may differ.';
     return describeWithMembers(schema);
   };
   return Object.entries(older).map(([kind, document]) => {

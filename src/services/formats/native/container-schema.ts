@@ -18,10 +18,10 @@ import { DURATION, SIZE } from './units.js';
 
 const image = fields({
   name: nonEmptyText,
-  pull_secret: key(nonEmptyText, "The secret that holds the registry's credentials."),
+  pull_secret: key(nonEmptyText, 'Names the secret that holds the credentials for the image registry.'),
   pull: key(
     z.enum(['missing', 'always']),
-    'With `missing`, mesoctl looks up the digest of the tag once and keeps using that digest. With `always`, each deployment looks up the tag again, and a job outside a project does so at each run.',
+    'With `missing`, mesoctl looks up the digest of the tag once and keeps using that digest. With `always`, mesoctl looks up the tag again at each deployment. For a job outside a project, `always` looks up the tag at each run.',
     'missing',
   ),
 });
@@ -64,16 +64,16 @@ export const volume = fields({
   ),
   name: key(
     nonEmptyText,
-    'The name of the volume. The default is the mount path, with each `/` replaced by `-`. In a pod, containers that use the same name share one volume, which is temporary unless it has a `size`.',
+    'Names the volume. The default is the mount path, with each `/` replaced by `-`. In a pod, containers that use the same name share one volume. That shared volume is temporary unless it has a `size`.',
   ),
-  disk: key(z.enum(['root', 'path', 'mount']), 'The type of disk for a persistent volume.', 'root'),
+  disk: key(z.enum(['root', 'path', 'mount']), 'Selects the type of disk for a persistent volume.', 'root'),
   host: key(
     text.startsWith('/', 'must be an absolute path on the agent'),
     "Mounts this path of the agent's file system in the container.",
   ),
   driver: key(
     nonEmptyText,
-    "The Docker volume driver that provides the volume. The driver receives the volume's `name` and the map `options`. Only apps can use this key.",
+    "Names the Docker volume driver that provides the volume. The driver receives the volume's `name` and the map `options`. Only apps can use this key.",
   ),
   options: stringMap.optional(),
   tmpfs: key(
@@ -89,12 +89,12 @@ export const portEntry = z.union(
   [
     port,
     fields({
-      container: key(port, 'The port that the program listens on. 0 means any free port.', 0),
+      container: key(port, 'Sets the port that the program listens on. The value 0 selects any free port.', 0),
       host: key(
         port,
-        'The port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default.',
+        'Sets the port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default.',
       ),
-      protocol: key(z.enum(['tcp', 'udp', 'udp,tcp']), 'The transport protocol.', 'tcp'),
+      protocol: key(z.enum(['tcp', 'udp', 'udp,tcp']), 'Selects the transport protocol.', 'tcp'),
       private: key(
         flag,
         "With `true`, the port accepts connections only from tasks in the app's `scope`. In a project, a port is private by default unless it sets `host`. Pods cannot use this key.",
@@ -111,25 +111,28 @@ export const health = fields({
   ),
   https: text.optional(),
   tcp: flag.optional(),
-  cmd: key(nonEmptyText, 'Runs this shell command in the container. The check passes if the command exits with 0.'),
+  cmd: key(
+    nonEmptyText,
+    'Runs this shell command in the container. The check passes if the command exits with status 0.',
+  ),
   port: key(
     z.union([port.min(1), portName]),
-    'The name or number of the port to check. The default is the first port.',
+    'Selects the port to check, by name or number. The default is the first port.',
   ),
-  interval: key(duration, 'The time between checks.', '10s'),
+  interval: key(duration, 'Sets the time between health checks.', '10s'),
   timeout: key(
     duration,
-    'A check fails if it takes longer than this time. In a pod, the time must be 1s or shorter than `interval`, and mesoctl shortens the default to fit.',
+    "A check fails if it takes longer than this time. In a pod, the timeout must be shorter than `interval`, unless both are 1s. mesoctl lowers a pod's default timeout to meet that rule.",
     '20s',
   ),
   failures: key(
     count,
-    'The number of checks that may fail in a row before mesoctl [replaces the instance](docs/apps/health-checks.md). With 0, failed checks never replace the instance.',
+    'Sets how many checks may fail in a row before mesoctl [replaces the instance](docs/apps/health-checks.md). If the value is 0, mesoctl never replaces an instance because of failed checks.',
     3,
   ),
   grace: key(
     textIn(DURATION, 'duration', 'unlimited'),
-    'The time that a new instance has to start up. Failed checks are ignored until this time has passed or one check has succeeded. With `unlimited`, failed checks are ignored until one succeeds.',
+    'Gives a new instance this much time to start up. Failed checks are ignored until this time has passed or one check has succeeded. With `unlimited`, failed checks are ignored until one succeeds.',
     '5m',
   ),
 });
@@ -142,7 +145,10 @@ export const imageCheck = fields({
 
 const download = fields({
   url: nonEmptyText,
-  path: key(nonEmptyText.max(1024), "The file's path in the sandbox. The default is the last part of the URL."),
+  path: key(
+    nonEmptyText.max(1024),
+    'Sets the path of the downloaded file in the sandbox. The default is the last part of the URL.',
+  ),
   extract: key(
     flag,
     'Unpacks the file if it is an archive. Set `executable: true` to make the file executable instead of unpacking it.',
@@ -156,55 +162,63 @@ const download = fields({
 export const containerKeys = {
   image: key(
     z.union([nonEmptyText, image]),
-    "An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system.",
+    "Selects the container image. Write a reference such as `nginx:1.27`, or an object with the reference in its `name` key. Without an image, the command runs on the agent's own file system.",
   ),
   build: key(
     buildSchema,
-    'A directory with a Dockerfile, or [an object with build options](docs/reference/builds.md). The deploy command builds the image, pushes it, and deploys the result as `image`.',
+    'Builds the image from source. The value is a directory with a Dockerfile, or [an object with build options](docs/reference/builds.md). The deploy command builds the image, pushes it, and deploys the result as `image`.',
   ),
   cmd: key(
     z.string({ error: 'must be one shell command. For a list of words, use "args"' }).min(1),
-    'The shell command to run. You cannot set both `cmd` and `args`.',
+    'Sets the shell command to run. You cannot set both `cmd` and `args`.',
   ),
   args: key(
     z.array(text),
-    'The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`.',
+    'Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`.',
   ),
   entrypoint: key(text, "Replaces the image's entrypoint with this program."),
   user: key(
     nonEmptyText,
-    "The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine.",
+    "Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead.",
   ),
-  cpus: key(nonNegativeNumber, 'The CPUs to reserve.', 0.1),
-  mem: key(size, 'The memory to reserve. This amount is also the memory limit, unless you set `limits.mem`.', '128M'),
-  disk: key(size, "The disk space to reserve for the sandbox, which is the task's own directory on the agent.", '0'),
-  gpus: key(count, 'The number of GPUs.', 0),
+  cpus: key(nonNegativeNumber, 'Sets the number of CPUs to reserve.', 0.1),
+  mem: key(
+    size,
+    'Sets the amount of memory to reserve. This amount is also the memory limit, unless you set `limits.mem`.',
+    '128M',
+  ),
+  disk: key(
+    size,
+    "Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent.",
+    '0',
+  ),
+  gpus: key(count, 'Sets the number of GPUs to reserve.', 0),
   limits: key(
     fields({
       cpus: z.union([nonNegativeNumber, z.literal('unlimited')]).optional(),
       mem: textIn(SIZE, 'size', 'unlimited').optional(),
     }),
-    'Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`.',
+    'Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.',
   ),
   env: key(
     mapSchema(z.union([text, fields({ secret: nonEmptyText })])),
-    'The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a [secret](docs/apps/secrets.md).',
+    "Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a [secret](docs/apps/secrets.md).",
   ),
   files: key(
     filesSchema,
-    'Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`.',
+    'Creates files in the container. The value is a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A file with a relative path is created in the sandbox. To hide the contents of one of the image\'s directories, map the directory\'s path to `{directory: true}`.',
   ),
   volumes: key(
     mapSchema(z.union([size, volume]), nonEmptyText),
-    'The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.',
+    'Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.',
   ),
   fetch: key(
     z.array(z.union([nonEmptyText, download])),
-    'Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.',
+    'Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.',
   ),
   grace: key(
     duration,
-    'How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.',
+    'Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.',
   ),
 };
 
@@ -214,11 +228,11 @@ export const serverKeys = {
     z.union([mapSchema(portEntry, portName), z.array(portEntry)], {
       error: 'must be a map of names to ports, such as {http: 8000}',
     }),
-    'The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program finds the port named `http` in the variable `$PORT_HTTP`. An app may list unnamed ports instead, and then finds their host ports in `$PORT0`, `$PORT1` and so on.',
+    "Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program can read each port from an environment variable, such as `$PORT_HTTP` for the port named `http`. An app can also have a list of unnamed ports instead of a map. Their host ports are then in `$PORT0`, `$PORT1` and so on.",
   ),
   health: key(
     z.union([health, z.literal(false)], { error: 'must be an object such as {http: /health}, or false' }),
-    "The health check, which sets exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check, or `health: {grace: unlimited}` to give that check unlimited time for its first success.",
+    "Defines the health check. Set exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check. Set `health: {grace: unlimited}` to ignore failures of the image's check until it first passes.",
   ),
   tty: key(flag, 'Gives the program a terminal.', false),
 };
@@ -227,25 +241,28 @@ export const serverKeys = {
 export const imageKeys = {
   workdir: key(
     text,
-    "The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent.",
+    "Sets the directory in which the program starts. This key overrides the image's working directory. In a job without an image, this is a directory on the agent.",
   ),
-  groups: key(z.array(nonEmptyText), 'Additional Unix groups for the user that runs the program in the image.'),
+  groups: key(
+    z.array(nonEmptyText),
+    "Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image.",
+  ),
   init: key(flag, 'Runs a small init process as process 1 of the container. This key requires an image.', false),
   stop_signal: key(
     text,
-    "The signal that asks the program to stop, such as `SIGQUIT`. The default is the image's stop signal.",
+    "Sets the signal that is sent to stop the program, such as `SIGQUIT`. The default is the image's stop signal.",
   ),
-  shm_size: key(size, 'The size of `/dev/shm` in a container with an image.'),
+  shm_size: key(size, 'Sets the size of `/dev/shm` in a container with an image.'),
   ulimits: key(
     imageRunOptionSchemas.ulimits,
-    "Resource limits of the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`.",
+    "Sets resource limits for the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`.",
   ),
-  cap_add: key(z.array(text), 'The Linux capabilities to add, such as `NET_ADMIN`.'),
-  cap_drop: key(z.array(text), 'The Linux capabilities to remove. `ALL` removes every capability.'),
+  cap_add: key(z.array(text), 'Adds Linux capabilities to the container, such as `NET_ADMIN`.'),
+  cap_drop: key(z.array(text), 'Removes Linux capabilities from the container. `ALL` removes every capability.'),
   read_only: key(flag, "Makes the image's file system read-only. Volumes and the sandbox stay writable.", false),
   hosts: key(
     nativeImageOptionSchemas.hosts,
-    "Additional entries for `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine.",
+    "Adds entries to `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine.",
   ),
   dns: key(
     nativeImageOptionSchemas.dns,
@@ -253,6 +270,6 @@ export const imageKeys = {
   ),
   sysctls: key(
     nativeImageOptionSchemas.sysctls,
-    "Kernel parameters of the container's own network, IPC and UTS namespaces, such as `net.core.somaxconn`.",
+    "Sets kernel parameters, such as `net.core.somaxconn`, in the container's own network, IPC and UTS namespaces.",
   ),
 };

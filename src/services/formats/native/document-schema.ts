@@ -44,22 +44,24 @@ const selector = fields({ not: names.optional(), matches: nonEmptyText.optional(
 const uniqueBy = fields({ by: nonEmptyText, max: count });
 
 const identityKeys = {
-  name: nonEmptyText.describe('A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`.'),
+  name: nonEmptyText.describe(
+    'Names the workload, for example `shop/web`. Each part between the slashes can contain a-z, 0-9, `-` and `.`.',
+  ),
   role: key(
     nonEmptyText,
-    'The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else.',
+    "Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.",
   ),
 };
 
 const workloadKeys = {
-  labels: key(stringMap, 'Labels of the workload and its tasks.'),
+  labels: key(stringMap, 'Attaches labels to the workload and its tasks.'),
   network: key(
     nonEmptyText,
-    'The network to join: `host`, `bridge`, or the name of a CNI network. The default is `bridge` for a workload that has a `scope`, or that has both an image and `ports`. Other workloads use `host` by default.',
+    'Selects the network that the tasks join: `host`, `bridge`, or the name of a CNI network. A workload with a `scope` uses `bridge` by default. A workload with both an image and `ports` also uses `bridge` by default. Other workloads use `host` by default.',
   ),
   where: key(
     mapSchema(z.union([...names.options, selector]), nonEmptyText),
-    'Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.',
+    'Runs tasks only on agents whose attributes or `hostname` match the given values. Each value is an exact string, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.',
   ),
   spread: key(
     names,
@@ -67,11 +69,11 @@ const workloadKeys = {
   ),
   unique: key(
     z.union([nonEmptyText, uniqueBy, z.array(z.union([nonEmptyText, uniqueBy]))]),
-    'Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`.',
+    'Allows only one task for each value of the listed agent attributes, for example one task per rack. Use `hostname` to allow one task on each agent. To allow more than one task per value, write `{by: rack, max: 2}`.',
   ),
   priority: key(
     batchSchemas.priority,
-    'A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first.',
+    'Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first.',
     50,
   ),
 };
@@ -80,36 +82,36 @@ const workloadKeys = {
 const singleContainerKeys = {
   scope: key(
     nonEmptyText,
-    'The name of a network scope. An app or job can [reach an app by name](docs/apps/connect-services.md) if both have the same role and the same `scope`.',
+    'Puts the workload in the named network scope. An app or job can [reach an app by name](docs/apps/connect-services.md) if the two workloads have the same role and the same `scope`.',
   ),
   reaches: key(
     z.array(nonEmptyText).max(MAX_REACHED_SCOPES),
-    'Other projects or network scopes whose apps this workload can [reach by name](docs/apps/connect-services.md). They must have the same role as this workload.',
+    'Lets this workload [reach apps by name](docs/apps/connect-services.md) in the listed projects or network scopes. Those apps must have the same role as this workload.',
   ),
   hostname: key(
     text,
-    'The host name of a container with an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.',
+    "Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.",
   ),
   host_user: key(
     nonEmptyText,
-    "The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as.",
+    "Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as.",
   ),
 };
 
 const route = fields({
-  url: key(text, 'An address such as `https://shop.example.com/api`.'),
+  url: key(text, 'Sets the URL at which the app is served, such as `https://shop.example.com/api`.'),
   listen: key(
     port.min(1),
-    'A port on which the ingress accepts plain TCP connections for the app. A route cannot have both `listen` and `url`.',
+    'Sets a port on which the ingress accepts plain TCP connections for the app. A route cannot have both `listen` and `url`.',
   ),
   port: key(
     z.union([port.min(1), portName]),
-    "The name or number of the app's port that receives the traffic. The default is the first TCP port.",
+    "Selects which of the app's ports receives the traffic, by name or number. The default is the first TCP port.",
   ),
   strip_path: key(flag, "Removes the route's path from each request before the request reaches the app.", false),
   middlewares: key(
     z.array(text),
-    'The Traefik middlewares to apply to requests, by the names that the ingress defines.',
+    'Applies the listed Traefik middlewares to requests. Use the names under which the ingress defines the middlewares.',
   ),
 });
 
@@ -117,38 +119,38 @@ const failureAction = z.enum(['none', 'pause', 'rollback']);
 const rollout = fields({
   min_ready: key(
     percentage,
-    'The percentage of the instances that must stay ready during an update. If each instance has its own persistent volume, the default is 50%.',
+    'Sets the percentage of the instances that must stay ready during an update. If each instance has its own persistent volume, the default is 50%.',
     '100%',
   ),
   max_extra: key(
     percentage,
-    'How many additional instances may run during an update, as a percentage of `instances`. If each instance has its own persistent volume, the value is 0%.',
+    'Limits how many additional instances may run during an update, as a percentage of `instances`. If each instance has its own persistent volume, the value is 0%.',
     '100%',
   ),
   canary: key(
     count,
-    'The number of [canaries](docs/apps/canaries.md), which are new instances that start while all old instances keep running. The update then waits for `mesoctl app promote`, unless you set `auto_promote: true`.',
+    'Sets the number of [canaries](docs/apps/canaries.md). Canaries are new instances that start while all old instances keep running. After they start, the update waits until you run `mesoctl app promote`, unless you set `auto_promote: true`.',
     0,
   ),
   auto_promote: flag.optional(),
   min_healthy: key(
     duration,
-    'How long a new instance must stay healthy before it counts as ready. For an app without a health check, the default becomes 10s if the app has `instances: all`, or if you set a `rollout` key other than `min_ready` and `max_extra`.',
+    'Sets how long a new instance must stay healthy before it counts as ready. For an app without a health check, two settings raise the default to 10s. One is `instances: all`, and the other is any `rollout` key except `min_ready` and `max_extra`.',
     '0s',
   ),
-  deadline: key(duration, 'The update fails if no new instance becomes ready for this long.'),
+  deadline: key(duration, 'The update fails if this much time passes without a new instance becoming ready.'),
   drain: key(
     duration,
-    'How long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. Two kinds of app skip this wait by default: an app without ports, and a single instance without routes or a `scope` that must stop before its replacement starts.',
+    'Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes or a `scope`.',
     '5s',
   ),
   on_failure: key(
     failureAction,
-    'What mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop.',
+    'Selects what mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop.',
   ),
   on_secret_change: key(
     z.enum(['restart', 'none']),
-    'What happens when a secret that the app uses gets a new version. With `none`, running instances keep the old value.',
+    "Selects what happens when one of the app's secrets gets a new version. With `none`, running instances keep the old value.",
     'restart',
   ),
 });
@@ -158,50 +160,50 @@ const serviceKeys = {
     z.union([count, z.literal('all'), fields({ min: count, max: count, cpu: percentage })], {
       error: 'must be a whole number, "all", or a range such as {min: 2, max: 20, cpu: 70%}',
     }),
-    'The number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to [autoscale](docs/apps/autoscaling.md). If you omit this key, an existing app keeps its current setting, and a new app has one instance.',
+    'Sets the number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to [autoscale](docs/apps/autoscaling.md). If you omit this key, an existing app keeps its current setting, and a new app has one instance.',
     1,
   ),
   routes: key(
     z.array(z.union([text, route])),
-    'The addresses at which an [ingress](docs/apps/https.md) serves the app. Each item is a URL, or an object with the keys below.',
+    'Lists the addresses at which an [ingress](docs/apps/https.md) serves the app. Each item is a URL, or an object with the keys below.',
   ),
   request_check: key(
     flag,
-    'By default, [failed requests](docs/reference/deployments.md) through an ingress can fail a deployment, and are reported as a problem. Set `false` to turn off both checks.',
+    'By default, mesoctl watches for [failed requests](docs/reference/deployments.md) to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to `false` to turn off both checks.',
     true,
   ),
   restart: key(
     z.enum(['always', 'on-failure', 'never']),
-    'Whether an instance [restarts after its program exits](docs/reference/apps.md). With `on-failure`, an instance that exits with 0 does not restart.',
+    'Controls whether an instance [restarts after its program exits](docs/reference/apps.md). With `on-failure`, an instance that exits with status 0 does not restart.',
     'always',
   ),
   rollout: key(
     rollout,
-    'How an [update](docs/apps/update.md) replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and the 5s of `drain` apply to every app.',
+    'Controls how an [update](docs/apps/update.md) replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and `drain` becomes 5s even for apps that would otherwise skip connection draining.',
   ),
 };
 
 const schedule = fields({
-  cron: nonEmptyText.describe('A cron expression such as `"0 2 * * *"`.'),
+  cron: nonEmptyText.describe('Sets when runs start, as a cron expression such as `"0 2 * * *"`.'),
   name: nonEmptyText.optional(),
-  timezone: key(nonEmptyText, 'A time zone such as `Europe/Berlin`.', 'UTC'),
+  timezone: key(nonEmptyText, 'Sets the time zone of the cron expression, such as `Europe/Berlin`.', 'UTC'),
   overlap: key(
     z.enum(['allow', 'forbid', 'replace']),
-    'What happens when a run is due while an earlier run is still active. `allow` starts the new run too, `forbid` skips the new run, and `replace` stops the earlier run.',
+    'Selects what happens when a run is due while an earlier run is still active. `allow` starts the new run too, `forbid` skips the new run, and `replace` stops the earlier run.',
     'allow',
   ),
   catch_up: key(
     duration,
-    'How late a scheduled run may still start, for example after an outage or in a full cluster.',
+    'Limits how late a scheduled run may start. A run can be late after an outage, for example, or when the cluster is full.',
     '15m',
   ),
-  enabled: key(flag, 'With `false`, the schedule starts no runs.', true),
+  enabled: key(flag, 'Set this key to `false` to stop the schedule from starting runs.', true),
 });
 
 const jobKeys = {
   schedule: key(
     z.union([nonEmptyText, schedule, z.array(z.union([nonEmptyText, schedule]))]),
-    'The [schedule](docs/batch/schedules.md) on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands.',
+    'Sets the [schedule](docs/batch/schedules.md) on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands.',
   ),
   after: key(
     z.union([nonEmptyText, z.array(nonEmptyText).max(MAX_PARENTS)]),
@@ -209,35 +211,35 @@ const jobKeys = {
   ),
   retries: key(
     z.union([count, z.literal('unlimited')]),
-    'How many more attempts a run gets after its first attempt fails.',
+    'Sets how many times a run is retried after its first attempt fails.',
     0,
   ),
   timeout: key(
     duration,
-    'Kills a run when its attempts have taken this long in total. The flag `--timeout` is different: it only makes a command stop waiting.',
+    'Kills a run when the total running time of its attempts reaches this limit. The flag `--timeout` is different: it only makes a command stop waiting.',
   ),
   requeue: key(
     requeueSchema,
-    'How many times a run returns to the queue when it reaches the time limit in the key `timeout`. Each time, the run gets the full time limit again.',
+    'Puts a run back in the queue when it reaches its `timeout` limit, up to this many times. Each time, the run gets the full time limit again.',
     0,
   ),
-  wait: key(textIn(DURATION, 'duration', 'unlimited'), 'How long a run may wait for resources.', 'unlimited'),
+  wait: key(textIn(DURATION, 'duration', 'unlimited'), 'Limits how long a run may wait for resources.', 'unlimited'),
   output: key(
     nonEmptyText,
-    'The file that receives stdout and stderr. In the file name, `%j` stands for the run ID, `%a` for the array index, and `%t` for the rank in a gang.',
+    "Writes stdout and stderr to this file. In the file name, `%j` stands for the run ID, `%a` for the array index, and `%t` for the task's rank in a multi-node job (a gang).",
   ),
   error: key(
     nonEmptyText,
-    'A separate file that receives stderr. The file name can use the same placeholders as `output`.',
+    'Writes stderr to this separate file. The file name can use the same placeholders as `output`.',
   ),
   array: key(
     batchSchemas.array,
     'Runs one task for each index of an [array](docs/batch/arrays.md). For example, `"0-999%50"` runs 1,000 tasks, at most 50 at a time.',
   ),
-  max_failures: key(batchSchemas.max_failures, 'Stops an array when this many indexes have failed.'),
+  max_failures: key(batchSchemas.max_failures, 'Stops a job array when this many of its indexes have failed.'),
   nodes: key(
     batchSchemas.nodes,
-    'Starts a [gang](docs/batch/gpus-and-gangs.md) of this many tasks together, each on its own agent. A job cannot have both `nodes` and `array`.',
+    'Starts this many tasks at the same time, each on its own agent. Such a set of tasks is called a [gang](docs/batch/gpus-and-gangs.md). A job cannot have both `nodes` and `array`.',
   ),
   preemptible: key(
     flag,
@@ -246,11 +248,12 @@ const jobKeys = {
   ),
 };
 
-const kind = <Kind extends string>(name: Kind) => z.literal(name).describe('The kind of workload.');
+const kind = <Kind extends string>(name: Kind) =>
+  z.literal(name).describe('Selects the kind of workload that the document defines.');
 const foreign = (of: keyof typeof foreignSchemas, product: string) =>
   key(
     foreignSchemas[of],
-    `Settings that have no key of their own in this format. Write them with [${product}'s key names](docs/reference/marathon-files.md).`,
+    `Holds settings that have no key in the native format. Write them with [${product}'s key names](docs/reference/marathon-files.md).`,
   );
 
 /** Builds a `Refusals` entry that rejects every key of `shape` with `reason`. */
@@ -270,7 +273,10 @@ const podContainer = fields(
 const appShape = {
   ...workloadKeys,
   ...singleContainerKeys,
-  aliases: key(z.array(text), 'Additional host names by which tasks in the same network scope reach the app.'),
+  aliases: key(
+    z.array(text),
+    'Gives the app additional host names. Other tasks in the same network scope can use them to reach the app.',
+  ),
   ...containerKeys,
   ...serverKeys,
   image_check: key(
@@ -291,7 +297,7 @@ const podShape = {
       `a pod needs from 1 to ${MAX_CONTAINERS} containers`,
     )
     .describe(
-      'The containers of the pod, by name. All containers of an instance run on one agent and share a network.',
+      "Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network.",
     ),
   ...serviceKeys,
   marathon: foreign('pod', 'Marathon'),
@@ -327,11 +333,11 @@ export const documentSchemas = {
 
 const needs = key(
   mapSchema(z.enum(['started', 'ready', 'succeeded'])),
-  'The services that this service depends on, each with the state to wait for: `started`, `ready` or `succeeded`. A release changes this service only after the listed services have reached those states. A release also runs every job that a service needs.',
+  'Lists the services that this service depends on. For each one, give the state to wait for: `started`, `ready` or `succeeded`. A release changes this service only after the listed services have reached those states. If a listed service is a job, the release also runs that job.',
 );
 const irreversible = key(
   flag,
-  'Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, a rollback does not change the services that need the job.',
+  'Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, mesoctl does not roll back the services that depend on the job.',
   false,
 );
 
@@ -352,7 +358,7 @@ export const serviceSchemas = {
 };
 
 const projectVolume = fields({
-  size: size.describe('The disk space to reserve. You can increase the size later, but you cannot reduce it.'),
+  size: size.describe('Sets the disk space to reserve. You can increase the size later, but you cannot reduce it.'),
   per_instance: key(
     flag,
     'Gives each instance its own volume. By default, all services that mount the volume share one copy, and therefore run on the same agent.',
@@ -360,13 +366,13 @@ const projectVolume = fields({
   ),
   disk: key(
     z.enum(['root', 'path', 'mount']),
-    'The type of disk for the volume. This key requires `per_instance: true`.',
+    'Selects the type of disk for the volume. This key requires `per_instance: true`.',
     'root',
   ),
-  fill: key(flag, 'Fills a new volume with the files that the image has at the mount path.', true),
+  fill: key(flag, "Initializes a new volume with a copy of the image's files at the mount path.", true),
   rollback: key(
     z.literal('allow'),
-    'Allows a rollback to run an earlier image on data that a later image has written. Set this key if no image upgrades the format of the data, as with a directory of uploads.',
+    'Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files.',
   ),
 });
 
@@ -394,7 +400,7 @@ export const projectSchema = fields(
     kind: kind('project'),
     name: text
       .regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, 'must have up to 63 of a-z and 0-9, separated by "-"')
-      .describe('A name such as `shop`, which consists of a-z, 0-9 and `-`.'),
+      .describe('Names the project, for example `shop`. The name can contain a-z, 0-9 and `-`.'),
     role: identityKeys.role,
     labels: workloadKeys.labels,
     services: z
@@ -407,12 +413,12 @@ export const projectSchema = fields(
         `a project needs from 1 to ${MAX_SERVICES} services`,
       )
       .describe(
-        "The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except `name` and `role`, and its default `kind` is `app`. Apps and jobs on the bridge network join the project's network scope, unless they set another `scope` or `scope: false`.",
+        "Defines the project's services, as a map from names to apps, pods and jobs. A service accepts the same keys as a standalone app, pod or job, except `name` and `role`. The default `kind` of a service is `app`. Apps and jobs on the bridge network join the project's network scope, unless they set another `scope` or `scope: false`.",
       ),
-    pull_secret: key(nonEmptyText, "The default for the `pull_secret` of the services' images."),
+    pull_secret: key(nonEmptyText, 'Sets the default `pull_secret` for the images of all services.'),
     private_ports: key(
       flag,
-      "With `true`, a port that sets neither `host` nor `private` accepts connections only from the project's network scope.",
+      "Makes ports private by default, so that they accept connections only from the project's network scope. This key does not affect a port that sets `host` or `private`.",
       true,
     ),
     volumes: key(
@@ -420,11 +426,11 @@ export const projectSchema = fields(
         hasAtMost(MAX_PROJECT_VOLUMES),
         `a project can have at most ${MAX_PROJECT_VOLUMES} volumes`,
       ),
-      "The project's volumes, by name. Each volume is an object with the keys below, or just a size such as `10G`. An app or job mounts a volume with `volumes: {PATH: NAME}` or `volumes: {PATH: {name, read_only}}`.",
+      "Defines the project's volumes, by name. Each volume is an object with the keys below, or just a size such as `10G`. An app or job mounts a volume with `volumes: {PATH: NAME}` or `volumes: {PATH: {name, read_only}}`.",
     ),
     secrets: key(
       mapSchema(projectSecret, memberName),
-      "The project's secrets, by name. A service uses a secret as `{secret: PROJECT/NAME}`. Write `{from: LOCAL_PATH}` or `{env: VARIABLE}` to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its `{version}` in the release. Services get a new version of a secret only with a new release.",
+      "Defines the project's secrets, by name. A service refers to a secret as `{secret: PROJECT/NAME}`. Write `{from: LOCAL_PATH}` or `{env: VARIABLE}` to say where the deploy command finds the value. The deploy command stores the value in the cluster, and the release records only the secret's `{version}`. Services do not get a new version of a secret until you deploy a new release.",
     ),
     backup,
     release: key(

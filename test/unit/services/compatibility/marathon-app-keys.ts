@@ -82,11 +82,17 @@ export const APP_KEYS: readonly KeyRow[] = [
     cpus: CPUS,
     user: different(
       'www',
-      'An empty user selects the default user, and is left out of responses. If the image [runs as under Docker](docs/reference/containers.md), the key names a user defined in the image.',
+      'If `user` is empty, the task runs as the default user, and responses omit the key. If the image [runs the way Docker would run it](docs/reference/containers.md), the key names a user defined in the image.',
     ),
     role: ROLE,
-    acceptedResourceRoles: different(['shop'], 'Without `role`, a role in this list becomes the role of the app.'),
-    executor: supported('/bin/executor', '`//cmd` is returned as the empty string, which means the same.'),
+    acceptedResourceRoles: different(
+      ['shop'],
+      "If the app does not set `role`, mesoctl takes the app's role from this list.",
+    ),
+    executor: supported(
+      '/bin/executor',
+      'Responses show the value `//cmd` as an empty string. The two values have the same meaning.',
+    ),
     executorResources: ignored({ cpus: 1 }, 'A custom executor shares the resources of its task.'),
     labels: supported(
       LABELS,
@@ -98,7 +104,7 @@ export const APP_KEYS: readonly KeyRow[] = [
     ),
     env: supported(
       { MODE: 'live' },
-      'A DC/OS host name (`*.thisdcos.directory`) in a value or a command gets a warning, unless it is a VIP that the app can resolve.',
+      'mesoctl warns if a value or a command contains a DC/OS host name (`*.thisdcos.directory`). There is no warning for the name of a virtual IP that the app can resolve.',
     ),
     'env.*.secret': SECRET,
     uris: supported(['/a.tgz'], 'An empty URI is dropped with a warning.'),
@@ -117,12 +123,18 @@ export const APP_KEYS: readonly KeyRow[] = [
   ...keys(PORTS, 'portDefinitions[].', {
     name: 'http',
     protocol: 'udp',
-    port: different(9000, 'In an update, 0 keeps the service port that the app has. Marathon may pick a new one.'),
+    port: different(
+      9000,
+      'If an update sets the port to 0, the app keeps its current service port. Marathon may pick a new service port in that case.',
+    ),
     labels: PORT_LABELS,
   }),
   ...keys(OWN_ADDRESS, 'ipAddress.', {
     labels: LABELS,
-    networkName: different('back', '`mesos-bridge` is an ordinary name. For the bridge use mode `container/bridge`.'),
+    networkName: different(
+      'back',
+      'The network name `mesos-bridge` has no special meaning. To join the bridge network, use the mode `container/bridge`.',
+    ),
     groups: ignored(['web'], AS_IN_MARATHON),
   }),
   ...keys(OWN_ADDRESS, 'ipAddress.discovery.ports[].', {
@@ -134,7 +146,7 @@ export const APP_KEYS: readonly KeyRow[] = [
   ...keys({ ...APP, container: { docker: { image: 'web' } } }, '', {
     'container.type': different(
       'MESOS',
-      'An agent without a Docker Engine runs type `DOCKER` [in its own containerizer](docs/reference/containers.md).',
+      'An agent without a Docker Engine runs containers of type `DOCKER` [in its own containerizer](docs/reference/containers.md).',
     ),
     imageSemantics: extension('mesos'),
     hostUser: extension('www'),
@@ -151,7 +163,7 @@ export const APP_KEYS: readonly KeyRow[] = [
     'parameters[].value': 'a=c',
     'pullConfig.secret': different(
       's',
-      'The key also works with the container type `DOCKER`, for which Marathon refuses it.',
+      'mesoctl also accepts this key with the container type `DOCKER`. Marathon refuses that combination.',
       SECRETS,
     ),
     credential: refused({ principal: 'me' }, 'Marathon also refuses this key.'),
@@ -171,7 +183,7 @@ export const APP_KEYS: readonly KeyRow[] = [
   ...keys({ ...withVolume({ secret: 'a' }), secrets: { a: { source: '/a' } } }, 'container.volumes[].', {
     secret: supported(
       's',
-      'python3-marathon cannot parse an app with such a volume. Use `files` if you depend on that client.',
+      'python3-marathon cannot parse an app that has a secret volume. Use `files` if you depend on that client.',
       SECRETS,
     ),
   }),
@@ -187,21 +199,24 @@ export const APP_KEYS: readonly KeyRow[] = [
     {
       name: 'w',
       size: 2,
-      options: different({ 'dvdi/driver': 'nfs' }, 'Options without the prefix `dvdi/` are passed to the driver, too.'),
+      options: different(
+        { 'dvdi/driver': 'nfs' },
+        'mesoctl also passes options without the prefix `dvdi/` to the volume driver.',
+      ),
       provider: refused(
         'csi',
         'Only `dvdi` is accepted. Agents have no CSI plugins, so `csi` and its options are refused.',
       ),
       shared: ignored(
         false,
-        'The scheduler does not limit a volume to one app or instance. That is left to the driver.',
+        'The scheduler does not limit a volume to one app or instance. The volume driver must enforce any such limit.',
       ),
     },
   ),
   ...keys({ ...APP, healthChecks: [{ protocol: 'COMMAND', command: { value: 'true' } }] }, 'healthChecks[].', {
     'command.value': supported(
       'false',
-      'As in Marathon, only the first `COMMAND` or `MESOS_*` check runs. The others get a warning.',
+      'As in Marathon, only the first `COMMAND` or `MESOS_*` check runs. mesoctl warns about any further checks of those types.',
     ),
   }),
   ...keys({ ...PORTS, ...DOCKER, healthChecks: [{ protocol: 'MESOS_HTTP' }] }, 'healthChecks[].', {
@@ -209,7 +224,7 @@ export const APP_KEYS: readonly KeyRow[] = [
     path: '/health',
     ipProtocol: 'IPv6',
     ...HEALTH_TIMES,
-    portIndex: supported(1, 'Responses always show the default, 0.'),
+    portIndex: supported(1, 'Responses include this key even if it has the default value, 0.'),
     port: different(80, 'On a bridge network, the number means [a port of the container](docs/apps/health-checks.md).'),
     ignoreHttp1xx: ignored(true, AS_IN_MARATHON),
   }),
@@ -265,7 +280,10 @@ export const APP_KEYS: readonly KeyRow[] = [
   ...keys(APP, '', { sharedVolumes: SHARED_VOLUMES, scope: extension('shop') }),
   ...keys({ ...APP, scope: 'shop' }, '', { aliases: extension(['www']) }, 'scope'),
   ...keys(APP, '', {
-    version: readOnly(VERSION, 'A PUT that has only an earlier version restores that version.'),
+    version: readOnly(
+      VERSION,
+      'To restore an earlier version of the app, send a PUT request that contains only `version`.',
+    ),
     ...Object.fromEntries(
       [
         'versionInfo',

@@ -11,7 +11,10 @@ export const GROUP_KEYS: readonly KeyRow[] = [
     id: '/other',
     apps: [],
     groups: [{ id: 'front', apps: [APP] }],
-    dependencies: supported(['../data'], 'A relative id starts at the group itself, so `../data` is a sibling.'),
+    dependencies: supported(
+      ['../data'],
+      "A relative ID is resolved from the group's own path. For example, `../data` refers to a sibling of the group.",
+    ),
     enforceRole: supported(true, '`app deploy` ignores this key with a warning.'),
     pods: ignored(
       [podOf({})],
@@ -36,7 +39,7 @@ export const REFUSED_VALUES = [
     refusal(
       `LIKE ${pattern}`,
       { ...APP, constraints: [['rack', 'LIKE', pattern]] },
-      'Such a pattern needs a backtracking regular expression engine, with which one pattern could stall the scheduler.',
+      'These patterns need a backtracking regular expression engine. mesoctl does not use such an engine, because a single slow pattern could stall the scheduler.',
     ),
   ),
   refusal('MAX_PER -1', { ...APP, constraints: [['rack', 'MAX_PER', '-1']] }, NEVER_STARTS),
@@ -48,7 +51,7 @@ export const REFUSED_VALUES = [
   refusal(
     'privileged with type MESOS',
     { ...APP, container: { type: 'MESOS', docker: { ...image, privileged: true } } },
-    'The task would lack the privileges. Use type `DOCKER`.',
+    'A container of type `MESOS` would not get the requested privileges. Use the type `DOCKER` instead.',
   ),
   refusal(
     'linuxInfo with type DOCKER',
@@ -58,7 +61,7 @@ export const REFUSED_VALUES = [
   refusal(
     'check with type DOCKER',
     { ...APP, container: { docker: image }, check: { tcp: {} } },
-    'Such a container runs only `healthChecks`.',
+    'A container of type `DOCKER` supports `healthChecks`, but not `check`.',
   ),
   refusal(
     'a MESOS_* check of a port that the app lacks',
@@ -68,19 +71,19 @@ export const REFUSED_VALUES = [
   refusal(
     'the same MESOS_* check twice',
     { ...APP, healthChecks: [{ protocol: 'MESOS_TCP' }, { protocol: 'MESOS_TCP' }] },
-    'Equal checks are not merged. Remove one.',
+    'mesoctl does not merge identical health checks. Remove the duplicate.',
   ),
   refusal('more than 100,000 instances', { ...APP, instances: 100_001 }, 'See the [limits](docs/reference/limits.md).'),
   refusal('a pod container without exec or image', podOf({ exec: null }), NEVER_STARTS),
   refusal(
     'a pod check whose timeout is not below its interval',
     podOf({ check: { exec: { command: { shell: 'true' } }, intervalSeconds: 5 } }),
-    "Marathon's rule for `healthCheck` also applies to `check`.",
+    'Marathon requires the timeout of a `healthCheck` to be shorter than its interval. mesoctl applies the same rule to `check`.',
   ),
   refusal(
     'a pod backoffFactor below 1',
     podOf({}, { scheduling: { backoff: { backoffFactor: 0.5 } } }),
-    'A failing pod would restart ever faster.',
+    'With a factor below 1, the delay before a restart would shrink after each failure.',
   ),
 ];
 
@@ -98,11 +101,11 @@ export const VARIABLES: readonly Row[] = [
   ),
   variables(
     'PORT0, PORT_*',
-    'An app gets each host port under its index, its number and its name. For a port without a host port, the variable holds the container port.',
+    "An app gets variables that hold each of its host ports. The variables are named after the port's index, number and name. If a port is not mapped to a host port, the variables hold the container port.",
   ),
   variables(
     'PORT, PORTS',
-    'An app gets a list of its host ports, followed by the container ports that were chosen at launch. Apps that an early version of mesoctl stored [may list more](docs/reference/earlier-releases.md).',
+    'An app gets a list of its host ports, followed by the container ports that were chosen at launch. If an early version of mesoctl stored the app, the list [may contain more ports](docs/reference/earlier-releases.md).',
   ),
   variables(
     'MARATHON_CONTAINER_ID, MARATHON_CONTAINER_RESOURCE_*, ENDPOINT_*, EP_HOST_*, EP_CONTAINER_*, MESOS_CONTAINER_IP',
@@ -114,7 +117,7 @@ export const VARIABLES: readonly Row[] = [
   ),
   variables(
     'MESOS_DIRECTORY, MESOS_FRAMEWORK_ID, MESOS_SLAVE_ID, MESOS_SLAVE_PID, MESOS_AGENT_ENDPOINT, MESOS_CHECKPOINT, MESOS_RECOVERY_TIMEOUT, MESOS_SUBSCRIPTION_BACKOFF_MAX, MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD, MESOS_HTTP_COMMAND_EXECUTOR, LIBPROCESS_PORT',
-    'Apps get these variables, as they do from the command executor of Mesos.',
+    'Apps get these variables, which the command executor also sets in Mesos.',
   ),
   variables(
     'PATH, HOME',
@@ -127,9 +130,9 @@ export const sections: readonly Section[] = [
   {
     title: 'Marathon apps',
     introduction: [
-      'Enumerations are read in any case. An unknown key, such as `maintainer`, is ignored with a warning; in a file, a likely typo is an error.',
-      'A key that does not apply, such as `portMappings` on the host network, gets a warning, too.',
-      "Validation errors have Marathon's format, but their texts and some paths differ.",
+      'Enumeration values are case-insensitive. An unknown key, such as `maintainer`, is ignored with a warning. In a definition file, an unknown key that looks like a typo is an error.',
+      'mesoctl also warns about a key that does not apply, such as `portMappings` on the host network.',
+      "Validation errors have Marathon's format, but their messages and some of their field paths differ.",
     ].join('\n'),
     column: 'key',
     rows: APP_KEYS,

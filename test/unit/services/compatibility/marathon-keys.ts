@@ -27,17 +27,17 @@ export const LABELS = { team: 'shop' };
 export const VERSION = '2026-01-02T10:00:00.000Z';
 export const SECRETS = { secrets: { s: { source: '/s' } } };
 export const SECRET = supported('s', undefined, SECRETS);
-export const PLAIN_HTTP = 'Mesos runs such a check over HTTP only.';
+export const PLAIN_HTTP = 'The check always uses plain HTTP, as it does in Mesos.';
 export const extension = (value: unknown) =>
   supported(value, 'An [extension](docs/reference/marathon-files.md) of mesoctl.');
 
 export const SHARED_VOLUMES = refused(
   [{ volume: 'other:data', containerPath: 'data', mode: 'RW' }],
-  'Only the services of a [project](docs/apps/projects.md) can mount its volumes. A request without this key keeps their mounts.',
+  'Only the services of a [project](docs/apps/projects.md) can mount its volumes. If a request omits this key, the service keeps its current mounts.',
 );
 export const ALL_AGENTS = supported(
   true,
-  'An extension of mesoctl, the same as `"instances": "all"`: [one instance on each agent](docs/apps/placement.md).',
+  'This key is a mesoctl extension. Like `"instances": "all"`, it runs [one instance on each agent](docs/apps/placement.md).',
 );
 export const CPUS = different(
   0,
@@ -45,11 +45,11 @@ export const CPUS = different(
 );
 export const ROLE = different(
   'shop',
-  'An app or pod can use any role, unless its group enforces one. The default role is `*`, or `marathon` if there are persistent volumes.',
+  'An app or pod can use any role, unless its group enforces a role. The default role is `*`. For an app or pod with persistent volumes, the default role is `marathon`.',
 );
 export const PORT_LABELS = different(
   LABELS,
-  'The labels are published with the task. `VIP_n` labels create [virtual IPs](docs/reference/networking.md), which only tasks of the same role on the bridge network can reach.',
+  'The labels are published with the task. `VIP_n` labels create [virtual IPs](docs/reference/networking.md). To reach a virtual IP, a task must have the same role and be on the bridge network.',
 );
 export const ARTIFACT = { uri: '/b.tgz', extract: false, executable: true, cache: true, destPath: 'b' };
 export const LIMITS = { cpus: 'unlimited', mem: 512 };
@@ -72,7 +72,7 @@ export const INSTANCE_POLICIES = {
   killSelection: 'OLDEST_FIRST',
   unreachableStrategy: different(
     'disabled',
-    'An app with the label `MARATHON_SINGLE_INSTANCE_APP` defaults to `disabled`.',
+    'For an app with the label `MARATHON_SINGLE_INSTANCE_APP`, the default is `disabled`.',
   ),
   'unreachableStrategy.inactiveAfterSeconds': 1,
   'unreachableStrategy.expungeAfterSeconds': 9,
@@ -83,7 +83,10 @@ export function networkKeys(base: Json): KeyRow[] {
     ...keys(base, 'networks[].', { mode: 'container/bridge' }),
     ...keys({ ...base, networks: [{ name: 'front' }] }, 'networks[].', {
       labels: LABELS,
-      name: different('back', 'Mode `container` needs a name: there is no `--default_network_name`.'),
+      name: different(
+        'back',
+        'A network with the mode `container` must have a name, because mesoctl has no `--default_network_name` flag.',
+      ),
     }),
   ];
 }
@@ -150,7 +153,9 @@ export function fileKeys(having: (fields: Json) => Json, prefix = '', image?: Js
       writable: extension(true),
     }),
     ...keys(having(image ?? {}), `${prefix}files./conf.`, {
-      directory: image ? extension(true) : refused(true, 'A pod cannot hide a directory of its image.'),
+      directory: image
+        ? extension(true)
+        : refused(true, 'In a pod, you cannot use `files` to hide a directory of the image.'),
     }),
   ];
 }

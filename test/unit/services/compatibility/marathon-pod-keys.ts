@@ -48,7 +48,7 @@ const mounts = (...names: string[]) => ({ volumeMounts: names.map((name, i) => (
 const VOLUMES = podOf(mounts('a', 'a', 'b'), { volumes: [{ name: 'a' }, { name: 'b' }] });
 const inNetworks = (...names: string[]) =>
   podOf({ endpoints: [{ name: 'http', containerPort: 80 }] }, { networks: names.map((name) => ({ name })) });
-const NO_SCOPE = 'An extension of mesoctl that pods do not support.';
+const NO_SCOPE = 'These keys are mesoctl extensions, and pods do not support them.';
 const NO_IPC = 'The containers of a pod do not share an IPC namespace';
 
 function checkRows(key: string, times: Json, scheme: unknown): KeyRow[] {
@@ -73,7 +73,7 @@ export const POD_KEYS: readonly KeyRow[] = [
     environment: { MODE: 'live' },
     'environment.*.secret': SECRET,
     role: ROLE,
-    linuxInfo: refused({ ipcInfo: { mode: 'PRIVATE' } }, `${NO_IPC}. Set it on each container.`),
+    linuxInfo: refused({ ipcInfo: { mode: 'PRIVATE' } }, `${NO_IPC}. Set \`linuxInfo\` on each container instead.`),
     version: readOnly(VERSION),
     'scaling.instances': 2,
     'scaling.kind': readOnly('fixed', 'The value is always `fixed`.'),
@@ -109,7 +109,7 @@ export const POD_KEYS: readonly KeyRow[] = [
       acceptedResourceRoles: ['shop'],
       'constraints[].fieldName': 'rack',
       'constraints[].operator': 'UNLIKE',
-      'constraints[].value': different('b.*', 'Patterns are the same as for apps.'),
+      'constraints[].value': different('b.*', 'Patterns use the same syntax as in the constraints of apps.'),
     },
   ),
   ...keys(POD, 'containers[].', {
@@ -128,7 +128,7 @@ export const POD_KEYS: readonly KeyRow[] = [
     'image.id': 'other',
     'image.forcePull': true,
     'image.kind': readOnly('DOCKER', 'The value is always `DOCKER`.'),
-    'image.labels': ignored(LABELS, 'Marathon 1.11 ignores them, too.'),
+    'image.labels': ignored(LABELS, 'Marathon 1.11 also ignores image labels.'),
     'image.pullConfig.secret': SECRET,
   }),
   ...keys(POD, 'containers[].resources.', { cpus: CPUS, mem: 64, disk: 10, gpus: 1 }),
@@ -140,7 +140,7 @@ export const POD_KEYS: readonly KeyRow[] = [
     containerPort: supported(81, 'In a pod without `networks`, the container port is dropped with a warning.'),
     protocol: different(
       ['http'],
-      'Any text is published with the task; the default is `tcp`. Port mappings and DNS treat everything but `udp` as TCP.',
+      'mesoctl accepts any protocol name and publishes it with the task. The default is `tcp`. Port mappings and DNS treat every protocol except `udp` as TCP.',
     ),
     labels: PORT_LABELS,
   }),

@@ -30,7 +30,7 @@ struct BackupSpec {
   static BackupSpec from_json(const Json& json);
 };
 
-/// Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.
+/// Runs tasks only on agents whose attributes or `hostname` match the given values. Each value is an exact string, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.
 struct WhereSpec {
   Box<std::variant<std::string, std::vector<std::string>>> not_{};
   std::optional<std::string> matches{};
@@ -39,7 +39,7 @@ struct WhereSpec {
   static WhereSpec from_json(const Json& json);
 };
 
-/// Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`.
+/// Allows only one task for each value of the listed agent attributes, for example one task per rack. Use `hostname` to allow one task on each agent. To allow more than one task per value, write `{by: rack, max: 2}`.
 struct UniqueSpec {
   std::string by{};
   std::int64_t max{};
@@ -48,19 +48,19 @@ struct UniqueSpec {
   static UniqueSpec from_json(const Json& json);
 };
 
-/// An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system.
+/// Selects the container image. Write a reference such as `nginx:1.27`, or an object with the reference in its `name` key. Without an image, the command runs on the agent's own file system.
 struct ImageSpec {
   std::string name{};
-  /// The secret that holds the registry's credentials.
+  /// Names the secret that holds the credentials for the image registry.
   std::optional<std::string> pull_secret{};
-  /// With `missing`, mesoctl looks up the digest of the tag once and keeps using that digest. With `always`, each deployment looks up the tag again, and a job outside a project does so at each run. The default is `missing`. Values: missing | always.
+  /// With `missing`, mesoctl looks up the digest of the tag once and keeps using that digest. With `always`, mesoctl looks up the tag again at each deployment. For a job outside a project, `always` looks up the tag at each run. The default is `missing`. Values: missing | always.
   std::optional<std::string> pull{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ImageSpec from_json(const Json& json);
 };
 
-/// Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`.
+/// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.
 struct LimitsSpec {
   Box<std::variant<double, std::string>> cpus{};
   std::optional<std::string> mem{};
@@ -69,7 +69,7 @@ struct LimitsSpec {
   static LimitsSpec from_json(const Json& json);
 };
 
-/// The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a secret.
+/// Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret.
 struct EnvSpec {
   std::string secret{};
   Json extra{};  ///< The fields that this release does not know.
@@ -77,7 +77,7 @@ struct EnvSpec {
   static EnvSpec from_json(const Json& json);
 };
 
-/// Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`.
+/// Creates files in the container. The value is a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to `{directory: true}`.
 struct FileSpec {
   std::optional<std::string> from{};
   std::optional<std::string> content{};
@@ -106,17 +106,17 @@ struct VolumeTmpfsSpec {
   static VolumeTmpfsSpec from_json(const Json& json);
 };
 
-/// The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.
+/// Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.
 struct VolumeSpec {
   /// Creates a persistent volume of this size for each instance. Jobs cannot use this key.
   std::optional<std::string> size{};
-  /// The name of the volume. The default is the mount path, with each `/` replaced by `-`. In a pod, containers that use the same name share one volume, which is temporary unless it has a `size`.
+  /// Names the volume. The default is the mount path, with each `/` replaced by `-`. In a pod, containers that use the same name share one volume. That shared volume is temporary unless it has a `size`.
   std::optional<std::string> name{};
-  /// The type of disk for a persistent volume. The default is `root`. Values: root | path | mount.
+  /// Selects the type of disk for a persistent volume. The default is `root`. Values: root | path | mount.
   std::optional<std::string> disk{};
   /// Mounts this path of the agent's file system in the container.
   std::optional<std::string> host{};
-  /// The Docker volume driver that provides the volume. The driver receives the volume's `name` and the map `options`. Only apps can use this key.
+  /// Names the Docker volume driver that provides the volume. The driver receives the volume's `name` and the map `options`. Only apps can use this key.
   std::optional<std::string> driver{};
   Box<std::map<std::string, std::string>> options{};
   /// Mounts an empty file system that is held in memory. Its content counts against `mem`. The value is `true`, a size, or `{size, mode, uid, gid, exec}`. This key requires an image, and pods cannot use it.
@@ -128,10 +128,10 @@ struct VolumeSpec {
   static VolumeSpec from_json(const Json& json);
 };
 
-/// Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
+/// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
 struct FetchSpec {
   std::string url{};
-  /// The file's path in the sandbox. The default is the last part of the URL.
+  /// Sets the path of the downloaded file in the sandbox. The default is the last part of the URL.
   std::optional<std::string> path{};
   /// Unpacks the file if it is an archive. Set `executable: true` to make the file executable instead of unpacking it. The default is `true`.
   std::optional<bool> extract{};
@@ -143,13 +143,13 @@ struct FetchSpec {
   static FetchSpec from_json(const Json& json);
 };
 
-/// The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program finds the port named `http` in the variable `$PORT_HTTP`. An app may list unnamed ports instead, and then finds their host ports in `$PORT0`, `$PORT1` and so on.
+/// Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program can read each port from an environment variable, such as `$PORT_HTTP` for the port named `http`. An app can also have a list of unnamed ports instead of a map. Their host ports are then in `$PORT0`, `$PORT1` and so on.
 struct PortSpec {
-  /// The port that the program listens on. 0 means any free port. The default is `0`.
+  /// Sets the port that the program listens on. The value 0 selects any free port. The default is `0`.
   std::optional<std::int64_t> container{};
-  /// The port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default.
+  /// Sets the port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default.
   std::optional<std::int64_t> host{};
-  /// The transport protocol. The default is `tcp`. Values: tcp | udp | udp,tcp.
+  /// Selects the transport protocol. The default is `tcp`. Values: tcp | udp | udp,tcp.
   std::optional<std::string> protocol{};
   /// With `true`, the port accepts connections only from tasks in the app's `scope`. In a project, a port is private by default unless it sets `host`. Pods cannot use this key.
   std::optional<bool> private_{};
@@ -158,23 +158,23 @@ struct PortSpec {
   static PortSpec from_json(const Json& json);
 };
 
-/// The health check, which sets exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check, or `health: {grace: unlimited}` to give that check unlimited time for its first success.
+/// Defines the health check. Set exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check. Set `health: {grace: unlimited}` to ignore failures of the image's check until it first passes.
 struct HealthSpec {
   /// Requests this path over HTTP. The check passes if the response status is from 200 to 399. Use `https` instead for a request over TLS, or `tcp: true` to test only that the port accepts connections.
   std::optional<std::string> http{};
   std::optional<std::string> https{};
   std::optional<bool> tcp{};
-  /// Runs this shell command in the container. The check passes if the command exits with 0.
+  /// Runs this shell command in the container. The check passes if the command exits with status 0.
   std::optional<std::string> cmd{};
-  /// The name or number of the port to check. The default is the first port.
+  /// Selects the port to check, by name or number. The default is the first port.
   Box<std::variant<std::int64_t, std::string>> port{};
-  /// The time between checks. The default is `10s`.
+  /// Sets the time between health checks. The default is `10s`.
   std::optional<std::string> interval{};
-  /// A check fails if it takes longer than this time. In a pod, the time must be 1s or shorter than `interval`, and mesoctl shortens the default to fit. The default is `20s`.
+  /// A check fails if it takes longer than this time. In a pod, the timeout must be shorter than `interval`, unless both are 1s. mesoctl lowers a pod's default timeout to meet that rule. The default is `20s`.
   std::optional<std::string> timeout{};
-  /// The number of checks that may fail in a row before mesoctl replaces the instance. With 0, failed checks never replace the instance. The default is `3`.
+  /// Sets how many checks may fail in a row before mesoctl replaces the instance. If the value is 0, mesoctl never replaces an instance because of failed checks. The default is `3`.
   std::optional<std::int64_t> failures{};
-  /// The time that a new instance has to start up. Failed checks are ignored until this time has passed or one check has succeeded. With `unlimited`, failed checks are ignored until one succeeds. The default is `5m`.
+  /// Gives a new instance this much time to start up. Failed checks are ignored until this time has passed or one check has succeeded. With `unlimited`, failed checks are ignored until one succeeds. The default is `5m`.
   std::optional<std::string> grace{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
@@ -195,7 +195,7 @@ struct ImageCheckSpec {
   static ImageCheckSpec from_json(const Json& json);
 };
 
-/// Resource limits of the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`.
+/// Sets resource limits for the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`.
 struct UlimitSpec {
   std::int64_t soft{};
   std::int64_t hard{};
@@ -214,7 +214,7 @@ struct DnsSpec {
   static DnsSpec from_json(const Json& json);
 };
 
-/// The number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance.
+/// Sets the number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance.
 struct InstancesSpec {
   std::int64_t min{};
   std::int64_t max{};
@@ -224,41 +224,41 @@ struct InstancesSpec {
   static InstancesSpec from_json(const Json& json);
 };
 
-/// The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below.
+/// Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below.
 struct RouteSpec {
-  /// An address such as `https://shop.example.com/api`.
+  /// Sets the URL at which the app is served, such as `https://shop.example.com/api`.
   std::optional<std::string> url{};
-  /// A port on which the ingress accepts plain TCP connections for the app. A route cannot have both `listen` and `url`.
+  /// Sets a port on which the ingress accepts plain TCP connections for the app. A route cannot have both `listen` and `url`.
   std::optional<std::int64_t> listen{};
-  /// The name or number of the app's port that receives the traffic. The default is the first TCP port.
+  /// Selects which of the app's ports receives the traffic, by name or number. The default is the first TCP port.
   Box<std::variant<std::int64_t, std::string>> port{};
   /// Removes the route's path from each request before the request reaches the app. The default is `false`.
   std::optional<bool> strip_path{};
-  /// The Traefik middlewares to apply to requests, by the names that the ingress defines.
+  /// Applies the listed Traefik middlewares to requests. Use the names under which the ingress defines the middlewares.
   Box<std::vector<std::string>> middlewares{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static RouteSpec from_json(const Json& json);
 };
 
-/// How an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and the 5s of `drain` apply to every app.
+/// Controls how an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and `drain` becomes 5s even for apps that would otherwise skip connection draining.
 struct RolloutSpec {
-  /// The percentage of the instances that must stay ready during an update. If each instance has its own persistent volume, the default is 50%. The default is `100%`.
+  /// Sets the percentage of the instances that must stay ready during an update. If each instance has its own persistent volume, the default is 50%. The default is `100%`.
   std::optional<std::string> min_ready{};
-  /// How many additional instances may run during an update, as a percentage of `instances`. If each instance has its own persistent volume, the value is 0%. The default is `100%`.
+  /// Limits how many additional instances may run during an update, as a percentage of `instances`. If each instance has its own persistent volume, the value is 0%. The default is `100%`.
   std::optional<std::string> max_extra{};
-  /// The number of canaries, which are new instances that start while all old instances keep running. The update then waits for `mesoctl app promote`, unless you set `auto_promote: true`. The default is `0`.
+  /// Sets the number of canaries. Canaries are new instances that start while all old instances keep running. After they start, the update waits until you run `mesoctl app promote`, unless you set `auto_promote: true`. The default is `0`.
   std::optional<std::int64_t> canary{};
   std::optional<bool> auto_promote{};
-  /// How long a new instance must stay healthy before it counts as ready. For an app without a health check, the default becomes 10s if the app has `instances: all`, or if you set a `rollout` key other than `min_ready` and `max_extra`. The default is `0s`.
+  /// Sets how long a new instance must stay healthy before it counts as ready. For an app without a health check, two settings raise the default to 10s. One is `instances: all`, and the other is any `rollout` key except `min_ready` and `max_extra`. The default is `0s`.
   std::optional<std::string> min_healthy{};
-  /// The update fails if no new instance becomes ready for this long.
+  /// The update fails if this much time passes without a new instance becoming ready.
   std::optional<std::string> deadline{};
-  /// How long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. Two kinds of app skip this wait by default: an app without ports, and a single instance without routes or a `scope` that must stop before its replacement starts. The default is `5s`.
+  /// Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes or a `scope`. The default is `5s`.
   std::optional<std::string> drain{};
-  /// What mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop. Values: none | pause | rollback.
+  /// Selects what mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop. Values: none | pause | rollback.
   std::optional<std::string> on_failure{};
-  /// What happens when a secret that the app uses gets a new version. With `none`, running instances keep the old value. The default is `restart`. Values: restart | none.
+  /// Selects what happens when one of the app's secrets gets a new version. With `none`, running instances keep the old value. The default is `restart`. Values: restart | none.
   std::optional<std::string> on_secret_change{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
@@ -267,127 +267,127 @@ struct RolloutSpec {
 
 /// The definition of an app.
 struct AppDocument {
-  /// The kind of workload. Values: app.
+  /// Selects the kind of workload that the document defines. Values: app.
   std::string kind{"app"};
-  /// A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`.
+  /// Names the workload, for example `shop/web`. Each part between the slashes can contain a-z, 0-9, `-` and `.`.
   std::string name{};
-  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else.
+  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
   std::optional<std::string> role{};
   /// Backs up the persistent volumes of an app or of a whole project. The keys are `secret`, `cron`, `timezone`, `keep`, `max_pause` and `exclude`.
   Box<BackupSpec> backup{};
-  /// Labels of the workload and its tasks.
+  /// Attaches labels to the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};
-  /// The network to join: `host`, `bridge`, or the name of a CNI network. The default is `bridge` for a workload that has a `scope`, or that has both an image and `ports`. Other workloads use `host` by default.
+  /// Selects the network that the tasks join: `host`, `bridge`, or the name of a CNI network. A workload with a `scope` uses `bridge` by default. A workload with both an image and `ports` also uses `bridge` by default. Other workloads use `host` by default.
   std::optional<std::string> network{};
-  /// Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.
+  /// Runs tasks only on agents whose attributes or `hostname` match the given values. Each value is an exact string, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.
   Box<std::map<std::string, std::variant<std::string, std::vector<std::string>, WhereSpec>>> where{};
   /// Spreads the tasks evenly over the values of these agent attributes, such as `rack`. Use `hostname` to spread them over agents.
   Box<std::variant<std::string, std::vector<std::string>>> spread{};
-  /// Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`.
+  /// Allows only one task for each value of the listed agent attributes, for example one task per rack. Use `hostname` to allow one task on each agent. To allow more than one task per value, write `{by: rack, max: 2}`.
   Box<std::variant<std::string, UniqueSpec, std::vector<std::variant<std::string, UniqueSpec>>>> unique{};
-  /// A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is `50`.
+  /// Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is `50`.
   std::optional<std::int64_t> priority{};
-  /// The name of a network scope. An app or job can reach an app by name if both have the same role and the same `scope`.
+  /// Puts the workload in the named network scope. An app or job can reach an app by name if the two workloads have the same role and the same `scope`.
   std::optional<std::string> scope{};
-  /// The host name of a container with an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.
+  /// Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.
   std::optional<std::string> hostname{};
-  /// The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as.
+  /// Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as.
   std::optional<std::string> host_user{};
-  /// Additional host names by which tasks in the same network scope reach the app.
+  /// Gives the app additional host names. Other tasks in the same network scope can use them to reach the app.
   Box<std::vector<std::string>> aliases{};
-  /// An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system.
+  /// Selects the container image. Write a reference such as `nginx:1.27`, or an object with the reference in its `name` key. Without an image, the command runs on the agent's own file system.
   Box<std::variant<std::string, ImageSpec>> image{};
-  /// The shell command to run. You cannot set both `cmd` and `args`.
+  /// Sets the shell command to run. You cannot set both `cmd` and `args`.
   std::optional<std::string> cmd{};
-  /// The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`.
+  /// Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`.
   Box<std::vector<std::string>> args{};
   /// Replaces the image's entrypoint with this program.
   std::optional<std::string> entrypoint{};
-  /// The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine.
+  /// Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead.
   std::optional<std::string> user{};
-  /// The CPUs to reserve. The default is `0.1`.
+  /// Sets the number of CPUs to reserve. The default is `0.1`.
   std::optional<double> cpus{};
-  /// The memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`.
+  /// Sets the amount of memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`.
   std::optional<std::string> mem{};
-  /// The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`.
+  /// Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`.
   std::optional<std::string> disk{};
-  /// The number of GPUs. The default is `0`.
+  /// Sets the number of GPUs to reserve. The default is `0`.
   std::optional<std::int64_t> gpus{};
-  /// Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`.
+  /// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.
   Box<LimitsSpec> limits{};
-  /// The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a secret.
+  /// Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret.
   Box<std::map<std::string, std::variant<std::string, EnvSpec>>> env{};
-  /// Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`.
+  /// Creates files in the container. The value is a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to `{directory: true}`.
   Box<std::map<std::string, FileSpec>> files{};
-  /// The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.
+  /// Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
+  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
-  /// How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
+  /// Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
   std::optional<std::string> grace{};
-  /// The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program finds the port named `http` in the variable `$PORT_HTTP`. An app may list unnamed ports instead, and then finds their host ports in `$PORT0`, `$PORT1` and so on.
+  /// Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program can read each port from an environment variable, such as `$PORT_HTTP` for the port named `http`. An app can also have a list of unnamed ports instead of a map. Their host ports are then in `$PORT0`, `$PORT1` and so on.
   Box<std::variant<std::map<std::string, std::variant<std::int64_t, PortSpec>>, std::vector<std::variant<std::int64_t, PortSpec>>>> ports{};
-  /// The health check, which sets exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check, or `health: {grace: unlimited}` to give that check unlimited time for its first success.
+  /// Defines the health check. Set exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check. Set `health: {grace: unlimited}` to ignore failures of the image's check until it first passes.
   Box<std::variant<HealthSpec, bool>> health{};
   /// Gives the program a terminal. The default is `false`.
   std::optional<bool> tty{};
-  /// The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent.
+  /// Sets the directory in which the program starts. This key overrides the image's working directory. In a job without an image, this is a directory on the agent.
   std::optional<std::string> workdir{};
-  /// Additional Unix groups for the user that runs the program in the image.
+  /// Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image.
   Box<std::vector<std::string>> groups{};
   /// Runs a small init process as process 1 of the container. This key requires an image. The default is `false`.
   std::optional<bool> init{};
-  /// The signal that asks the program to stop, such as `SIGQUIT`. The default is the image's stop signal.
+  /// Sets the signal that is sent to stop the program, such as `SIGQUIT`. The default is the image's stop signal.
   std::optional<std::string> stop_signal{};
-  /// The size of `/dev/shm` in a container with an image.
+  /// Sets the size of `/dev/shm` in a container with an image.
   std::optional<std::string> shm_size{};
-  /// Resource limits of the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`.
+  /// Sets resource limits for the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`.
   Box<std::map<std::string, std::variant<std::int64_t, UlimitSpec>>> ulimits{};
-  /// The Linux capabilities to add, such as `NET_ADMIN`.
+  /// Adds Linux capabilities to the container, such as `NET_ADMIN`.
   Box<std::vector<std::string>> cap_add{};
-  /// The Linux capabilities to remove. `ALL` removes every capability.
+  /// Removes Linux capabilities from the container. `ALL` removes every capability.
   Box<std::vector<std::string>> cap_drop{};
   /// Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is `false`.
   std::optional<bool> read_only{};
-  /// Additional entries for `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine.
+  /// Adds entries to `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine.
   Box<std::map<std::string, std::variant<std::string, std::vector<std::string>>>> hosts{};
   /// Replaces settings in the container's `/etc/resolv.conf`. Each of the keys `servers`, `search` and `options` takes a list.
   Box<DnsSpec> dns{};
-  /// Kernel parameters of the container's own network, IPC and UTS namespaces, such as `net.core.somaxconn`.
+  /// Sets kernel parameters, such as `net.core.somaxconn`, in the container's own network, IPC and UTS namespaces.
   Box<std::map<std::string, std::string>> sysctls{};
-  /// The number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance.
+  /// Sets the number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance.
   Box<std::variant<std::int64_t, std::string, InstancesSpec>> instances{};
-  /// The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below.
+  /// Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below.
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
-  /// Whether an instance restarts after its program exits. With `on-failure`, an instance that exits with 0 does not restart. The default is `always`. Values: always | on-failure | never.
+  /// Controls whether an instance restarts after its program exits. With `on-failure`, an instance that exits with status 0 does not restart. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
-  /// How an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and the 5s of `drain` apply to every app.
+  /// Controls how an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and `drain` becomes 5s even for apps that would otherwise skip connection draining.
   Box<RolloutSpec> rollout{};
-  /// Settings that have no key of their own in this format. Write them with Marathon's key names.
+  /// Holds settings that have no key in the native format. Write them with Marathon's key names.
   std::optional<Json> marathon{};
-  /// Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload.
+  /// Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload.
   Box<std::vector<std::string>> reaches{};
   /// Replaces individual settings of the image's HEALTHCHECK. The keys are `cmd`, `args`, `interval`, `timeout`, `failures`, `grace` and `start_interval`. Set `image_check: false` to remove the image's check.
   Box<std::variant<ImageCheckSpec, bool>> image_check{};
-  /// By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set `false` to turn off both checks. The default is `true`.
+  /// By default, mesoctl watches for failed requests to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to `false` to turn off both checks. The default is `true`.
   std::optional<bool> request_check{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static AppDocument from_json(const Json& json);
 };
 
-/// The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands.
+/// Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands.
 struct ScheduleSpec {
-  /// A cron expression such as `"0 2 * * *"`.
+  /// Sets when runs start, as a cron expression such as `"0 2 * * *"`.
   std::string cron{};
   std::optional<std::string> name{};
-  /// A time zone such as `Europe/Berlin`. The default is `UTC`.
+  /// Sets the time zone of the cron expression, such as `Europe/Berlin`. The default is `UTC`.
   std::optional<std::string> timezone{};
-  /// What happens when a run is due while an earlier run is still active. `allow` starts the new run too, `forbid` skips the new run, and `replace` stops the earlier run. The default is `allow`. Values: allow | forbid | replace.
+  /// Selects what happens when a run is due while an earlier run is still active. `allow` starts the new run too, `forbid` skips the new run, and `replace` stops the earlier run. The default is `allow`. Values: allow | forbid | replace.
   std::optional<std::string> overlap{};
-  /// How late a scheduled run may still start, for example after an outage or in a full cluster. The default is `15m`.
+  /// Limits how late a scheduled run may start. A run can be late after an outage, for example, or when the cluster is full. The default is `15m`.
   std::optional<std::string> catch_up{};
-  /// With `false`, the schedule starts no runs. The default is `true`.
+  /// Set this key to `false` to stop the schedule from starting runs. The default is `true`.
   std::optional<bool> enabled{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
@@ -396,152 +396,152 @@ struct ScheduleSpec {
 
 /// The definition of a job.
 struct JobDocument {
-  /// The kind of workload. Values: job.
+  /// Selects the kind of workload that the document defines. Values: job.
   std::string kind{"job"};
-  /// A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`.
+  /// Names the workload, for example `shop/web`. Each part between the slashes can contain a-z, 0-9, `-` and `.`.
   std::optional<std::string> name{};
-  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else.
+  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
   std::optional<std::string> role{};
-  /// Labels of the workload and its tasks.
+  /// Attaches labels to the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};
-  /// The network to join: `host`, `bridge`, or the name of a CNI network. The default is `bridge` for a workload that has a `scope`, or that has both an image and `ports`. Other workloads use `host` by default.
+  /// Selects the network that the tasks join: `host`, `bridge`, or the name of a CNI network. A workload with a `scope` uses `bridge` by default. A workload with both an image and `ports` also uses `bridge` by default. Other workloads use `host` by default.
   std::optional<std::string> network{};
-  /// Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.
+  /// Runs tasks only on agents whose attributes or `hostname` match the given values. Each value is an exact string, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.
   Box<std::map<std::string, std::variant<std::string, std::vector<std::string>, WhereSpec>>> where{};
   /// Spreads the tasks evenly over the values of these agent attributes, such as `rack`. Use `hostname` to spread them over agents.
   Box<std::variant<std::string, std::vector<std::string>>> spread{};
-  /// Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`.
+  /// Allows only one task for each value of the listed agent attributes, for example one task per rack. Use `hostname` to allow one task on each agent. To allow more than one task per value, write `{by: rack, max: 2}`.
   Box<std::variant<std::string, UniqueSpec, std::vector<std::variant<std::string, UniqueSpec>>>> unique{};
-  /// A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is `50`.
+  /// Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is `50`.
   std::optional<std::int64_t> priority{};
-  /// The name of a network scope. An app or job can reach an app by name if both have the same role and the same `scope`.
+  /// Puts the workload in the named network scope. An app or job can reach an app by name if the two workloads have the same role and the same `scope`.
   std::optional<std::string> scope{};
-  /// The host name of a container with an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.
+  /// Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.
   std::optional<std::string> hostname{};
-  /// The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as.
+  /// Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as.
   std::optional<std::string> host_user{};
-  /// An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system.
+  /// Selects the container image. Write a reference such as `nginx:1.27`, or an object with the reference in its `name` key. Without an image, the command runs on the agent's own file system.
   Box<std::variant<std::string, ImageSpec>> image{};
-  /// The shell command to run. You cannot set both `cmd` and `args`.
+  /// Sets the shell command to run. You cannot set both `cmd` and `args`.
   std::optional<std::string> cmd{};
-  /// The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`.
+  /// Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`.
   Box<std::vector<std::string>> args{};
   /// Replaces the image's entrypoint with this program.
   std::optional<std::string> entrypoint{};
-  /// The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine.
+  /// Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead.
   std::optional<std::string> user{};
-  /// The CPUs to reserve. The default is `0.1`.
+  /// Sets the number of CPUs to reserve. The default is `0.1`.
   std::optional<double> cpus{};
-  /// The memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`.
+  /// Sets the amount of memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`.
   std::optional<std::string> mem{};
-  /// The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`.
+  /// Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`.
   std::optional<std::string> disk{};
-  /// The number of GPUs. The default is `0`.
+  /// Sets the number of GPUs to reserve. The default is `0`.
   std::optional<std::int64_t> gpus{};
-  /// Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`.
+  /// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.
   Box<LimitsSpec> limits{};
-  /// The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a secret.
+  /// Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret.
   Box<std::map<std::string, std::variant<std::string, EnvSpec>>> env{};
-  /// Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`.
+  /// Creates files in the container. The value is a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to `{directory: true}`.
   Box<std::map<std::string, FileSpec>> files{};
-  /// The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.
+  /// Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
+  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
-  /// How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
+  /// Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
   std::optional<std::string> grace{};
-  /// The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent.
+  /// Sets the directory in which the program starts. This key overrides the image's working directory. In a job without an image, this is a directory on the agent.
   std::optional<std::string> workdir{};
-  /// Additional Unix groups for the user that runs the program in the image.
+  /// Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image.
   Box<std::vector<std::string>> groups{};
   /// Runs a small init process as process 1 of the container. This key requires an image. The default is `false`.
   std::optional<bool> init{};
-  /// The signal that asks the program to stop, such as `SIGQUIT`. The default is the image's stop signal.
+  /// Sets the signal that is sent to stop the program, such as `SIGQUIT`. The default is the image's stop signal.
   std::optional<std::string> stop_signal{};
-  /// The size of `/dev/shm` in a container with an image.
+  /// Sets the size of `/dev/shm` in a container with an image.
   std::optional<std::string> shm_size{};
-  /// Resource limits of the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`.
+  /// Sets resource limits for the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`.
   Box<std::map<std::string, std::variant<std::int64_t, UlimitSpec>>> ulimits{};
-  /// The Linux capabilities to add, such as `NET_ADMIN`.
+  /// Adds Linux capabilities to the container, such as `NET_ADMIN`.
   Box<std::vector<std::string>> cap_add{};
-  /// The Linux capabilities to remove. `ALL` removes every capability.
+  /// Removes Linux capabilities from the container. `ALL` removes every capability.
   Box<std::vector<std::string>> cap_drop{};
   /// Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is `false`.
   std::optional<bool> read_only{};
-  /// Additional entries for `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine.
+  /// Adds entries to `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine.
   Box<std::map<std::string, std::variant<std::string, std::vector<std::string>>>> hosts{};
   /// Replaces settings in the container's `/etc/resolv.conf`. Each of the keys `servers`, `search` and `options` takes a list.
   Box<DnsSpec> dns{};
-  /// Kernel parameters of the container's own network, IPC and UTS namespaces, such as `net.core.somaxconn`.
+  /// Sets kernel parameters, such as `net.core.somaxconn`, in the container's own network, IPC and UTS namespaces.
   Box<std::map<std::string, std::string>> sysctls{};
-  /// The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands.
+  /// Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands.
   Box<std::variant<std::string, ScheduleSpec, std::vector<std::variant<std::string, ScheduleSpec>>>> schedule{};
   /// Starts a run when all of the listed jobs have succeeded. A job cannot have both `after` and `schedule`.
   Box<std::variant<std::string, std::vector<std::string>>> after{};
-  /// How many more attempts a run gets after its first attempt fails. The default is `0`.
+  /// Sets how many times a run is retried after its first attempt fails. The default is `0`.
   Box<std::variant<std::int64_t, std::string>> retries{};
-  /// Kills a run when its attempts have taken this long in total. The flag `--timeout` is different: it only makes a command stop waiting.
+  /// Kills a run when the total running time of its attempts reaches this limit. The flag `--timeout` is different: it only makes a command stop waiting.
   std::optional<std::string> timeout{};
-  /// How long a run may wait for resources. The default is `unlimited`.
+  /// Limits how long a run may wait for resources. The default is `unlimited`.
   std::optional<std::string> wait{};
-  /// The file that receives stdout and stderr. In the file name, `%j` stands for the run ID, `%a` for the array index, and `%t` for the rank in a gang.
+  /// Writes stdout and stderr to this file. In the file name, `%j` stands for the run ID, `%a` for the array index, and `%t` for the task's rank in a multi-node job (a gang).
   std::optional<std::string> output{};
-  /// A separate file that receives stderr. The file name can use the same placeholders as `output`.
+  /// Writes stderr to this separate file. The file name can use the same placeholders as `output`.
   std::optional<std::string> error{};
   /// Runs one task for each index of an array. For example, `"0-999%50"` runs 1,000 tasks, at most 50 at a time.
   std::optional<std::string> array{};
-  /// Stops an array when this many indexes have failed.
+  /// Stops a job array when this many of its indexes have failed.
   std::optional<std::int64_t> max_failures{};
-  /// Starts a gang of this many tasks together, each on its own agent. A job cannot have both `nodes` and `array`.
+  /// Starts this many tasks at the same time, each on its own agent. Such a set of tasks is called a gang. A job cannot have both `nodes` and `array`.
   std::optional<std::int64_t> nodes{};
   /// Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default `priority` to 10. The default is `false`.
   std::optional<bool> preemptible{};
-  /// Settings that have no key of their own in this format. Write them with Metronome's key names.
+  /// Holds settings that have no key in the native format. Write them with Metronome's key names.
   std::optional<Json> metronome{};
-  /// Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload.
+  /// Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload.
   Box<std::vector<std::string>> reaches{};
-  /// How many times a run returns to the queue when it reaches the time limit in the key `timeout`. Each time, the run gets the full time limit again. The default is `0`.
+  /// Puts a run back in the queue when it reaches its `timeout` limit, up to this many times. Each time, the run gets the full time limit again. The default is `0`.
   std::optional<std::int64_t> requeue{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static JobDocument from_json(const Json& json);
 };
 
-/// The containers of the pod, by name. All containers of an instance run on one agent and share a network.
+/// Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network.
 struct ContainerSpec {
-  /// An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system.
+  /// Selects the container image. Write a reference such as `nginx:1.27`, or an object with the reference in its `name` key. Without an image, the command runs on the agent's own file system.
   Box<std::variant<std::string, ImageSpec>> image{};
-  /// The shell command to run. You cannot set both `cmd` and `args`.
+  /// Sets the shell command to run. You cannot set both `cmd` and `args`.
   std::optional<std::string> cmd{};
-  /// The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`.
+  /// Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`.
   Box<std::vector<std::string>> args{};
   /// Replaces the image's entrypoint with this program.
   std::optional<std::string> entrypoint{};
-  /// The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine.
+  /// Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead.
   std::optional<std::string> user{};
-  /// The CPUs to reserve. The default is `0.1`.
+  /// Sets the number of CPUs to reserve. The default is `0.1`.
   std::optional<double> cpus{};
-  /// The memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`.
+  /// Sets the amount of memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`.
   std::optional<std::string> mem{};
-  /// The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`.
+  /// Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`.
   std::optional<std::string> disk{};
-  /// The number of GPUs. The default is `0`.
+  /// Sets the number of GPUs to reserve. The default is `0`.
   std::optional<std::int64_t> gpus{};
-  /// Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`.
+  /// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.
   Box<LimitsSpec> limits{};
-  /// The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a secret.
+  /// Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret.
   Box<std::map<std::string, std::variant<std::string, EnvSpec>>> env{};
-  /// Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`.
+  /// Creates files in the container. The value is a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to `{directory: true}`.
   Box<std::map<std::string, FileSpec>> files{};
-  /// The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.
+  /// Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
+  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
-  /// How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
+  /// Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
   std::optional<std::string> grace{};
-  /// The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program finds the port named `http` in the variable `$PORT_HTTP`. An app may list unnamed ports instead, and then finds their host ports in `$PORT0`, `$PORT1` and so on.
+  /// Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program can read each port from an environment variable, such as `$PORT_HTTP` for the port named `http`. An app can also have a list of unnamed ports instead of a map. Their host ports are then in `$PORT0`, `$PORT1` and so on.
   Box<std::variant<std::map<std::string, std::variant<std::int64_t, PortSpec>>, std::vector<std::variant<std::int64_t, PortSpec>>>> ports{};
-  /// The health check, which sets exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check, or `health: {grace: unlimited}` to give that check unlimited time for its first success.
+  /// Defines the health check. Set exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check. Set `health: {grace: unlimited}` to ignore failures of the image's check until it first passes.
   Box<std::variant<HealthSpec, bool>> health{};
   /// Gives the program a terminal. The default is `false`.
   std::optional<bool> tty{};
@@ -552,196 +552,196 @@ struct ContainerSpec {
 
 /// The definition of a pod.
 struct PodDocument {
-  /// The kind of workload. Values: pod.
+  /// Selects the kind of workload that the document defines. Values: pod.
   std::string kind{"pod"};
-  /// A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`.
+  /// Names the workload, for example `shop/web`. Each part between the slashes can contain a-z, 0-9, `-` and `.`.
   std::string name{};
-  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else.
+  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
   std::optional<std::string> role{};
-  /// Labels of the workload and its tasks.
+  /// Attaches labels to the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};
-  /// The network to join: `host`, `bridge`, or the name of a CNI network. The default is `bridge` for a workload that has a `scope`, or that has both an image and `ports`. Other workloads use `host` by default.
+  /// Selects the network that the tasks join: `host`, `bridge`, or the name of a CNI network. A workload with a `scope` uses `bridge` by default. A workload with both an image and `ports` also uses `bridge` by default. Other workloads use `host` by default.
   std::optional<std::string> network{};
-  /// Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.
+  /// Runs tasks only on agents whose attributes or `hostname` match the given values. Each value is an exact string, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.
   Box<std::map<std::string, std::variant<std::string, std::vector<std::string>, WhereSpec>>> where{};
   /// Spreads the tasks evenly over the values of these agent attributes, such as `rack`. Use `hostname` to spread them over agents.
   Box<std::variant<std::string, std::vector<std::string>>> spread{};
-  /// Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`.
+  /// Allows only one task for each value of the listed agent attributes, for example one task per rack. Use `hostname` to allow one task on each agent. To allow more than one task per value, write `{by: rack, max: 2}`.
   Box<std::variant<std::string, UniqueSpec, std::vector<std::variant<std::string, UniqueSpec>>>> unique{};
-  /// A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is `50`.
+  /// Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is `50`.
   std::optional<std::int64_t> priority{};
-  /// The containers of the pod, by name. All containers of an instance run on one agent and share a network.
+  /// Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network.
   std::map<std::string, ContainerSpec> containers{};
-  /// The number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance.
+  /// Sets the number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance.
   Box<std::variant<std::int64_t, std::string, InstancesSpec>> instances{};
-  /// The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below.
+  /// Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below.
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
-  /// Whether an instance restarts after its program exits. With `on-failure`, an instance that exits with 0 does not restart. The default is `always`. Values: always | on-failure | never.
+  /// Controls whether an instance restarts after its program exits. With `on-failure`, an instance that exits with status 0 does not restart. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
-  /// How an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and the 5s of `drain` apply to every app.
+  /// Controls how an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and `drain` becomes 5s even for apps that would otherwise skip connection draining.
   Box<RolloutSpec> rollout{};
-  /// Settings that have no key of their own in this format. Write them with Marathon's key names.
+  /// Holds settings that have no key in the native format. Write them with Marathon's key names.
   std::optional<Json> marathon{};
-  /// By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set `false` to turn off both checks. The default is `true`.
+  /// By default, mesoctl watches for failed requests to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to `false` to turn off both checks. The default is `true`.
   std::optional<bool> request_check{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static PodDocument from_json(const Json& json);
 };
 
-/// The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except `name` and `role`, and its default `kind` is `app`. Apps and jobs on the bridge network join the project's network scope, unless they set another `scope` or `scope: false`.
+/// Defines the project's services, as a map from names to apps, pods and jobs. A service accepts the same keys as a standalone app, pod or job, except `name` and `role`. The default `kind` of a service is `app`. Apps and jobs on the bridge network join the project's network scope, unless they set another `scope` or `scope: false`.
 struct ProjectServiceSpec {
-  /// The kind of workload. Values: app | pod | job.
+  /// Selects the kind of workload that the document defines. Values: app | pod | job.
   std::optional<std::string> kind{};
-  /// Labels of the workload and its tasks.
+  /// Attaches labels to the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};
-  /// The network to join: `host`, `bridge`, or the name of a CNI network. The default is `bridge` for a workload that has a `scope`, or that has both an image and `ports`. Other workloads use `host` by default.
+  /// Selects the network that the tasks join: `host`, `bridge`, or the name of a CNI network. A workload with a `scope` uses `bridge` by default. A workload with both an image and `ports` also uses `bridge` by default. Other workloads use `host` by default.
   std::optional<std::string> network{};
-  /// Runs tasks only on agents whose attributes or `hostname` match. Each value is the required text, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.
+  /// Runs tasks only on agents whose attributes or `hostname` match the given values. Each value is an exact string, a list of allowed values, `{not: VALUES}` or `{matches: REGEX}`.
   Box<std::map<std::string, std::variant<std::string, std::vector<std::string>, WhereSpec>>> where{};
   /// Spreads the tasks evenly over the values of these agent attributes, such as `rack`. Use `hostname` to spread them over agents.
   Box<std::variant<std::string, std::vector<std::string>>> spread{};
-  /// Allows only one task for each value of these agent attributes. Use `hostname` to allow one task on each agent. To allow more than one, write `{by: rack, max: 2}`.
+  /// Allows only one task for each value of the listed agent attributes, for example one task per rack. Use `hostname` to allow one task on each agent. To allow more than one task per value, write `{by: rack, max: 2}`.
   Box<std::variant<std::string, UniqueSpec, std::vector<std::variant<std::string, UniqueSpec>>>> unique{};
-  /// A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is `50`.
+  /// Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is `50`.
   std::optional<std::int64_t> priority{};
   Box<std::variant<std::string, bool>> scope{};
-  /// The host name of a container with an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.
+  /// Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.
   std::optional<std::string> hostname{};
-  /// The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as.
+  /// Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as.
   std::optional<std::string> host_user{};
-  /// Additional host names by which tasks in the same network scope reach the app.
+  /// Gives the app additional host names. Other tasks in the same network scope can use them to reach the app.
   Box<std::vector<std::string>> aliases{};
-  /// An image such as `nginx:1.27`, or an object that has the image in `name`. Without an image, the command runs on the agent's own file system.
+  /// Selects the container image. Write a reference such as `nginx:1.27`, or an object with the reference in its `name` key. Without an image, the command runs on the agent's own file system.
   Box<std::variant<std::string, ImageSpec>> image{};
-  /// The shell command to run. You cannot set both `cmd` and `args`.
+  /// Sets the shell command to run. You cannot set both `cmd` and `args`.
   std::optional<std::string> cmd{};
-  /// The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`.
+  /// Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and `args` must also set `entrypoint`.
   Box<std::vector<std::string>> args{};
   /// Replaces the image's entrypoint with this program.
   std::optional<std::string> entrypoint{};
-  /// The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine.
+  /// Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead.
   std::optional<std::string> user{};
-  /// The CPUs to reserve. The default is `0.1`.
+  /// Sets the number of CPUs to reserve. The default is `0.1`.
   std::optional<double> cpus{};
-  /// The memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`.
+  /// Sets the amount of memory to reserve. This amount is also the memory limit, unless you set `limits.mem`. The default is `128M`.
   std::optional<std::string> mem{};
-  /// The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`.
+  /// Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is `0`.
   std::optional<std::string> disk{};
-  /// The number of GPUs. The default is `0`.
+  /// Sets the number of GPUs to reserve. The default is `0`.
   std::optional<std::int64_t> gpus{};
-  /// Lets the container use more than it has reserved, up to `{cpus, mem}`. Each limit is an amount or `unlimited`.
+  /// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.
   Box<LimitsSpec> limits{};
-  /// The environment variables of the program. Each value is either text, or `{secret: NAME}` to use the value of a secret.
+  /// Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret.
   Box<std::map<std::string, std::variant<std::string, EnvSpec>>> env{};
-  /// Files to create in the container, as a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path `{directory: true}`.
+  /// Creates files in the container. The value is a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to `{directory: true}`.
   Box<std::map<std::string, FileSpec>> files{};
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Files to download into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
+  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
-  /// How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
+  /// Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
   std::optional<std::string> grace{};
-  /// The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program finds the port named `http` in the variable `$PORT_HTTP`. An app may list unnamed ports instead, and then finds their host ports in `$PORT0`, `$PORT1` and so on.
+  /// Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the `container` port. The program can read each port from an environment variable, such as `$PORT_HTTP` for the port named `http`. An app can also have a list of unnamed ports instead of a map. Their host ports are then in `$PORT0`, `$PORT1` and so on.
   Box<std::variant<std::map<std::string, std::variant<std::int64_t, PortSpec>>, std::vector<std::variant<std::int64_t, PortSpec>>>> ports{};
-  /// The health check, which sets exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check, or `health: {grace: unlimited}` to give that check unlimited time for its first success.
+  /// Defines the health check. Set exactly one of `http`, `https`, `tcp` and `cmd`. An app without this key uses the HEALTHCHECK of its image. Set `health: false` to turn off the image's check. Set `health: {grace: unlimited}` to ignore failures of the image's check until it first passes.
   Box<std::variant<HealthSpec, bool>> health{};
   /// Gives the program a terminal. The default is `false`.
   std::optional<bool> tty{};
-  /// The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent.
+  /// Sets the directory in which the program starts. This key overrides the image's working directory. In a job without an image, this is a directory on the agent.
   std::optional<std::string> workdir{};
-  /// Additional Unix groups for the user that runs the program in the image.
+  /// Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image.
   Box<std::vector<std::string>> groups{};
   /// Runs a small init process as process 1 of the container. This key requires an image. The default is `false`.
   std::optional<bool> init{};
-  /// The signal that asks the program to stop, such as `SIGQUIT`. The default is the image's stop signal.
+  /// Sets the signal that is sent to stop the program, such as `SIGQUIT`. The default is the image's stop signal.
   std::optional<std::string> stop_signal{};
-  /// The size of `/dev/shm` in a container with an image.
+  /// Sets the size of `/dev/shm` in a container with an image.
   std::optional<std::string> shm_size{};
-  /// Resource limits of the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`.
+  /// Sets resource limits for the container's processes, such as `nofile`. Each value is a number or `{soft, hard}`.
   Box<std::map<std::string, std::variant<std::int64_t, UlimitSpec>>> ulimits{};
-  /// The Linux capabilities to add, such as `NET_ADMIN`.
+  /// Adds Linux capabilities to the container, such as `NET_ADMIN`.
   Box<std::vector<std::string>> cap_add{};
-  /// The Linux capabilities to remove. `ALL` removes every capability.
+  /// Removes Linux capabilities from the container. `ALL` removes every capability.
   Box<std::vector<std::string>> cap_drop{};
   /// Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is `false`.
   std::optional<bool> read_only{};
-  /// Additional entries for `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine.
+  /// Adds entries to `/etc/hosts`, as a map from names to addresses. Each value is an address, a list of addresses, or `host-gateway` for the agent's machine.
   Box<std::map<std::string, std::variant<std::string, std::vector<std::string>>>> hosts{};
   /// Replaces settings in the container's `/etc/resolv.conf`. Each of the keys `servers`, `search` and `options` takes a list.
   Box<DnsSpec> dns{};
-  /// Kernel parameters of the container's own network, IPC and UTS namespaces, such as `net.core.somaxconn`.
+  /// Sets kernel parameters, such as `net.core.somaxconn`, in the container's own network, IPC and UTS namespaces.
   Box<std::map<std::string, std::string>> sysctls{};
-  /// The number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance.
+  /// Sets the number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance.
   Box<std::variant<std::int64_t, std::string, InstancesSpec>> instances{};
-  /// The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below.
+  /// Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below.
   Box<std::vector<std::variant<std::string, RouteSpec>>> routes{};
-  /// Whether an instance restarts after its program exits. With `on-failure`, an instance that exits with 0 does not restart. The default is `always`. Values: always | on-failure | never.
+  /// Controls whether an instance restarts after its program exits. With `on-failure`, an instance that exits with status 0 does not restart. The default is `always`. Values: always | on-failure | never.
   std::optional<std::string> restart{};
-  /// How an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and the 5s of `drain` apply to every app.
+  /// Controls how an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and `drain` becomes 5s even for apps that would otherwise skip connection draining.
   Box<RolloutSpec> rollout{};
-  /// Settings that have no key of their own in this format. Write them with Marathon's key names.
+  /// Holds settings that have no key in the native format. Write them with Marathon's key names.
   std::optional<Json> marathon{};
-  /// The services that this service depends on, each with the state to wait for: `started`, `ready` or `succeeded`. A release changes this service only after the listed services have reached those states. A release also runs every job that a service needs.
+  /// Lists the services that this service depends on. For each one, give the state to wait for: `started`, `ready` or `succeeded`. A release changes this service only after the listed services have reached those states. If a listed service is a job, the release also runs that job.
   Box<std::map<std::string, std::string>> needs{};
-  /// The containers of the pod, by name. All containers of an instance run on one agent and share a network.
+  /// Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network.
   Box<std::map<std::string, ContainerSpec>> containers{};
-  /// The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands.
+  /// Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands.
   Box<std::variant<std::string, ScheduleSpec, std::vector<std::variant<std::string, ScheduleSpec>>>> schedule{};
   /// Starts a run when all of the listed jobs have succeeded. A job cannot have both `after` and `schedule`.
   Box<std::variant<std::string, std::vector<std::string>>> after{};
-  /// How many more attempts a run gets after its first attempt fails. The default is `0`.
+  /// Sets how many times a run is retried after its first attempt fails. The default is `0`.
   Box<std::variant<std::int64_t, std::string>> retries{};
-  /// Kills a run when its attempts have taken this long in total. The flag `--timeout` is different: it only makes a command stop waiting.
+  /// Kills a run when the total running time of its attempts reaches this limit. The flag `--timeout` is different: it only makes a command stop waiting.
   std::optional<std::string> timeout{};
-  /// How long a run may wait for resources. The default is `unlimited`.
+  /// Limits how long a run may wait for resources. The default is `unlimited`.
   std::optional<std::string> wait{};
-  /// The file that receives stdout and stderr. In the file name, `%j` stands for the run ID, `%a` for the array index, and `%t` for the rank in a gang.
+  /// Writes stdout and stderr to this file. In the file name, `%j` stands for the run ID, `%a` for the array index, and `%t` for the task's rank in a multi-node job (a gang).
   std::optional<std::string> output{};
-  /// A separate file that receives stderr. The file name can use the same placeholders as `output`.
+  /// Writes stderr to this separate file. The file name can use the same placeholders as `output`.
   std::optional<std::string> error{};
   /// Runs one task for each index of an array. For example, `"0-999%50"` runs 1,000 tasks, at most 50 at a time.
   std::optional<std::string> array{};
-  /// Stops an array when this many indexes have failed.
+  /// Stops a job array when this many of its indexes have failed.
   std::optional<std::int64_t> max_failures{};
-  /// Starts a gang of this many tasks together, each on its own agent. A job cannot have both `nodes` and `array`.
+  /// Starts this many tasks at the same time, each on its own agent. Such a set of tasks is called a gang. A job cannot have both `nodes` and `array`.
   std::optional<std::int64_t> nodes{};
   /// Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default `priority` to 10. The default is `false`.
   std::optional<bool> preemptible{};
-  /// Settings that have no key of their own in this format. Write them with Metronome's key names.
+  /// Holds settings that have no key in the native format. Write them with Metronome's key names.
   std::optional<Json> metronome{};
-  /// Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, a rollback does not change the services that need the job. The default is `false`.
+  /// Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, mesoctl does not roll back the services that depend on the job. The default is `false`.
   std::optional<bool> irreversible{};
-  /// Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload.
+  /// Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload.
   Box<std::vector<std::string>> reaches{};
   /// Replaces individual settings of the image's HEALTHCHECK. The keys are `cmd`, `args`, `interval`, `timeout`, `failures`, `grace` and `start_interval`. Set `image_check: false` to remove the image's check.
   Box<std::variant<ImageCheckSpec, bool>> image_check{};
-  /// By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set `false` to turn off both checks. The default is `true`.
+  /// By default, mesoctl watches for failed requests to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to `false` to turn off both checks. The default is `true`.
   std::optional<bool> request_check{};
-  /// How many times a run returns to the queue when it reaches the time limit in the key `timeout`. Each time, the run gets the full time limit again. The default is `0`.
+  /// Puts a run back in the queue when it reaches its `timeout` limit, up to this many times. Each time, the run gets the full time limit again. The default is `0`.
   std::optional<std::int64_t> requeue{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ProjectServiceSpec from_json(const Json& json);
 };
 
-/// The project's volumes, by name. Each volume is an object with the keys below, or just a size such as `10G`. An app or job mounts a volume with `volumes: {PATH: NAME}` or `volumes: {PATH: {name, read_only}}`.
+/// Defines the project's volumes, by name. Each volume is an object with the keys below, or just a size such as `10G`. An app or job mounts a volume with `volumes: {PATH: NAME}` or `volumes: {PATH: {name, read_only}}`.
 struct ProjectVolumeSpec {
-  /// The disk space to reserve. You can increase the size later, but you cannot reduce it.
+  /// Sets the disk space to reserve. You can increase the size later, but you cannot reduce it.
   std::string size{};
   /// Gives each instance its own volume. By default, all services that mount the volume share one copy, and therefore run on the same agent. The default is `false`.
   std::optional<bool> per_instance{};
-  /// The type of disk for the volume. This key requires `per_instance: true`. The default is `root`. Values: root | path | mount.
+  /// Selects the type of disk for the volume. This key requires `per_instance: true`. The default is `root`. Values: root | path | mount.
   std::optional<std::string> disk{};
-  /// Fills a new volume with the files that the image has at the mount path. The default is `true`.
+  /// Initializes a new volume with a copy of the image's files at the mount path. The default is `true`.
   std::optional<bool> fill{};
-  /// Allows a rollback to run an earlier image on data that a later image has written. Set this key if no image upgrades the format of the data, as with a directory of uploads. Values: allow.
+  /// Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files. Values: allow.
   std::optional<std::string> rollback{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ProjectVolumeSpec from_json(const Json& json);
 };
 
-/// The project's secrets, by name. A service uses a secret as `{secret: PROJECT/NAME}`. Write `{from: LOCAL_PATH}` or `{env: VARIABLE}` to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its `{version}` in the release. Services get a new version of a secret only with a new release.
+/// Defines the project's secrets, by name. A service refers to a secret as `{secret: PROJECT/NAME}`. Write `{from: LOCAL_PATH}` or `{env: VARIABLE}` to say where the deploy command finds the value. The deploy command stores the value in the cluster, and the release records only the secret's `{version}`. Services do not get a new version of a secret until you deploy a new release.
 struct ProjectSecretSpec {
   std::optional<std::string> from{};
   std::optional<std::string> env{};
@@ -789,27 +789,27 @@ struct ProjectReleaseSpec {
 
 /// The definition of a project.
 struct ProjectDocument {
-  /// The kind of workload. Values: project.
+  /// Selects the kind of workload that the document defines. Values: project.
   std::string kind{"project"};
-  /// A name such as `shop`, which consists of a-z, 0-9 and `-`.
+  /// Names the project, for example `shop`. The name can contain a-z, 0-9 and `-`.
   std::string name{};
-  /// The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is `marathon` for a project or an app with a persistent volume, and `*` for everything else.
+  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
   std::optional<std::string> role{};
-  /// Labels of the workload and its tasks.
+  /// Attaches labels to the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};
-  /// The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except `name` and `role`, and its default `kind` is `app`. Apps and jobs on the bridge network join the project's network scope, unless they set another `scope` or `scope: false`.
+  /// Defines the project's services, as a map from names to apps, pods and jobs. A service accepts the same keys as a standalone app, pod or job, except `name` and `role`. The default `kind` of a service is `app`. Apps and jobs on the bridge network join the project's network scope, unless they set another `scope` or `scope: false`.
   std::map<std::string, ProjectServiceSpec> services{};
-  /// The default for the `pull_secret` of the services' images.
+  /// Sets the default `pull_secret` for the images of all services.
   std::optional<std::string> pull_secret{};
-  /// The project's volumes, by name. Each volume is an object with the keys below, or just a size such as `10G`. An app or job mounts a volume with `volumes: {PATH: NAME}` or `volumes: {PATH: {name, read_only}}`.
+  /// Defines the project's volumes, by name. Each volume is an object with the keys below, or just a size such as `10G`. An app or job mounts a volume with `volumes: {PATH: NAME}` or `volumes: {PATH: {name, read_only}}`.
   Box<std::map<std::string, std::variant<std::string, ProjectVolumeSpec>>> volumes{};
-  /// The project's secrets, by name. A service uses a secret as `{secret: PROJECT/NAME}`. Write `{from: LOCAL_PATH}` or `{env: VARIABLE}` to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its `{version}` in the release. Services get a new version of a secret only with a new release.
+  /// Defines the project's secrets, by name. A service refers to a secret as `{secret: PROJECT/NAME}`. Write `{from: LOCAL_PATH}` or `{env: VARIABLE}` to say where the deploy command finds the value. The deploy command stores the value in the cluster, and the release records only the secret's `{version}`. Services do not get a new version of a secret until you deploy a new release.
   Box<std::map<std::string, ProjectSecretSpec>> secrets{};
   /// Backs up the persistent volumes of an app or of a whole project. The keys are `secret`, `cron`, `timezone`, `keep`, `max_pause` and `exclude`.
   Box<ProjectBackupSpec> backup{};
   /// Decides when a release succeeds or fails. `stable_for` (default 10s) is how long the changed services must stay ready. `deadline` (default 10m) is how long the release may go without progress. `on_failure` is `rollback` (the default), `pause` or `none`.
   Box<ProjectReleaseSpec> release{};
-  /// With `true`, a port that sets neither `host` nor `private` accepts connections only from the project's network scope. The default is `true`.
+  /// Makes ports private by default, so that they accept connections only from the project's network scope. This key does not affect a port that sets `host` or `private`. The default is `true`.
   std::optional<bool> private_ports{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;

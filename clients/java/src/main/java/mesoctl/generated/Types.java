@@ -50,7 +50,7 @@ public final class Types {
     public BackupSpec addExclude(String value) { appendItem("exclude", value); return this; }
   }
 
-  /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+  /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
   public static final class WhereSpec extends JsonObject {
     public WhereSpec() { }
     public WhereSpec(ObjectNode json) { super(json); }
@@ -62,7 +62,7 @@ public final class Types {
     public WhereSpec matches(String value) { set("matches", value); return this; }
   }
 
-  /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+  /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
   public static final class UniqueSpec extends JsonObject {
     public UniqueSpec() { }
     public UniqueSpec(ObjectNode json) { super(json); }
@@ -72,23 +72,23 @@ public final class Types {
     public UniqueSpec max(long value) { set("max", value); return this; }
   }
 
-  /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+  /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
   public static final class ImageSpec extends JsonObject {
     public ImageSpec() { }
     public ImageSpec(ObjectNode json) { super(json); }
     public String name() { return readField("name", STRING); }
     public ImageSpec name(String value) { set("name", value); return this; }
-    /** The secret that holds the registry's credentials. */
+    /** Names the secret that holds the credentials for the image registry. */
     public String pullSecret() { return readField("pull_secret", STRING); }
-    /** The secret that holds the registry's credentials. */
+    /** Names the secret that holds the credentials for the image registry. */
     public ImageSpec pullSecret(String value) { set("pull_secret", value); return this; }
-    /** With <code>missing</code>, mesoctl looks up the digest of the tag once and keeps using that digest. With <code>always</code>, each deployment looks up the tag again, and a job outside a project does so at each run. The default is <code>missing</code>. */
+    /** With <code>missing</code>, mesoctl looks up the digest of the tag once and keeps using that digest. With <code>always</code>, mesoctl looks up the tag again at each deployment. For a job outside a project, <code>always</code> looks up the tag at each run. The default is <code>missing</code>. */
     public String pull() { return readField("pull", STRING); }
-    /** With <code>missing</code>, mesoctl looks up the digest of the tag once and keeps using that digest. With <code>always</code>, each deployment looks up the tag again, and a job outside a project does so at each run. The default is <code>missing</code>. Values: <code>missing</code>, <code>always</code>. */
+    /** With <code>missing</code>, mesoctl looks up the digest of the tag once and keeps using that digest. With <code>always</code>, mesoctl looks up the tag again at each deployment. For a job outside a project, <code>always</code> looks up the tag at each run. The default is <code>missing</code>. Values: <code>missing</code>, <code>always</code>. */
     public ImageSpec pull(String value) { set("pull", value); return this; }
   }
 
-  /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+  /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
   public static final class LimitsSpec extends JsonObject {
     public LimitsSpec() { }
     public LimitsSpec(ObjectNode json) { super(json); }
@@ -100,7 +100,7 @@ public final class Types {
     public LimitsSpec mem(String value) { set("mem", value); return this; }
   }
 
-  /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+  /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
   public static final class EnvSpec extends JsonObject {
     public EnvSpec() { }
     public EnvSpec(ObjectNode json) { super(json); }
@@ -108,7 +108,7 @@ public final class Types {
     public EnvSpec secret(String value) { set("secret", value); return this; }
   }
 
-  /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+  /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
   public static final class FileSpec extends JsonObject {
     public FileSpec() { }
     public FileSpec(ObjectNode json) { super(json); }
@@ -149,7 +149,7 @@ public final class Types {
     public VolumeTmpfsSpec exec(boolean value) { set("exec", value); return this; }
   }
 
-  /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+  /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
   public static final class VolumeSpec extends JsonObject {
     public VolumeSpec() { }
     public VolumeSpec(ObjectNode json) { super(json); }
@@ -157,21 +157,21 @@ public final class Types {
     public String size() { return readField("size", STRING); }
     /** Creates a persistent volume of this size for each instance. Jobs cannot use this key. */
     public VolumeSpec size(String value) { set("size", value); return this; }
-    /** The name of the volume. The default is the mount path, with each <code>/</code> replaced by <code>-</code>. In a pod, containers that use the same name share one volume, which is temporary unless it has a <code>size</code>. */
+    /** Names the volume. The default is the mount path, with each <code>/</code> replaced by <code>-</code>. In a pod, containers that use the same name share one volume. That shared volume is temporary unless it has a <code>size</code>. */
     public String name() { return readField("name", STRING); }
-    /** The name of the volume. The default is the mount path, with each <code>/</code> replaced by <code>-</code>. In a pod, containers that use the same name share one volume, which is temporary unless it has a <code>size</code>. */
+    /** Names the volume. The default is the mount path, with each <code>/</code> replaced by <code>-</code>. In a pod, containers that use the same name share one volume. That shared volume is temporary unless it has a <code>size</code>. */
     public VolumeSpec name(String value) { set("name", value); return this; }
-    /** The type of disk for a persistent volume. The default is <code>root</code>. */
+    /** Selects the type of disk for a persistent volume. The default is <code>root</code>. */
     public String disk() { return readField("disk", STRING); }
-    /** The type of disk for a persistent volume. The default is <code>root</code>. Values: <code>root</code>, <code>path</code>, <code>mount</code>. */
+    /** Selects the type of disk for a persistent volume. The default is <code>root</code>. Values: <code>root</code>, <code>path</code>, <code>mount</code>. */
     public VolumeSpec disk(String value) { set("disk", value); return this; }
     /** Mounts this path of the agent's file system in the container. */
     public String host() { return readField("host", STRING); }
     /** Mounts this path of the agent's file system in the container. */
     public VolumeSpec host(String value) { set("host", value); return this; }
-    /** The Docker volume driver that provides the volume. The driver receives the volume's <code>name</code> and the map <code>options</code>. Only apps can use this key. */
+    /** Names the Docker volume driver that provides the volume. The driver receives the volume's <code>name</code> and the map <code>options</code>. Only apps can use this key. */
     public String driver() { return readField("driver", STRING); }
-    /** The Docker volume driver that provides the volume. The driver receives the volume's <code>name</code> and the map <code>options</code>. Only apps can use this key. */
+    /** Names the Docker volume driver that provides the volume. The driver receives the volume's <code>name</code> and the map <code>options</code>. Only apps can use this key. */
     public VolumeSpec driver(String value) { set("driver", value); return this; }
     public Map<String, String> options() { return readField("options", mapOf(STRING)); }
     public VolumeSpec options(Map<String, String> value) { set("options", value); return this; }
@@ -190,15 +190,15 @@ public final class Types {
     public VolumeSpec readOnly(boolean value) { set("read_only", value); return this; }
   }
 
-  /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+  /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
   public static final class FetchSpec extends JsonObject {
     public FetchSpec() { }
     public FetchSpec(ObjectNode json) { super(json); }
     public String url() { return readField("url", STRING); }
     public FetchSpec url(String value) { set("url", value); return this; }
-    /** The file's path in the sandbox. The default is the last part of the URL. */
+    /** Sets the path of the downloaded file in the sandbox. The default is the last part of the URL. */
     public String path() { return readField("path", STRING); }
-    /** The file's path in the sandbox. The default is the last part of the URL. */
+    /** Sets the path of the downloaded file in the sandbox. The default is the last part of the URL. */
     public FetchSpec path(String value) { set("path", value); return this; }
     /** Unpacks the file if it is an archive. Set <code>executable: true</code> to make the file executable instead of unpacking it. The default is <code>true</code>. */
     public Boolean extract() { return readField("extract", BOOLEAN); }
@@ -212,21 +212,21 @@ public final class Types {
     public FetchSpec cache(boolean value) { set("cache", value); return this; }
   }
 
-  /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+  /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
   public static final class PortSpec extends JsonObject {
     public PortSpec() { }
     public PortSpec(ObjectNode json) { super(json); }
-    /** The port that the program listens on. 0 means any free port. The default is <code>0</code>. */
+    /** Sets the port that the program listens on. The value 0 selects any free port. The default is <code>0</code>. */
     public Long container() { return readField("container", LONG); }
-    /** The port that the program listens on. 0 means any free port. The default is <code>0</code>. */
+    /** Sets the port that the program listens on. The value 0 selects any free port. The default is <code>0</code>. */
     public PortSpec container(long value) { set("container", value); return this; }
-    /** The port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default. */
+    /** Sets the port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default. */
     public Long host() { return readField("host", LONG); }
-    /** The port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default. */
+    /** Sets the port on the agent that forwards to the container. On the bridge network, the default is any free port. On a CNI network, the container has no port on the agent by default. */
     public PortSpec host(long value) { set("host", value); return this; }
-    /** The transport protocol. The default is <code>tcp</code>. */
+    /** Selects the transport protocol. The default is <code>tcp</code>. */
     public String protocol() { return readField("protocol", STRING); }
-    /** The transport protocol. The default is <code>tcp</code>. Values: <code>tcp</code>, <code>udp</code>, <code>udp,tcp</code>. */
+    /** Selects the transport protocol. The default is <code>tcp</code>. Values: <code>tcp</code>, <code>udp</code>, <code>udp,tcp</code>. */
     public PortSpec protocol(String value) { set("protocol", value); return this; }
     /** With <code>true</code>, the port accepts connections only from tasks in the app's <code>scope</code>. In a project, a port is private by default unless it sets <code>host</code>. Pods cannot use this key. */
     public Boolean privateValue() { return readField("private", BOOLEAN); }
@@ -234,7 +234,7 @@ public final class Types {
     public PortSpec privateValue(boolean value) { set("private", value); return this; }
   }
 
-  /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
+  /** Defines the health check. Set exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check. Set <code>health: {grace: unlimited}</code> to ignore failures of the image's check until it first passes. */
   public static final class HealthSpec extends JsonObject {
     public HealthSpec() { }
     public HealthSpec(ObjectNode json) { super(json); }
@@ -246,31 +246,31 @@ public final class Types {
     public HealthSpec https(String value) { set("https", value); return this; }
     public Boolean tcp() { return readField("tcp", BOOLEAN); }
     public HealthSpec tcp(boolean value) { set("tcp", value); return this; }
-    /** Runs this shell command in the container. The check passes if the command exits with 0. */
+    /** Runs this shell command in the container. The check passes if the command exits with status 0. */
     public String cmd() { return readField("cmd", STRING); }
-    /** Runs this shell command in the container. The check passes if the command exits with 0. */
+    /** Runs this shell command in the container. The check passes if the command exits with status 0. */
     public HealthSpec cmd(String value) { set("cmd", value); return this; }
-    /** The name or number of the port to check. The default is the first port. */
+    /** Selects the port to check, by name or number. The default is the first port. */
     public JsonNode port() { return readField("port", NODE); }
-    /** The name or number of the port to check. The default is the first port. */
+    /** Selects the port to check, by name or number. The default is the first port. */
     public HealthSpec port(long value) { set("port", value); return this; }
-    /** The name or number of the port to check. The default is the first port. */
+    /** Selects the port to check, by name or number. The default is the first port. */
     public HealthSpec port(String value) { set("port", value); return this; }
-    /** The time between checks. The default is <code>10s</code>. */
+    /** Sets the time between health checks. The default is <code>10s</code>. */
     public String interval() { return readField("interval", STRING); }
-    /** The time between checks. The default is <code>10s</code>. */
+    /** Sets the time between health checks. The default is <code>10s</code>. */
     public HealthSpec interval(String value) { set("interval", value); return this; }
-    /** A check fails if it takes longer than this time. In a pod, the time must be 1s or shorter than <code>interval</code>, and mesoctl shortens the default to fit. The default is <code>20s</code>. */
+    /** A check fails if it takes longer than this time. In a pod, the timeout must be shorter than <code>interval</code>, unless both are 1s. mesoctl lowers a pod's default timeout to meet that rule. The default is <code>20s</code>. */
     public String timeout() { return readField("timeout", STRING); }
-    /** A check fails if it takes longer than this time. In a pod, the time must be 1s or shorter than <code>interval</code>, and mesoctl shortens the default to fit. The default is <code>20s</code>. */
+    /** A check fails if it takes longer than this time. In a pod, the timeout must be shorter than <code>interval</code>, unless both are 1s. mesoctl lowers a pod's default timeout to meet that rule. The default is <code>20s</code>. */
     public HealthSpec timeout(String value) { set("timeout", value); return this; }
-    /** The number of checks that may fail in a row before mesoctl replaces the instance. With 0, failed checks never replace the instance. The default is <code>3</code>. */
+    /** Sets how many checks may fail in a row before mesoctl replaces the instance. If the value is 0, mesoctl never replaces an instance because of failed checks. The default is <code>3</code>. */
     public Long failures() { return readField("failures", LONG); }
-    /** The number of checks that may fail in a row before mesoctl replaces the instance. With 0, failed checks never replace the instance. The default is <code>3</code>. */
+    /** Sets how many checks may fail in a row before mesoctl replaces the instance. If the value is 0, mesoctl never replaces an instance because of failed checks. The default is <code>3</code>. */
     public HealthSpec failures(long value) { set("failures", value); return this; }
-    /** The time that a new instance has to start up. Failed checks are ignored until this time has passed or one check has succeeded. With <code>unlimited</code>, failed checks are ignored until one succeeds. The default is <code>5m</code>. */
+    /** Gives a new instance this much time to start up. Failed checks are ignored until this time has passed or one check has succeeded. With <code>unlimited</code>, failed checks are ignored until one succeeds. The default is <code>5m</code>. */
     public String grace() { return readField("grace", STRING); }
-    /** The time that a new instance has to start up. Failed checks are ignored until this time has passed or one check has succeeded. With <code>unlimited</code>, failed checks are ignored until one succeeds. The default is <code>5m</code>. */
+    /** Gives a new instance this much time to start up. Failed checks are ignored until this time has passed or one check has succeeded. With <code>unlimited</code>, failed checks are ignored until one succeeds. The default is <code>5m</code>. */
     public HealthSpec grace(String value) { set("grace", value); return this; }
   }
 
@@ -295,7 +295,7 @@ public final class Types {
     public ImageCheckSpec startInterval(String value) { set("start_interval", value); return this; }
   }
 
-  /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+  /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
   public static final class UlimitSpec extends JsonObject {
     public UlimitSpec() { }
     public UlimitSpec(ObjectNode json) { super(json); }
@@ -320,7 +320,7 @@ public final class Types {
     public DnsSpec addOptions(String value) { appendItem("options", value); return this; }
   }
 
-  /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
+  /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
   public static final class InstancesSpec extends JsonObject {
     public InstancesSpec() { }
     public InstancesSpec(ObjectNode json) { super(json); }
@@ -332,73 +332,73 @@ public final class Types {
     public InstancesSpec cpu(String value) { set("cpu", value); return this; }
   }
 
-  /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+  /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
   public static final class RouteSpec extends JsonObject {
     public RouteSpec() { }
     public RouteSpec(ObjectNode json) { super(json); }
-    /** An address such as <code>https://shop.example.com/api</code>. */
+    /** Sets the URL at which the app is served, such as <code>https://shop.example.com/api</code>. */
     public String url() { return readField("url", STRING); }
-    /** An address such as <code>https://shop.example.com/api</code>. */
+    /** Sets the URL at which the app is served, such as <code>https://shop.example.com/api</code>. */
     public RouteSpec url(String value) { set("url", value); return this; }
-    /** A port on which the ingress accepts plain TCP connections for the app. A route cannot have both <code>listen</code> and <code>url</code>. */
+    /** Sets a port on which the ingress accepts plain TCP connections for the app. A route cannot have both <code>listen</code> and <code>url</code>. */
     public Long listen() { return readField("listen", LONG); }
-    /** A port on which the ingress accepts plain TCP connections for the app. A route cannot have both <code>listen</code> and <code>url</code>. */
+    /** Sets a port on which the ingress accepts plain TCP connections for the app. A route cannot have both <code>listen</code> and <code>url</code>. */
     public RouteSpec listen(long value) { set("listen", value); return this; }
-    /** The name or number of the app's port that receives the traffic. The default is the first TCP port. */
+    /** Selects which of the app's ports receives the traffic, by name or number. The default is the first TCP port. */
     public JsonNode port() { return readField("port", NODE); }
-    /** The name or number of the app's port that receives the traffic. The default is the first TCP port. */
+    /** Selects which of the app's ports receives the traffic, by name or number. The default is the first TCP port. */
     public RouteSpec port(long value) { set("port", value); return this; }
-    /** The name or number of the app's port that receives the traffic. The default is the first TCP port. */
+    /** Selects which of the app's ports receives the traffic, by name or number. The default is the first TCP port. */
     public RouteSpec port(String value) { set("port", value); return this; }
     /** Removes the route's path from each request before the request reaches the app. The default is <code>false</code>. */
     public Boolean stripPath() { return readField("strip_path", BOOLEAN); }
     /** Removes the route's path from each request before the request reaches the app. The default is <code>false</code>. */
     public RouteSpec stripPath(boolean value) { set("strip_path", value); return this; }
-    /** The Traefik middlewares to apply to requests, by the names that the ingress defines. */
+    /** Applies the listed Traefik middlewares to requests. Use the names under which the ingress defines the middlewares. */
     public List<String> middlewares() { return readField("middlewares", listOf(STRING)); }
-    /** The Traefik middlewares to apply to requests, by the names that the ingress defines. */
+    /** Applies the listed Traefik middlewares to requests. Use the names under which the ingress defines the middlewares. */
     public RouteSpec middlewares(List<String> value) { set("middlewares", value); return this; }
-    /** The Traefik middlewares to apply to requests, by the names that the ingress defines. */
+    /** Applies the listed Traefik middlewares to requests. Use the names under which the ingress defines the middlewares. */
     public RouteSpec addMiddlewares(String value) { appendItem("middlewares", value); return this; }
   }
 
-  /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
+  /** Controls how an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and <code>drain</code> becomes 5s even for apps that would otherwise skip connection draining. */
   public static final class RolloutSpec extends JsonObject {
     public RolloutSpec() { }
     public RolloutSpec(ObjectNode json) { super(json); }
-    /** The percentage of the instances that must stay ready during an update. If each instance has its own persistent volume, the default is 50%. The default is <code>100%</code>. */
+    /** Sets the percentage of the instances that must stay ready during an update. If each instance has its own persistent volume, the default is 50%. The default is <code>100%</code>. */
     public String minReady() { return readField("min_ready", STRING); }
-    /** The percentage of the instances that must stay ready during an update. If each instance has its own persistent volume, the default is 50%. The default is <code>100%</code>. */
+    /** Sets the percentage of the instances that must stay ready during an update. If each instance has its own persistent volume, the default is 50%. The default is <code>100%</code>. */
     public RolloutSpec minReady(String value) { set("min_ready", value); return this; }
-    /** How many additional instances may run during an update, as a percentage of <code>instances</code>. If each instance has its own persistent volume, the value is 0%. The default is <code>100%</code>. */
+    /** Limits how many additional instances may run during an update, as a percentage of <code>instances</code>. If each instance has its own persistent volume, the value is 0%. The default is <code>100%</code>. */
     public String maxExtra() { return readField("max_extra", STRING); }
-    /** How many additional instances may run during an update, as a percentage of <code>instances</code>. If each instance has its own persistent volume, the value is 0%. The default is <code>100%</code>. */
+    /** Limits how many additional instances may run during an update, as a percentage of <code>instances</code>. If each instance has its own persistent volume, the value is 0%. The default is <code>100%</code>. */
     public RolloutSpec maxExtra(String value) { set("max_extra", value); return this; }
-    /** The number of canaries, which are new instances that start while all old instances keep running. The update then waits for <code>mesoctl app promote</code>, unless you set <code>auto_promote: true</code>. The default is <code>0</code>. */
+    /** Sets the number of canaries. Canaries are new instances that start while all old instances keep running. After they start, the update waits until you run <code>mesoctl app promote</code>, unless you set <code>auto_promote: true</code>. The default is <code>0</code>. */
     public Long canary() { return readField("canary", LONG); }
-    /** The number of canaries, which are new instances that start while all old instances keep running. The update then waits for <code>mesoctl app promote</code>, unless you set <code>auto_promote: true</code>. The default is <code>0</code>. */
+    /** Sets the number of canaries. Canaries are new instances that start while all old instances keep running. After they start, the update waits until you run <code>mesoctl app promote</code>, unless you set <code>auto_promote: true</code>. The default is <code>0</code>. */
     public RolloutSpec canary(long value) { set("canary", value); return this; }
     public Boolean autoPromote() { return readField("auto_promote", BOOLEAN); }
     public RolloutSpec autoPromote(boolean value) { set("auto_promote", value); return this; }
-    /** How long a new instance must stay healthy before it counts as ready. For an app without a health check, the default becomes 10s if the app has <code>instances: all</code>, or if you set a <code>rollout</code> key other than <code>min_ready</code> and <code>max_extra</code>. The default is <code>0s</code>. */
+    /** Sets how long a new instance must stay healthy before it counts as ready. For an app without a health check, two settings raise the default to 10s. One is <code>instances: all</code>, and the other is any <code>rollout</code> key except <code>min_ready</code> and <code>max_extra</code>. The default is <code>0s</code>. */
     public String minHealthy() { return readField("min_healthy", STRING); }
-    /** How long a new instance must stay healthy before it counts as ready. For an app without a health check, the default becomes 10s if the app has <code>instances: all</code>, or if you set a <code>rollout</code> key other than <code>min_ready</code> and <code>max_extra</code>. The default is <code>0s</code>. */
+    /** Sets how long a new instance must stay healthy before it counts as ready. For an app without a health check, two settings raise the default to 10s. One is <code>instances: all</code>, and the other is any <code>rollout</code> key except <code>min_ready</code> and <code>max_extra</code>. The default is <code>0s</code>. */
     public RolloutSpec minHealthy(String value) { set("min_healthy", value); return this; }
-    /** The update fails if no new instance becomes ready for this long. */
+    /** The update fails if this much time passes without a new instance becoming ready. */
     public String deadline() { return readField("deadline", STRING); }
-    /** The update fails if no new instance becomes ready for this long. */
+    /** The update fails if this much time passes without a new instance becoming ready. */
     public RolloutSpec deadline(String value) { set("deadline", value); return this; }
-    /** How long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. Two kinds of app skip this wait by default: an app without ports, and a single instance without routes or a <code>scope</code> that must stop before its replacement starts. The default is <code>5s</code>. */
+    /** Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes or a <code>scope</code>. The default is <code>5s</code>. */
     public String drain() { return readField("drain", STRING); }
-    /** How long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. Two kinds of app skip this wait by default: an app without ports, and a single instance without routes or a <code>scope</code> that must stop before its replacement starts. The default is <code>5s</code>. */
+    /** Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes or a <code>scope</code>. The default is <code>5s</code>. */
     public RolloutSpec drain(String value) { set("drain", value); return this; }
-    /** What mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop. */
+    /** Selects what mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop. */
     public String onFailure() { return readField("on_failure", STRING); }
-    /** What mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop. Values: <code>none</code>, <code>pause</code>, <code>rollback</code>. */
+    /** Selects what mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop. Values: <code>none</code>, <code>pause</code>, <code>rollback</code>. */
     public RolloutSpec onFailure(String value) { set("on_failure", value); return this; }
-    /** What happens when a secret that the app uses gets a new version. With <code>none</code>, running instances keep the old value. The default is <code>restart</code>. */
+    /** Selects what happens when one of the app's secrets gets a new version. With <code>none</code>, running instances keep the old value. The default is <code>restart</code>. */
     public String onSecretChange() { return readField("on_secret_change", STRING); }
-    /** What happens when a secret that the app uses gets a new version. With <code>none</code>, running instances keep the old value. The default is <code>restart</code>. Values: <code>restart</code>, <code>none</code>. */
+    /** Selects what happens when one of the app's secrets gets a new version. With <code>none</code>, running instances keep the old value. The default is <code>restart</code>. Values: <code>restart</code>, <code>none</code>. */
     public RolloutSpec onSecretChange(String value) { set("on_secret_change", value); return this; }
   }
 
@@ -406,39 +406,39 @@ public final class Types {
   public static final class AppDocument extends JsonObject implements AnyDocument, Document {
     public AppDocument() { if (!has("kind")) set("kind", "app"); }
     public AppDocument(ObjectNode json) { super(json); if (!has("kind")) set("kind", "app"); }
-    /** The kind of workload. */
+    /** Selects the kind of workload that the document defines. */
     public String kind() { return readField("kind", STRING); }
-    /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
+    /** Names the workload, for example <code>shop/web</code>. Each part between the slashes can contain a-z, 0-9, <code>-</code> and <code>.</code>. */
     public String name() { return readField("name", STRING); }
-    /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
+    /** Names the workload, for example <code>shop/web</code>. Each part between the slashes can contain a-z, 0-9, <code>-</code> and <code>.</code>. */
     public AppDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public AppDocument role(String value) { set("role", value); return this; }
     /** Backs up the persistent volumes of an app or of a whole project. The keys are <code>secret</code>, <code>cron</code>, <code>timezone</code>, <code>keep</code>, <code>max_pause</code> and <code>exclude</code>. */
     public BackupSpec backup() { return readField("backup", objectOf(BackupSpec::new)); }
     /** Backs up the persistent volumes of an app or of a whole project. The keys are <code>secret</code>, <code>cron</code>, <code>timezone</code>, <code>keep</code>, <code>max_pause</code> and <code>exclude</code>. */
     public AppDocument backup(BackupSpec value) { set("backup", value); return this; }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public AppDocument labels(Map<String, String> value) { set("labels", value); return this; }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public AppDocument putLabels(String key, String value) { setEntry("labels", key, value); return this; }
-    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
+    /** Selects the network that the tasks join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. A workload with a <code>scope</code> uses <code>bridge</code> by default. A workload with both an image and <code>ports</code> also uses <code>bridge</code> by default. Other workloads use <code>host</code> by default. */
     public String network() { return readField("network", STRING); }
-    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
+    /** Selects the network that the tasks join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. A workload with a <code>scope</code> uses <code>bridge</code> by default. A workload with both an image and <code>ports</code> also uses <code>bridge</code> by default. Other workloads use <code>host</code> by default. */
     public AppDocument network(String value) { set("network", value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public Map<String, JsonNode> where() { return readField("where", mapOf(NODE)); }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public AppDocument where(Map<String, ?> value) { set("where", value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public AppDocument putWhere(String key, String value) { setEntry("where", key, value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public AppDocument putWhere(String key, List<String> value) { setEntry("where", key, value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public AppDocument putWhere(String key, WhereSpec value) { setEntry("where", key, value); return this; }
     /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JsonNode spread() { return readField("spread", NODE); }
@@ -448,143 +448,143 @@ public final class Types {
     public AppDocument spread(List<String> value) { set("spread", value); return this; }
     /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public AppDocument addSpread(String value) { appendItem("spread", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public JsonNode unique() { return readField("unique", NODE); }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public AppDocument unique(String value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public AppDocument unique(UniqueSpec value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public AppDocument unique(List<?> value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public AppDocument addUnique(String value) { appendItem("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public AppDocument addUnique(UniqueSpec value) { appendItem("unique", value); return this; }
-    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
+    /** Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is <code>50</code>. */
     public Long priority() { return readField("priority", LONG); }
-    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
+    /** Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is <code>50</code>. */
     public AppDocument priority(long value) { set("priority", value); return this; }
-    /** The name of a network scope. An app or job can reach an app by name if both have the same role and the same <code>scope</code>. */
+    /** Puts the workload in the named network scope. An app or job can reach an app by name if the two workloads have the same role and the same <code>scope</code>. */
     public String scope() { return readField("scope", STRING); }
-    /** The name of a network scope. An app or job can reach an app by name if both have the same role and the same <code>scope</code>. */
+    /** Puts the workload in the named network scope. An app or job can reach an app by name if the two workloads have the same role and the same <code>scope</code>. */
     public AppDocument scope(String value) { set("scope", value); return this; }
-    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
+    /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public List<String> reaches() { return readField("reaches", listOf(STRING)); }
-    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
+    /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public AppDocument reaches(List<String> value) { set("reaches", value); return this; }
-    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
+    /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public AppDocument addReaches(String value) { appendItem("reaches", value); return this; }
-    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public String hostname() { return readField("hostname", STRING); }
-    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public AppDocument hostname(String value) { set("hostname", value); return this; }
-    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
+    /** Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as. */
     public String hostUser() { return readField("host_user", STRING); }
-    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
+    /** Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as. */
     public AppDocument hostUser(String value) { set("host_user", value); return this; }
-    /** Additional host names by which tasks in the same network scope reach the app. */
+    /** Gives the app additional host names. Other tasks in the same network scope can use them to reach the app. */
     public List<String> aliases() { return readField("aliases", listOf(STRING)); }
-    /** Additional host names by which tasks in the same network scope reach the app. */
+    /** Gives the app additional host names. Other tasks in the same network scope can use them to reach the app. */
     public AppDocument aliases(List<String> value) { set("aliases", value); return this; }
-    /** Additional host names by which tasks in the same network scope reach the app. */
+    /** Gives the app additional host names. Other tasks in the same network scope can use them to reach the app. */
     public AppDocument addAliases(String value) { appendItem("aliases", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public AppDocument image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public AppDocument image(ImageSpec value) { set("image", value); return this; }
-    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
+    /** Sets the shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
-    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
+    /** Sets the shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public AppDocument cmd(String value) { set("cmd", value); return this; }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public List<String> args() { return readField("args", listOf(STRING)); }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public AppDocument args(List<String> value) { set("args", value); return this; }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public AppDocument addArgs(String value) { appendItem("args", value); return this; }
     /** Replaces the image's entrypoint with this program. */
     public String entrypoint() { return readField("entrypoint", STRING); }
     /** Replaces the image's entrypoint with this program. */
     public AppDocument entrypoint(String value) { set("entrypoint", value); return this; }
-    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
+    /** Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead. */
     public String user() { return readField("user", STRING); }
-    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
+    /** Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead. */
     public AppDocument user(String value) { set("user", value); return this; }
-    /** The CPUs to reserve. The default is <code>0.1</code>. */
+    /** Sets the number of CPUs to reserve. The default is <code>0.1</code>. */
     public Double cpus() { return readField("cpus", DOUBLE); }
-    /** The CPUs to reserve. The default is <code>0.1</code>. */
+    /** Sets the number of CPUs to reserve. The default is <code>0.1</code>. */
     public AppDocument cpus(double value) { set("cpus", value); return this; }
-    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
+    /** Sets the amount of memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public String mem() { return readField("mem", STRING); }
-    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
+    /** Sets the amount of memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public AppDocument mem(String value) { set("mem", value); return this; }
-    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
+    /** Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public String disk() { return readField("disk", STRING); }
-    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
+    /** Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public AppDocument disk(String value) { set("disk", value); return this; }
-    /** The number of GPUs. The default is <code>0</code>. */
+    /** Sets the number of GPUs to reserve. The default is <code>0</code>. */
     public Long gpus() { return readField("gpus", LONG); }
-    /** The number of GPUs. The default is <code>0</code>. */
+    /** Sets the number of GPUs to reserve. The default is <code>0</code>. */
     public AppDocument gpus(long value) { set("gpus", value); return this; }
-    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
-    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public AppDocument limits(LimitsSpec value) { set("limits", value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public Map<String, JsonNode> env() { return readField("env", mapOf(NODE)); }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public AppDocument env(Map<String, ?> value) { set("env", value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public AppDocument putEnv(String key, String value) { setEntry("env", key, value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public AppDocument putEnv(String key, EnvSpec value) { setEntry("env", key, value); return this; }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public Map<String, FileSpec> files() { return readField("files", mapOf(objectOf(FileSpec::new))); }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public AppDocument files(Map<String, FileSpec> value) { set("files", value); return this; }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public AppDocument putFiles(String key, FileSpec value) { setEntry("files", key, value); return this; }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public Map<String, JsonNode> volumes() { return readField("volumes", mapOf(NODE)); }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public AppDocument volumes(Map<String, ?> value) { set("volumes", value); return this; }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public AppDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public AppDocument putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public AppDocument fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public AppDocument addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public AppDocument addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
-    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
+    /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
-    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
+    /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public AppDocument grace(String value) { set("grace", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public JsonNode ports() { return readField("ports", NODE); }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument ports(Map<String, ?> value) { set("ports", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument putPorts(String key, long value) { setEntry("ports", key, value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument putPorts(String key, PortSpec value) { setEntry("ports", key, value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument ports(List<?> value) { set("ports", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument addPorts(long value) { appendItem("ports", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public AppDocument addPorts(PortSpec value) { appendItem("ports", value); return this; }
-    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
+    /** Defines the health check. Set exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check. Set <code>health: {grace: unlimited}</code> to ignore failures of the image's check until it first passes. */
     public JsonNode health() { return readField("health", NODE); }
-    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
+    /** Defines the health check. Set exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check. Set <code>health: {grace: unlimited}</code> to ignore failures of the image's check until it first passes. */
     public AppDocument health(HealthSpec value) { set("health", value); return this; }
-    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
+    /** Defines the health check. Set exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check. Set <code>health: {grace: unlimited}</code> to ignore failures of the image's check until it first passes. */
     public AppDocument health(boolean value) { set("health", value); return this; }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public Boolean tty() { return readField("tty", BOOLEAN); }
@@ -596,129 +596,129 @@ public final class Types {
     public AppDocument imageCheck(ImageCheckSpec value) { set("image_check", value); return this; }
     /** Replaces individual settings of the image's HEALTHCHECK. The keys are <code>cmd</code>, <code>args</code>, <code>interval</code>, <code>timeout</code>, <code>failures</code>, <code>grace</code> and <code>start_interval</code>. Set <code>image_check: false</code> to remove the image's check. */
     public AppDocument imageCheck(boolean value) { set("image_check", value); return this; }
-    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
+    /** Sets the directory in which the program starts. This key overrides the image's working directory. In a job without an image, this is a directory on the agent. */
     public String workdir() { return readField("workdir", STRING); }
-    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
+    /** Sets the directory in which the program starts. This key overrides the image's working directory. In a job without an image, this is a directory on the agent. */
     public AppDocument workdir(String value) { set("workdir", value); return this; }
-    /** Additional Unix groups for the user that runs the program in the image. */
+    /** Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image. */
     public List<String> groups() { return readField("groups", listOf(STRING)); }
-    /** Additional Unix groups for the user that runs the program in the image. */
+    /** Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image. */
     public AppDocument groups(List<String> value) { set("groups", value); return this; }
-    /** Additional Unix groups for the user that runs the program in the image. */
+    /** Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image. */
     public AppDocument addGroups(String value) { appendItem("groups", value); return this; }
     /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public Boolean init() { return readField("init", BOOLEAN); }
     /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public AppDocument init(boolean value) { set("init", value); return this; }
-    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
+    /** Sets the signal that is sent to stop the program, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public String stopSignal() { return readField("stop_signal", STRING); }
-    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
+    /** Sets the signal that is sent to stop the program, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public AppDocument stopSignal(String value) { set("stop_signal", value); return this; }
-    /** The size of <code>/dev/shm</code> in a container with an image. */
+    /** Sets the size of <code>/dev/shm</code> in a container with an image. */
     public String shmSize() { return readField("shm_size", STRING); }
-    /** The size of <code>/dev/shm</code> in a container with an image. */
+    /** Sets the size of <code>/dev/shm</code> in a container with an image. */
     public AppDocument shmSize(String value) { set("shm_size", value); return this; }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public Map<String, JsonNode> ulimits() { return readField("ulimits", mapOf(NODE)); }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public AppDocument ulimits(Map<String, ?> value) { set("ulimits", value); return this; }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public AppDocument putUlimits(String key, long value) { setEntry("ulimits", key, value); return this; }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public AppDocument putUlimits(String key, UlimitSpec value) { setEntry("ulimits", key, value); return this; }
-    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** Adds Linux capabilities to the container, such as <code>NET_ADMIN</code>. */
     public List<String> capAdd() { return readField("cap_add", listOf(STRING)); }
-    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** Adds Linux capabilities to the container, such as <code>NET_ADMIN</code>. */
     public AppDocument capAdd(List<String> value) { set("cap_add", value); return this; }
-    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** Adds Linux capabilities to the container, such as <code>NET_ADMIN</code>. */
     public AppDocument addCapAdd(String value) { appendItem("cap_add", value); return this; }
-    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
+    /** Removes Linux capabilities from the container. <code>ALL</code> removes every capability. */
     public List<String> capDrop() { return readField("cap_drop", listOf(STRING)); }
-    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
+    /** Removes Linux capabilities from the container. <code>ALL</code> removes every capability. */
     public AppDocument capDrop(List<String> value) { set("cap_drop", value); return this; }
-    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
+    /** Removes Linux capabilities from the container. <code>ALL</code> removes every capability. */
     public AppDocument addCapDrop(String value) { appendItem("cap_drop", value); return this; }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public Boolean readOnly() { return readField("read_only", BOOLEAN); }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public AppDocument readOnly(boolean value) { set("read_only", value); return this; }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public Map<String, JsonNode> hosts() { return readField("hosts", mapOf(NODE)); }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public AppDocument hosts(Map<String, ?> value) { set("hosts", value); return this; }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public AppDocument putHosts(String key, String value) { setEntry("hosts", key, value); return this; }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public AppDocument putHosts(String key, List<String> value) { setEntry("hosts", key, value); return this; }
     /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public DnsSpec dns() { return readField("dns", objectOf(DnsSpec::new)); }
     /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public AppDocument dns(DnsSpec value) { set("dns", value); return this; }
-    /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
+    /** Sets kernel parameters, such as <code>net.core.somaxconn</code>, in the container's own network, IPC and UTS namespaces. */
     public Map<String, String> sysctls() { return readField("sysctls", mapOf(STRING)); }
-    /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
+    /** Sets kernel parameters, such as <code>net.core.somaxconn</code>, in the container's own network, IPC and UTS namespaces. */
     public AppDocument sysctls(Map<String, String> value) { set("sysctls", value); return this; }
-    /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
+    /** Sets kernel parameters, such as <code>net.core.somaxconn</code>, in the container's own network, IPC and UTS namespaces. */
     public AppDocument putSysctls(String key, String value) { setEntry("sysctls", key, value); return this; }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public JsonNode instances() { return readField("instances", NODE); }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public AppDocument instances(long value) { set("instances", value); return this; }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. Values: <code>all</code>. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. Values: <code>all</code>. */
     public AppDocument instances(String value) { set("instances", value); return this; }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public AppDocument instances(InstancesSpec value) { set("instances", value); return this; }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public List<JsonNode> routes() { return readField("routes", listOf(NODE)); }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public AppDocument routes(List<?> value) { set("routes", value); return this; }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public AppDocument addRoutes(String value) { appendItem("routes", value); return this; }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public AppDocument addRoutes(RouteSpec value) { appendItem("routes", value); return this; }
-    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
+    /** By default, mesoctl watches for failed requests to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public Boolean requestCheck() { return readField("request_check", BOOLEAN); }
-    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
+    /** By default, mesoctl watches for failed requests to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public AppDocument requestCheck(boolean value) { set("request_check", value); return this; }
-    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. */
+    /** Controls whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with status 0 does not restart. The default is <code>always</code>. */
     public String restart() { return readField("restart", STRING); }
-    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
+    /** Controls whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with status 0 does not restart. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
     public AppDocument restart(String value) { set("restart", value); return this; }
-    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
+    /** Controls how an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and <code>drain</code> becomes 5s even for apps that would otherwise skip connection draining. */
     public RolloutSpec rollout() { return readField("rollout", objectOf(RolloutSpec::new)); }
-    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
+    /** Controls how an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and <code>drain</code> becomes 5s even for apps that would otherwise skip connection draining. */
     public AppDocument rollout(RolloutSpec value) { set("rollout", value); return this; }
-    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
+    /** Holds settings that have no key in the native format. Write them with Marathon's key names. */
     public JsonNode marathon() { return readField("marathon", NODE); }
-    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
+    /** Holds settings that have no key in the native format. Write them with Marathon's key names. */
     public AppDocument marathon(Object value) { set("marathon", value); return this; }
   }
 
-  /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+  /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
   public static final class ScheduleSpec extends JsonObject {
     public ScheduleSpec() { }
     public ScheduleSpec(ObjectNode json) { super(json); }
-    /** A cron expression such as <code>"0 2 * * *"</code>. */
+    /** Sets when runs start, as a cron expression such as <code>"0 2 * * *"</code>. */
     public String cron() { return readField("cron", STRING); }
-    /** A cron expression such as <code>"0 2 * * *"</code>. */
+    /** Sets when runs start, as a cron expression such as <code>"0 2 * * *"</code>. */
     public ScheduleSpec cron(String value) { set("cron", value); return this; }
     public String name() { return readField("name", STRING); }
     public ScheduleSpec name(String value) { set("name", value); return this; }
-    /** A time zone such as <code>Europe/Berlin</code>. The default is <code>UTC</code>. */
+    /** Sets the time zone of the cron expression, such as <code>Europe/Berlin</code>. The default is <code>UTC</code>. */
     public String timezone() { return readField("timezone", STRING); }
-    /** A time zone such as <code>Europe/Berlin</code>. The default is <code>UTC</code>. */
+    /** Sets the time zone of the cron expression, such as <code>Europe/Berlin</code>. The default is <code>UTC</code>. */
     public ScheduleSpec timezone(String value) { set("timezone", value); return this; }
-    /** What happens when a run is due while an earlier run is still active. <code>allow</code> starts the new run too, <code>forbid</code> skips the new run, and <code>replace</code> stops the earlier run. The default is <code>allow</code>. */
+    /** Selects what happens when a run is due while an earlier run is still active. <code>allow</code> starts the new run too, <code>forbid</code> skips the new run, and <code>replace</code> stops the earlier run. The default is <code>allow</code>. */
     public String overlap() { return readField("overlap", STRING); }
-    /** What happens when a run is due while an earlier run is still active. <code>allow</code> starts the new run too, <code>forbid</code> skips the new run, and <code>replace</code> stops the earlier run. The default is <code>allow</code>. Values: <code>allow</code>, <code>forbid</code>, <code>replace</code>. */
+    /** Selects what happens when a run is due while an earlier run is still active. <code>allow</code> starts the new run too, <code>forbid</code> skips the new run, and <code>replace</code> stops the earlier run. The default is <code>allow</code>. Values: <code>allow</code>, <code>forbid</code>, <code>replace</code>. */
     public ScheduleSpec overlap(String value) { set("overlap", value); return this; }
-    /** How late a scheduled run may still start, for example after an outage or in a full cluster. The default is <code>15m</code>. */
+    /** Limits how late a scheduled run may start. A run can be late after an outage, for example, or when the cluster is full. The default is <code>15m</code>. */
     public String catchUp() { return readField("catch_up", STRING); }
-    /** How late a scheduled run may still start, for example after an outage or in a full cluster. The default is <code>15m</code>. */
+    /** Limits how late a scheduled run may start. A run can be late after an outage, for example, or when the cluster is full. The default is <code>15m</code>. */
     public ScheduleSpec catchUp(String value) { set("catch_up", value); return this; }
-    /** With <code>false</code>, the schedule starts no runs. The default is <code>true</code>. */
+    /** Set this key to <code>false</code> to stop the schedule from starting runs. The default is <code>true</code>. */
     public Boolean enabled() { return readField("enabled", BOOLEAN); }
-    /** With <code>false</code>, the schedule starts no runs. The default is <code>true</code>. */
+    /** Set this key to <code>false</code> to stop the schedule from starting runs. The default is <code>true</code>. */
     public ScheduleSpec enabled(boolean value) { set("enabled", value); return this; }
   }
 
@@ -726,35 +726,35 @@ public final class Types {
   public static final class JobDocument extends JsonObject implements AnyDocument, Document {
     public JobDocument() { if (!has("kind")) set("kind", "job"); }
     public JobDocument(ObjectNode json) { super(json); if (!has("kind")) set("kind", "job"); }
-    /** The kind of workload. */
+    /** Selects the kind of workload that the document defines. */
     public String kind() { return readField("kind", STRING); }
-    /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
+    /** Names the workload, for example <code>shop/web</code>. Each part between the slashes can contain a-z, 0-9, <code>-</code> and <code>.</code>. */
     public String name() { return readField("name", STRING); }
-    /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
+    /** Names the workload, for example <code>shop/web</code>. Each part between the slashes can contain a-z, 0-9, <code>-</code> and <code>.</code>. */
     public JobDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public JobDocument role(String value) { set("role", value); return this; }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public JobDocument labels(Map<String, String> value) { set("labels", value); return this; }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public JobDocument putLabels(String key, String value) { setEntry("labels", key, value); return this; }
-    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
+    /** Selects the network that the tasks join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. A workload with a <code>scope</code> uses <code>bridge</code> by default. A workload with both an image and <code>ports</code> also uses <code>bridge</code> by default. Other workloads use <code>host</code> by default. */
     public String network() { return readField("network", STRING); }
-    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
+    /** Selects the network that the tasks join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. A workload with a <code>scope</code> uses <code>bridge</code> by default. A workload with both an image and <code>ports</code> also uses <code>bridge</code> by default. Other workloads use <code>host</code> by default. */
     public JobDocument network(String value) { set("network", value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public Map<String, JsonNode> where() { return readField("where", mapOf(NODE)); }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public JobDocument where(Map<String, ?> value) { set("where", value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public JobDocument putWhere(String key, String value) { setEntry("where", key, value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public JobDocument putWhere(String key, List<String> value) { setEntry("where", key, value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public JobDocument putWhere(String key, WhereSpec value) { setEntry("where", key, value); return this; }
     /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JsonNode spread() { return readField("spread", NODE); }
@@ -764,193 +764,193 @@ public final class Types {
     public JobDocument spread(List<String> value) { set("spread", value); return this; }
     /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JobDocument addSpread(String value) { appendItem("spread", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public JsonNode unique() { return readField("unique", NODE); }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public JobDocument unique(String value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public JobDocument unique(UniqueSpec value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public JobDocument unique(List<?> value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public JobDocument addUnique(String value) { appendItem("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public JobDocument addUnique(UniqueSpec value) { appendItem("unique", value); return this; }
-    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
+    /** Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is <code>50</code>. */
     public Long priority() { return readField("priority", LONG); }
-    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
+    /** Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is <code>50</code>. */
     public JobDocument priority(long value) { set("priority", value); return this; }
-    /** The name of a network scope. An app or job can reach an app by name if both have the same role and the same <code>scope</code>. */
+    /** Puts the workload in the named network scope. An app or job can reach an app by name if the two workloads have the same role and the same <code>scope</code>. */
     public String scope() { return readField("scope", STRING); }
-    /** The name of a network scope. An app or job can reach an app by name if both have the same role and the same <code>scope</code>. */
+    /** Puts the workload in the named network scope. An app or job can reach an app by name if the two workloads have the same role and the same <code>scope</code>. */
     public JobDocument scope(String value) { set("scope", value); return this; }
-    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
+    /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public List<String> reaches() { return readField("reaches", listOf(STRING)); }
-    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
+    /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public JobDocument reaches(List<String> value) { set("reaches", value); return this; }
-    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
+    /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public JobDocument addReaches(String value) { appendItem("reaches", value); return this; }
-    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public String hostname() { return readField("hostname", STRING); }
-    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public JobDocument hostname(String value) { set("hostname", value); return this; }
-    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
+    /** Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as. */
     public String hostUser() { return readField("host_user", STRING); }
-    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
+    /** Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as. */
     public JobDocument hostUser(String value) { set("host_user", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public JobDocument image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public JobDocument image(ImageSpec value) { set("image", value); return this; }
-    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
+    /** Sets the shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
-    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
+    /** Sets the shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public JobDocument cmd(String value) { set("cmd", value); return this; }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public List<String> args() { return readField("args", listOf(STRING)); }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public JobDocument args(List<String> value) { set("args", value); return this; }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public JobDocument addArgs(String value) { appendItem("args", value); return this; }
     /** Replaces the image's entrypoint with this program. */
     public String entrypoint() { return readField("entrypoint", STRING); }
     /** Replaces the image's entrypoint with this program. */
     public JobDocument entrypoint(String value) { set("entrypoint", value); return this; }
-    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
+    /** Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead. */
     public String user() { return readField("user", STRING); }
-    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
+    /** Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead. */
     public JobDocument user(String value) { set("user", value); return this; }
-    /** The CPUs to reserve. The default is <code>0.1</code>. */
+    /** Sets the number of CPUs to reserve. The default is <code>0.1</code>. */
     public Double cpus() { return readField("cpus", DOUBLE); }
-    /** The CPUs to reserve. The default is <code>0.1</code>. */
+    /** Sets the number of CPUs to reserve. The default is <code>0.1</code>. */
     public JobDocument cpus(double value) { set("cpus", value); return this; }
-    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
+    /** Sets the amount of memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public String mem() { return readField("mem", STRING); }
-    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
+    /** Sets the amount of memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public JobDocument mem(String value) { set("mem", value); return this; }
-    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
+    /** Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public String disk() { return readField("disk", STRING); }
-    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
+    /** Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public JobDocument disk(String value) { set("disk", value); return this; }
-    /** The number of GPUs. The default is <code>0</code>. */
+    /** Sets the number of GPUs to reserve. The default is <code>0</code>. */
     public Long gpus() { return readField("gpus", LONG); }
-    /** The number of GPUs. The default is <code>0</code>. */
+    /** Sets the number of GPUs to reserve. The default is <code>0</code>. */
     public JobDocument gpus(long value) { set("gpus", value); return this; }
-    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
-    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public JobDocument limits(LimitsSpec value) { set("limits", value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public Map<String, JsonNode> env() { return readField("env", mapOf(NODE)); }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public JobDocument env(Map<String, ?> value) { set("env", value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public JobDocument putEnv(String key, String value) { setEntry("env", key, value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public JobDocument putEnv(String key, EnvSpec value) { setEntry("env", key, value); return this; }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public Map<String, FileSpec> files() { return readField("files", mapOf(objectOf(FileSpec::new))); }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public JobDocument files(Map<String, FileSpec> value) { set("files", value); return this; }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public JobDocument putFiles(String key, FileSpec value) { setEntry("files", key, value); return this; }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public Map<String, JsonNode> volumes() { return readField("volumes", mapOf(NODE)); }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public JobDocument volumes(Map<String, ?> value) { set("volumes", value); return this; }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public JobDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public JobDocument putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public JobDocument fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public JobDocument addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public JobDocument addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
-    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
+    /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
-    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
+    /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public JobDocument grace(String value) { set("grace", value); return this; }
-    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
+    /** Sets the directory in which the program starts. This key overrides the image's working directory. In a job without an image, this is a directory on the agent. */
     public String workdir() { return readField("workdir", STRING); }
-    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
+    /** Sets the directory in which the program starts. This key overrides the image's working directory. In a job without an image, this is a directory on the agent. */
     public JobDocument workdir(String value) { set("workdir", value); return this; }
-    /** Additional Unix groups for the user that runs the program in the image. */
+    /** Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image. */
     public List<String> groups() { return readField("groups", listOf(STRING)); }
-    /** Additional Unix groups for the user that runs the program in the image. */
+    /** Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image. */
     public JobDocument groups(List<String> value) { set("groups", value); return this; }
-    /** Additional Unix groups for the user that runs the program in the image. */
+    /** Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image. */
     public JobDocument addGroups(String value) { appendItem("groups", value); return this; }
     /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public Boolean init() { return readField("init", BOOLEAN); }
     /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public JobDocument init(boolean value) { set("init", value); return this; }
-    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
+    /** Sets the signal that is sent to stop the program, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public String stopSignal() { return readField("stop_signal", STRING); }
-    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
+    /** Sets the signal that is sent to stop the program, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public JobDocument stopSignal(String value) { set("stop_signal", value); return this; }
-    /** The size of <code>/dev/shm</code> in a container with an image. */
+    /** Sets the size of <code>/dev/shm</code> in a container with an image. */
     public String shmSize() { return readField("shm_size", STRING); }
-    /** The size of <code>/dev/shm</code> in a container with an image. */
+    /** Sets the size of <code>/dev/shm</code> in a container with an image. */
     public JobDocument shmSize(String value) { set("shm_size", value); return this; }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public Map<String, JsonNode> ulimits() { return readField("ulimits", mapOf(NODE)); }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public JobDocument ulimits(Map<String, ?> value) { set("ulimits", value); return this; }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public JobDocument putUlimits(String key, long value) { setEntry("ulimits", key, value); return this; }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public JobDocument putUlimits(String key, UlimitSpec value) { setEntry("ulimits", key, value); return this; }
-    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** Adds Linux capabilities to the container, such as <code>NET_ADMIN</code>. */
     public List<String> capAdd() { return readField("cap_add", listOf(STRING)); }
-    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** Adds Linux capabilities to the container, such as <code>NET_ADMIN</code>. */
     public JobDocument capAdd(List<String> value) { set("cap_add", value); return this; }
-    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** Adds Linux capabilities to the container, such as <code>NET_ADMIN</code>. */
     public JobDocument addCapAdd(String value) { appendItem("cap_add", value); return this; }
-    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
+    /** Removes Linux capabilities from the container. <code>ALL</code> removes every capability. */
     public List<String> capDrop() { return readField("cap_drop", listOf(STRING)); }
-    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
+    /** Removes Linux capabilities from the container. <code>ALL</code> removes every capability. */
     public JobDocument capDrop(List<String> value) { set("cap_drop", value); return this; }
-    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
+    /** Removes Linux capabilities from the container. <code>ALL</code> removes every capability. */
     public JobDocument addCapDrop(String value) { appendItem("cap_drop", value); return this; }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public Boolean readOnly() { return readField("read_only", BOOLEAN); }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public JobDocument readOnly(boolean value) { set("read_only", value); return this; }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public Map<String, JsonNode> hosts() { return readField("hosts", mapOf(NODE)); }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public JobDocument hosts(Map<String, ?> value) { set("hosts", value); return this; }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public JobDocument putHosts(String key, String value) { setEntry("hosts", key, value); return this; }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public JobDocument putHosts(String key, List<String> value) { setEntry("hosts", key, value); return this; }
     /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public DnsSpec dns() { return readField("dns", objectOf(DnsSpec::new)); }
     /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public JobDocument dns(DnsSpec value) { set("dns", value); return this; }
-    /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
+    /** Sets kernel parameters, such as <code>net.core.somaxconn</code>, in the container's own network, IPC and UTS namespaces. */
     public Map<String, String> sysctls() { return readField("sysctls", mapOf(STRING)); }
-    /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
+    /** Sets kernel parameters, such as <code>net.core.somaxconn</code>, in the container's own network, IPC and UTS namespaces. */
     public JobDocument sysctls(Map<String, String> value) { set("sysctls", value); return this; }
-    /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
+    /** Sets kernel parameters, such as <code>net.core.somaxconn</code>, in the container's own network, IPC and UTS namespaces. */
     public JobDocument putSysctls(String key, String value) { setEntry("sysctls", key, value); return this; }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JsonNode schedule() { return readField("schedule", NODE); }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JobDocument schedule(String value) { set("schedule", value); return this; }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JobDocument schedule(ScheduleSpec value) { set("schedule", value); return this; }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JobDocument schedule(List<?> value) { set("schedule", value); return this; }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JobDocument addSchedule(String value) { appendItem("schedule", value); return this; }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JobDocument addSchedule(ScheduleSpec value) { appendItem("schedule", value); return this; }
     /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public JsonNode after() { return readField("after", NODE); }
@@ -960,155 +960,155 @@ public final class Types {
     public JobDocument after(List<String> value) { set("after", value); return this; }
     /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public JobDocument addAfter(String value) { appendItem("after", value); return this; }
-    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. */
+    /** Sets how many times a run is retried after its first attempt fails. The default is <code>0</code>. */
     public JsonNode retries() { return readField("retries", NODE); }
-    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. */
+    /** Sets how many times a run is retried after its first attempt fails. The default is <code>0</code>. */
     public JobDocument retries(long value) { set("retries", value); return this; }
-    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. Values: <code>unlimited</code>. */
+    /** Sets how many times a run is retried after its first attempt fails. The default is <code>0</code>. Values: <code>unlimited</code>. */
     public JobDocument retries(String value) { set("retries", value); return this; }
-    /** Kills a run when its attempts have taken this long in total. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
+    /** Kills a run when the total running time of its attempts reaches this limit. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
     public String timeout() { return readField("timeout", STRING); }
-    /** Kills a run when its attempts have taken this long in total. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
+    /** Kills a run when the total running time of its attempts reaches this limit. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
     public JobDocument timeout(String value) { set("timeout", value); return this; }
-    /** How many times a run returns to the queue when it reaches the time limit in the key <code>timeout</code>. Each time, the run gets the full time limit again. The default is <code>0</code>. */
+    /** Puts a run back in the queue when it reaches its <code>timeout</code> limit, up to this many times. Each time, the run gets the full time limit again. The default is <code>0</code>. */
     public Long requeue() { return readField("requeue", LONG); }
-    /** How many times a run returns to the queue when it reaches the time limit in the key <code>timeout</code>. Each time, the run gets the full time limit again. The default is <code>0</code>. */
+    /** Puts a run back in the queue when it reaches its <code>timeout</code> limit, up to this many times. Each time, the run gets the full time limit again. The default is <code>0</code>. */
     public JobDocument requeue(long value) { set("requeue", value); return this; }
-    /** How long a run may wait for resources. The default is <code>unlimited</code>. */
+    /** Limits how long a run may wait for resources. The default is <code>unlimited</code>. */
     public String waitFor() { return readField("wait", STRING); }
-    /** How long a run may wait for resources. The default is <code>unlimited</code>. */
+    /** Limits how long a run may wait for resources. The default is <code>unlimited</code>. */
     public JobDocument waitFor(String value) { set("wait", value); return this; }
-    /** The file that receives stdout and stderr. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the rank in a gang. */
+    /** Writes stdout and stderr to this file. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the task's rank in a multi-node job (a gang). */
     public String output() { return readField("output", STRING); }
-    /** The file that receives stdout and stderr. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the rank in a gang. */
+    /** Writes stdout and stderr to this file. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the task's rank in a multi-node job (a gang). */
     public JobDocument output(String value) { set("output", value); return this; }
-    /** A separate file that receives stderr. The file name can use the same placeholders as <code>output</code>. */
+    /** Writes stderr to this separate file. The file name can use the same placeholders as <code>output</code>. */
     public String error() { return readField("error", STRING); }
-    /** A separate file that receives stderr. The file name can use the same placeholders as <code>output</code>. */
+    /** Writes stderr to this separate file. The file name can use the same placeholders as <code>output</code>. */
     public JobDocument error(String value) { set("error", value); return this; }
     /** Runs one task for each index of an array. For example, <code>"0-999%50"</code> runs 1,000 tasks, at most 50 at a time. */
     public String array() { return readField("array", STRING); }
     /** Runs one task for each index of an array. For example, <code>"0-999%50"</code> runs 1,000 tasks, at most 50 at a time. */
     public JobDocument array(String value) { set("array", value); return this; }
-    /** Stops an array when this many indexes have failed. */
+    /** Stops a job array when this many of its indexes have failed. */
     public Long maxFailures() { return readField("max_failures", LONG); }
-    /** Stops an array when this many indexes have failed. */
+    /** Stops a job array when this many of its indexes have failed. */
     public JobDocument maxFailures(long value) { set("max_failures", value); return this; }
-    /** Starts a gang of this many tasks together, each on its own agent. A job cannot have both <code>nodes</code> and <code>array</code>. */
+    /** Starts this many tasks at the same time, each on its own agent. Such a set of tasks is called a gang. A job cannot have both <code>nodes</code> and <code>array</code>. */
     public Long nodes() { return readField("nodes", LONG); }
-    /** Starts a gang of this many tasks together, each on its own agent. A job cannot have both <code>nodes</code> and <code>array</code>. */
+    /** Starts this many tasks at the same time, each on its own agent. Such a set of tasks is called a gang. A job cannot have both <code>nodes</code> and <code>array</code>. */
     public JobDocument nodes(long value) { set("nodes", value); return this; }
     /** Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
     public Boolean preemptible() { return readField("preemptible", BOOLEAN); }
     /** Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
     public JobDocument preemptible(boolean value) { set("preemptible", value); return this; }
-    /** Settings that have no key of their own in this format. Write them with Metronome's key names. */
+    /** Holds settings that have no key in the native format. Write them with Metronome's key names. */
     public JsonNode metronome() { return readField("metronome", NODE); }
-    /** Settings that have no key of their own in this format. Write them with Metronome's key names. */
+    /** Holds settings that have no key in the native format. Write them with Metronome's key names. */
     public JobDocument metronome(Object value) { set("metronome", value); return this; }
   }
 
-  /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
+  /** Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network. */
   public static final class ContainerSpec extends JsonObject {
     public ContainerSpec() { }
     public ContainerSpec(ObjectNode json) { super(json); }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public ContainerSpec image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public ContainerSpec image(ImageSpec value) { set("image", value); return this; }
-    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
+    /** Sets the shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
-    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
+    /** Sets the shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public ContainerSpec cmd(String value) { set("cmd", value); return this; }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public List<String> args() { return readField("args", listOf(STRING)); }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public ContainerSpec args(List<String> value) { set("args", value); return this; }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public ContainerSpec addArgs(String value) { appendItem("args", value); return this; }
     /** Replaces the image's entrypoint with this program. */
     public String entrypoint() { return readField("entrypoint", STRING); }
     /** Replaces the image's entrypoint with this program. */
     public ContainerSpec entrypoint(String value) { set("entrypoint", value); return this; }
-    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
+    /** Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead. */
     public String user() { return readField("user", STRING); }
-    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
+    /** Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead. */
     public ContainerSpec user(String value) { set("user", value); return this; }
-    /** The CPUs to reserve. The default is <code>0.1</code>. */
+    /** Sets the number of CPUs to reserve. The default is <code>0.1</code>. */
     public Double cpus() { return readField("cpus", DOUBLE); }
-    /** The CPUs to reserve. The default is <code>0.1</code>. */
+    /** Sets the number of CPUs to reserve. The default is <code>0.1</code>. */
     public ContainerSpec cpus(double value) { set("cpus", value); return this; }
-    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
+    /** Sets the amount of memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public String mem() { return readField("mem", STRING); }
-    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
+    /** Sets the amount of memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public ContainerSpec mem(String value) { set("mem", value); return this; }
-    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
+    /** Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public String disk() { return readField("disk", STRING); }
-    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
+    /** Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public ContainerSpec disk(String value) { set("disk", value); return this; }
-    /** The number of GPUs. The default is <code>0</code>. */
+    /** Sets the number of GPUs to reserve. The default is <code>0</code>. */
     public Long gpus() { return readField("gpus", LONG); }
-    /** The number of GPUs. The default is <code>0</code>. */
+    /** Sets the number of GPUs to reserve. The default is <code>0</code>. */
     public ContainerSpec gpus(long value) { set("gpus", value); return this; }
-    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
-    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public ContainerSpec limits(LimitsSpec value) { set("limits", value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public Map<String, JsonNode> env() { return readField("env", mapOf(NODE)); }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ContainerSpec env(Map<String, ?> value) { set("env", value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ContainerSpec putEnv(String key, String value) { setEntry("env", key, value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ContainerSpec putEnv(String key, EnvSpec value) { setEntry("env", key, value); return this; }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public Map<String, FileSpec> files() { return readField("files", mapOf(objectOf(FileSpec::new))); }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public ContainerSpec files(Map<String, FileSpec> value) { set("files", value); return this; }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public ContainerSpec putFiles(String key, FileSpec value) { setEntry("files", key, value); return this; }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public Map<String, JsonNode> volumes() { return readField("volumes", mapOf(NODE)); }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public ContainerSpec volumes(Map<String, ?> value) { set("volumes", value); return this; }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public ContainerSpec putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
-    /** The volumes to mount, as a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
+    /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public ContainerSpec putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ContainerSpec fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ContainerSpec addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ContainerSpec addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
-    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
+    /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
-    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
+    /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public ContainerSpec grace(String value) { set("grace", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public JsonNode ports() { return readField("ports", NODE); }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec ports(Map<String, ?> value) { set("ports", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec putPorts(String key, long value) { setEntry("ports", key, value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec putPorts(String key, PortSpec value) { setEntry("ports", key, value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec ports(List<?> value) { set("ports", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec addPorts(long value) { appendItem("ports", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ContainerSpec addPorts(PortSpec value) { appendItem("ports", value); return this; }
-    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
+    /** Defines the health check. Set exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check. Set <code>health: {grace: unlimited}</code> to ignore failures of the image's check until it first passes. */
     public JsonNode health() { return readField("health", NODE); }
-    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
+    /** Defines the health check. Set exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check. Set <code>health: {grace: unlimited}</code> to ignore failures of the image's check until it first passes. */
     public ContainerSpec health(HealthSpec value) { set("health", value); return this; }
-    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
+    /** Defines the health check. Set exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check. Set <code>health: {grace: unlimited}</code> to ignore failures of the image's check until it first passes. */
     public ContainerSpec health(boolean value) { set("health", value); return this; }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public Boolean tty() { return readField("tty", BOOLEAN); }
@@ -1120,35 +1120,35 @@ public final class Types {
   public static final class PodDocument extends JsonObject implements AnyDocument, Document {
     public PodDocument() { if (!has("kind")) set("kind", "pod"); }
     public PodDocument(ObjectNode json) { super(json); if (!has("kind")) set("kind", "pod"); }
-    /** The kind of workload. */
+    /** Selects the kind of workload that the document defines. */
     public String kind() { return readField("kind", STRING); }
-    /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
+    /** Names the workload, for example <code>shop/web</code>. Each part between the slashes can contain a-z, 0-9, <code>-</code> and <code>.</code>. */
     public String name() { return readField("name", STRING); }
-    /** A name such as <code>shop/web</code>. Each part consists of a-z, 0-9, <code>-</code> and <code>.</code>. */
+    /** Names the workload, for example <code>shop/web</code>. Each part between the slashes can contain a-z, 0-9, <code>-</code> and <code>.</code>. */
     public PodDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public PodDocument role(String value) { set("role", value); return this; }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public PodDocument labels(Map<String, String> value) { set("labels", value); return this; }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public PodDocument putLabels(String key, String value) { setEntry("labels", key, value); return this; }
-    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
+    /** Selects the network that the tasks join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. A workload with a <code>scope</code> uses <code>bridge</code> by default. A workload with both an image and <code>ports</code> also uses <code>bridge</code> by default. Other workloads use <code>host</code> by default. */
     public String network() { return readField("network", STRING); }
-    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
+    /** Selects the network that the tasks join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. A workload with a <code>scope</code> uses <code>bridge</code> by default. A workload with both an image and <code>ports</code> also uses <code>bridge</code> by default. Other workloads use <code>host</code> by default. */
     public PodDocument network(String value) { set("network", value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public Map<String, JsonNode> where() { return readField("where", mapOf(NODE)); }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public PodDocument where(Map<String, ?> value) { set("where", value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public PodDocument putWhere(String key, String value) { setEntry("where", key, value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public PodDocument putWhere(String key, List<String> value) { setEntry("where", key, value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public PodDocument putWhere(String key, WhereSpec value) { setEntry("where", key, value); return this; }
     /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JsonNode spread() { return readField("spread", NODE); }
@@ -1158,89 +1158,89 @@ public final class Types {
     public PodDocument spread(List<String> value) { set("spread", value); return this; }
     /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public PodDocument addSpread(String value) { appendItem("spread", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public JsonNode unique() { return readField("unique", NODE); }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public PodDocument unique(String value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public PodDocument unique(UniqueSpec value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public PodDocument unique(List<?> value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public PodDocument addUnique(String value) { appendItem("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public PodDocument addUnique(UniqueSpec value) { appendItem("unique", value); return this; }
-    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
+    /** Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is <code>50</code>. */
     public Long priority() { return readField("priority", LONG); }
-    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
+    /** Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is <code>50</code>. */
     public PodDocument priority(long value) { set("priority", value); return this; }
-    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
+    /** Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network. */
     public Map<String, ContainerSpec> containers() { return readField("containers", mapOf(objectOf(ContainerSpec::new))); }
-    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
+    /** Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network. */
     public PodDocument containers(Map<String, ContainerSpec> value) { set("containers", value); return this; }
-    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
+    /** Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network. */
     public PodDocument putContainers(String key, ContainerSpec value) { setEntry("containers", key, value); return this; }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public JsonNode instances() { return readField("instances", NODE); }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public PodDocument instances(long value) { set("instances", value); return this; }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. Values: <code>all</code>. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. Values: <code>all</code>. */
     public PodDocument instances(String value) { set("instances", value); return this; }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public PodDocument instances(InstancesSpec value) { set("instances", value); return this; }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public List<JsonNode> routes() { return readField("routes", listOf(NODE)); }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public PodDocument routes(List<?> value) { set("routes", value); return this; }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public PodDocument addRoutes(String value) { appendItem("routes", value); return this; }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public PodDocument addRoutes(RouteSpec value) { appendItem("routes", value); return this; }
-    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
+    /** By default, mesoctl watches for failed requests to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public Boolean requestCheck() { return readField("request_check", BOOLEAN); }
-    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
+    /** By default, mesoctl watches for failed requests to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public PodDocument requestCheck(boolean value) { set("request_check", value); return this; }
-    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. */
+    /** Controls whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with status 0 does not restart. The default is <code>always</code>. */
     public String restart() { return readField("restart", STRING); }
-    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
+    /** Controls whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with status 0 does not restart. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
     public PodDocument restart(String value) { set("restart", value); return this; }
-    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
+    /** Controls how an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and <code>drain</code> becomes 5s even for apps that would otherwise skip connection draining. */
     public RolloutSpec rollout() { return readField("rollout", objectOf(RolloutSpec::new)); }
-    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
+    /** Controls how an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and <code>drain</code> becomes 5s even for apps that would otherwise skip connection draining. */
     public PodDocument rollout(RolloutSpec value) { set("rollout", value); return this; }
-    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
+    /** Holds settings that have no key in the native format. Write them with Marathon's key names. */
     public JsonNode marathon() { return readField("marathon", NODE); }
-    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
+    /** Holds settings that have no key in the native format. Write them with Marathon's key names. */
     public PodDocument marathon(Object value) { set("marathon", value); return this; }
   }
 
-  /** The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except <code>name</code> and <code>role</code>, and its default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
+  /** Defines the project's services, as a map from names to apps, pods and jobs. A service accepts the same keys as a standalone app, pod or job, except <code>name</code> and <code>role</code>. The default <code>kind</code> of a service is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
   public static final class ProjectServiceSpec extends JsonObject {
     public ProjectServiceSpec() { }
     public ProjectServiceSpec(ObjectNode json) { super(json); }
-    /** The kind of workload. */
+    /** Selects the kind of workload that the document defines. */
     public String kind() { return readField("kind", STRING); }
-    /** The kind of workload. Values: <code>app</code>, <code>pod</code>, <code>job</code>. */
+    /** Selects the kind of workload that the document defines. Values: <code>app</code>, <code>pod</code>, <code>job</code>. */
     public ProjectServiceSpec kind(String value) { set("kind", value); return this; }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public ProjectServiceSpec labels(Map<String, String> value) { set("labels", value); return this; }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public ProjectServiceSpec putLabels(String key, String value) { setEntry("labels", key, value); return this; }
-    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
+    /** Selects the network that the tasks join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. A workload with a <code>scope</code> uses <code>bridge</code> by default. A workload with both an image and <code>ports</code> also uses <code>bridge</code> by default. Other workloads use <code>host</code> by default. */
     public String network() { return readField("network", STRING); }
-    /** The network to join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. The default is <code>bridge</code> for a workload that has a <code>scope</code>, or that has both an image and <code>ports</code>. Other workloads use <code>host</code> by default. */
+    /** Selects the network that the tasks join: <code>host</code>, <code>bridge</code>, or the name of a CNI network. A workload with a <code>scope</code> uses <code>bridge</code> by default. A workload with both an image and <code>ports</code> also uses <code>bridge</code> by default. Other workloads use <code>host</code> by default. */
     public ProjectServiceSpec network(String value) { set("network", value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public Map<String, JsonNode> where() { return readField("where", mapOf(NODE)); }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public ProjectServiceSpec where(Map<String, ?> value) { set("where", value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public ProjectServiceSpec putWhere(String key, String value) { setEntry("where", key, value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public ProjectServiceSpec putWhere(String key, List<String> value) { setEntry("where", key, value); return this; }
-    /** Runs tasks only on agents whose attributes or <code>hostname</code> match. Each value is the required text, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
+    /** Runs tasks only on agents whose attributes or <code>hostname</code> match the given values. Each value is an exact string, a list of allowed values, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
     public ProjectServiceSpec putWhere(String key, WhereSpec value) { setEntry("where", key, value); return this; }
     /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public JsonNode spread() { return readField("spread", NODE); }
@@ -1250,138 +1250,138 @@ public final class Types {
     public ProjectServiceSpec spread(List<String> value) { set("spread", value); return this; }
     /** Spreads the tasks evenly over the values of these agent attributes, such as <code>rack</code>. Use <code>hostname</code> to spread them over agents. */
     public ProjectServiceSpec addSpread(String value) { appendItem("spread", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public JsonNode unique() { return readField("unique", NODE); }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public ProjectServiceSpec unique(String value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public ProjectServiceSpec unique(UniqueSpec value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public ProjectServiceSpec unique(List<?> value) { set("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public ProjectServiceSpec addUnique(String value) { appendItem("unique", value); return this; }
-    /** Allows only one task for each value of these agent attributes. Use <code>hostname</code> to allow one task on each agent. To allow more than one, write <code>{by: rack, max: 2}</code>. */
+    /** Allows only one task for each value of the listed agent attributes, for example one task per rack. Use <code>hostname</code> to allow one task on each agent. To allow more than one task per value, write <code>{by: rack, max: 2}</code>. */
     public ProjectServiceSpec addUnique(UniqueSpec value) { appendItem("unique", value); return this; }
-    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
+    /** Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is <code>50</code>. */
     public Long priority() { return readField("priority", LONG); }
-    /** A number from 1 to 100. Among the waiting work of one role, work with a higher priority starts first. The default is <code>50</code>. */
+    /** Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is <code>50</code>. */
     public ProjectServiceSpec priority(long value) { set("priority", value); return this; }
     public JsonNode scope() { return readField("scope", NODE); }
     public ProjectServiceSpec scope(String value) { set("scope", value); return this; }
     public ProjectServiceSpec scope(boolean value) { set("scope", value); return this; }
-    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
+    /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public List<String> reaches() { return readField("reaches", listOf(STRING)); }
-    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
+    /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public ProjectServiceSpec reaches(List<String> value) { set("reaches", value); return this; }
-    /** Other projects or network scopes whose apps this workload can reach by name. They must have the same role as this workload. */
+    /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public ProjectServiceSpec addReaches(String value) { appendItem("reaches", value); return this; }
-    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public String hostname() { return readField("hostname", STRING); }
-    /** The host name of a container with an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
     public ProjectServiceSpec hostname(String value) { set("hostname", value); return this; }
-    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
+    /** Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as. */
     public String hostUser() { return readField("host_user", STRING); }
-    /** The user of the agent's machine that owns a container with an image. If you omit this key, an existing workload keeps its host user, and a new workload gets the first user that your account may run tasks as. */
+    /** Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as. */
     public ProjectServiceSpec hostUser(String value) { set("host_user", value); return this; }
-    /** Additional host names by which tasks in the same network scope reach the app. */
+    /** Gives the app additional host names. Other tasks in the same network scope can use them to reach the app. */
     public List<String> aliases() { return readField("aliases", listOf(STRING)); }
-    /** Additional host names by which tasks in the same network scope reach the app. */
+    /** Gives the app additional host names. Other tasks in the same network scope can use them to reach the app. */
     public ProjectServiceSpec aliases(List<String> value) { set("aliases", value); return this; }
-    /** Additional host names by which tasks in the same network scope reach the app. */
+    /** Gives the app additional host names. Other tasks in the same network scope can use them to reach the app. */
     public ProjectServiceSpec addAliases(String value) { appendItem("aliases", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public ProjectServiceSpec image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>, or an object that has the image in <code>name</code>. Without an image, the command runs on the agent's own file system. */
+    /** Selects the container image. Write a reference such as <code>nginx:1.27</code>, or an object with the reference in its <code>name</code> key. Without an image, the command runs on the agent's own file system. */
     public ProjectServiceSpec image(ImageSpec value) { set("image", value); return this; }
-    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
+    /** Sets the shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
-    /** The shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
+    /** Sets the shell command to run. You cannot set both <code>cmd</code> and <code>args</code>. */
     public ProjectServiceSpec cmd(String value) { set("cmd", value); return this; }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public List<String> args() { return readField("args", listOf(STRING)); }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public ProjectServiceSpec args(List<String> value) { set("args", value); return this; }
-    /** The program and its arguments, which run without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
+    /** Lists the program and its arguments. The program runs without a shell. If the image has an entrypoint, the whole list is passed to the entrypoint. In a pod, a container with an image and <code>args</code> must also set <code>entrypoint</code>. */
     public ProjectServiceSpec addArgs(String value) { appendItem("args", value); return this; }
     /** Replaces the image's entrypoint with this program. */
     public String entrypoint() { return readField("entrypoint", STRING); }
     /** Replaces the image's entrypoint with this program. */
     public ProjectServiceSpec entrypoint(String value) { set("entrypoint", value); return this; }
-    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
+    /** Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead. */
     public String user() { return readField("user", STRING); }
-    /** The user that runs the program, as defined in the image. In a pod, or without an image, this key names a user of the agent's machine. */
+    /** Runs the program as this user, who is defined in the image. In a pod, or in a container without an image, this key names a user on the agent's machine instead. */
     public ProjectServiceSpec user(String value) { set("user", value); return this; }
-    /** The CPUs to reserve. The default is <code>0.1</code>. */
+    /** Sets the number of CPUs to reserve. The default is <code>0.1</code>. */
     public Double cpus() { return readField("cpus", DOUBLE); }
-    /** The CPUs to reserve. The default is <code>0.1</code>. */
+    /** Sets the number of CPUs to reserve. The default is <code>0.1</code>. */
     public ProjectServiceSpec cpus(double value) { set("cpus", value); return this; }
-    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
+    /** Sets the amount of memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public String mem() { return readField("mem", STRING); }
-    /** The memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
+    /** Sets the amount of memory to reserve. This amount is also the memory limit, unless you set <code>limits.mem</code>. The default is <code>128M</code>. */
     public ProjectServiceSpec mem(String value) { set("mem", value); return this; }
-    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
+    /** Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public String disk() { return readField("disk", STRING); }
-    /** The disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
+    /** Sets the disk space to reserve for the sandbox, which is the task's own directory on the agent. The default is <code>0</code>. */
     public ProjectServiceSpec disk(String value) { set("disk", value); return this; }
-    /** The number of GPUs. The default is <code>0</code>. */
+    /** Sets the number of GPUs to reserve. The default is <code>0</code>. */
     public Long gpus() { return readField("gpus", LONG); }
-    /** The number of GPUs. The default is <code>0</code>. */
+    /** Sets the number of GPUs to reserve. The default is <code>0</code>. */
     public ProjectServiceSpec gpus(long value) { set("gpus", value); return this; }
-    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
-    /** Lets the container use more than it has reserved, up to <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
     public ProjectServiceSpec limits(LimitsSpec value) { set("limits", value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public Map<String, JsonNode> env() { return readField("env", mapOf(NODE)); }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ProjectServiceSpec env(Map<String, ?> value) { set("env", value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ProjectServiceSpec putEnv(String key, String value) { setEntry("env", key, value); return this; }
-    /** The environment variables of the program. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
+    /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public ProjectServiceSpec putEnv(String key, EnvSpec value) { setEntry("env", key, value); return this; }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public Map<String, FileSpec> files() { return readField("files", mapOf(objectOf(FileSpec::new))); }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public ProjectServiceSpec files(Map<String, FileSpec> value) { set("files", value); return this; }
-    /** Files to create in the container, as a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A relative path is created in the sandbox. To hide the files that the image has in a directory, give that path <code>{directory: true}</code>. */
+    /** Creates files in the container. The value is a map from paths to sources. A source is <code>{from: LOCAL_PATH}</code>, <code>{content: TEXT}</code> or <code>{secret: NAME}</code>, and may also set <code>mode: "0440"</code>, <code>uid</code> and <code>gid</code>. A file is read-only unless it has <code>writable: true</code>. For binary content, add <code>encoding: base64</code>. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to <code>{directory: true}</code>. */
     public ProjectServiceSpec putFiles(String key, FileSpec value) { setEntry("files", key, value); return this; }
     public Map<String, JsonNode> volumes() { return readField("volumes", mapOf(NODE)); }
     public ProjectServiceSpec volumes(Map<String, ?> value) { set("volumes", value); return this; }
     public ProjectServiceSpec putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     public ProjectServiceSpec putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ProjectServiceSpec fetch(List<?> value) { set("fetch", value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ProjectServiceSpec addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Files to download into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ProjectServiceSpec addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
-    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
+    /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
-    /** How long the program has to exit after the stop signal, before it is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
+    /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public ProjectServiceSpec grace(String value) { set("grace", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public JsonNode ports() { return readField("ports", NODE); }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec ports(Map<String, ?> value) { set("ports", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec putPorts(String key, long value) { setEntry("ports", key, value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec putPorts(String key, PortSpec value) { setEntry("ports", key, value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec ports(List<?> value) { set("ports", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec addPorts(long value) { appendItem("ports", value); return this; }
-    /** The ports of the program, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program finds the port named <code>http</code> in the variable <code>$PORT_HTTP</code>. An app may list unnamed ports instead, and then finds their host ports in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
+    /** Declares the program's ports, as a map from names to ports. Each port is an object with the keys below, or just the number of the <code>container</code> port. The program can read each port from an environment variable, such as <code>$PORT_HTTP</code> for the port named <code>http</code>. An app can also have a list of unnamed ports instead of a map. Their host ports are then in <code>$PORT0</code>, <code>$PORT1</code> and so on. */
     public ProjectServiceSpec addPorts(PortSpec value) { appendItem("ports", value); return this; }
-    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
+    /** Defines the health check. Set exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check. Set <code>health: {grace: unlimited}</code> to ignore failures of the image's check until it first passes. */
     public JsonNode health() { return readField("health", NODE); }
-    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
+    /** Defines the health check. Set exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check. Set <code>health: {grace: unlimited}</code> to ignore failures of the image's check until it first passes. */
     public ProjectServiceSpec health(HealthSpec value) { set("health", value); return this; }
-    /** The health check, which sets exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check, or <code>health: {grace: unlimited}</code> to give that check unlimited time for its first success. */
+    /** Defines the health check. Set exactly one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. An app without this key uses the HEALTHCHECK of its image. Set <code>health: false</code> to turn off the image's check. Set <code>health: {grace: unlimited}</code> to ignore failures of the image's check until it first passes. */
     public ProjectServiceSpec health(boolean value) { set("health", value); return this; }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public Boolean tty() { return readField("tty", BOOLEAN); }
@@ -1393,125 +1393,125 @@ public final class Types {
     public ProjectServiceSpec imageCheck(ImageCheckSpec value) { set("image_check", value); return this; }
     /** Replaces individual settings of the image's HEALTHCHECK. The keys are <code>cmd</code>, <code>args</code>, <code>interval</code>, <code>timeout</code>, <code>failures</code>, <code>grace</code> and <code>start_interval</code>. Set <code>image_check: false</code> to remove the image's check. */
     public ProjectServiceSpec imageCheck(boolean value) { set("image_check", value); return this; }
-    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
+    /** Sets the directory in which the program starts. This key overrides the image's working directory. In a job without an image, this is a directory on the agent. */
     public String workdir() { return readField("workdir", STRING); }
-    /** The directory in which the program starts, instead of the image's working directory. In a job without an image, this is a directory on the agent. */
+    /** Sets the directory in which the program starts. This key overrides the image's working directory. In a job without an image, this is a directory on the agent. */
     public ProjectServiceSpec workdir(String value) { set("workdir", value); return this; }
-    /** Additional Unix groups for the user that runs the program in the image. */
+    /** Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image. */
     public List<String> groups() { return readField("groups", listOf(STRING)); }
-    /** Additional Unix groups for the user that runs the program in the image. */
+    /** Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image. */
     public ProjectServiceSpec groups(List<String> value) { set("groups", value); return this; }
-    /** Additional Unix groups for the user that runs the program in the image. */
+    /** Adds the container's user to these supplementary Unix groups. This key applies to containers that have an image. */
     public ProjectServiceSpec addGroups(String value) { appendItem("groups", value); return this; }
     /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public Boolean init() { return readField("init", BOOLEAN); }
     /** Runs a small init process as process 1 of the container. This key requires an image. The default is <code>false</code>. */
     public ProjectServiceSpec init(boolean value) { set("init", value); return this; }
-    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
+    /** Sets the signal that is sent to stop the program, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public String stopSignal() { return readField("stop_signal", STRING); }
-    /** The signal that asks the program to stop, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
+    /** Sets the signal that is sent to stop the program, such as <code>SIGQUIT</code>. The default is the image's stop signal. */
     public ProjectServiceSpec stopSignal(String value) { set("stop_signal", value); return this; }
-    /** The size of <code>/dev/shm</code> in a container with an image. */
+    /** Sets the size of <code>/dev/shm</code> in a container with an image. */
     public String shmSize() { return readField("shm_size", STRING); }
-    /** The size of <code>/dev/shm</code> in a container with an image. */
+    /** Sets the size of <code>/dev/shm</code> in a container with an image. */
     public ProjectServiceSpec shmSize(String value) { set("shm_size", value); return this; }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public Map<String, JsonNode> ulimits() { return readField("ulimits", mapOf(NODE)); }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public ProjectServiceSpec ulimits(Map<String, ?> value) { set("ulimits", value); return this; }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public ProjectServiceSpec putUlimits(String key, long value) { setEntry("ulimits", key, value); return this; }
-    /** Resource limits of the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
+    /** Sets resource limits for the container's processes, such as <code>nofile</code>. Each value is a number or <code>{soft, hard}</code>. */
     public ProjectServiceSpec putUlimits(String key, UlimitSpec value) { setEntry("ulimits", key, value); return this; }
-    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** Adds Linux capabilities to the container, such as <code>NET_ADMIN</code>. */
     public List<String> capAdd() { return readField("cap_add", listOf(STRING)); }
-    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** Adds Linux capabilities to the container, such as <code>NET_ADMIN</code>. */
     public ProjectServiceSpec capAdd(List<String> value) { set("cap_add", value); return this; }
-    /** The Linux capabilities to add, such as <code>NET_ADMIN</code>. */
+    /** Adds Linux capabilities to the container, such as <code>NET_ADMIN</code>. */
     public ProjectServiceSpec addCapAdd(String value) { appendItem("cap_add", value); return this; }
-    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
+    /** Removes Linux capabilities from the container. <code>ALL</code> removes every capability. */
     public List<String> capDrop() { return readField("cap_drop", listOf(STRING)); }
-    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
+    /** Removes Linux capabilities from the container. <code>ALL</code> removes every capability. */
     public ProjectServiceSpec capDrop(List<String> value) { set("cap_drop", value); return this; }
-    /** The Linux capabilities to remove. <code>ALL</code> removes every capability. */
+    /** Removes Linux capabilities from the container. <code>ALL</code> removes every capability. */
     public ProjectServiceSpec addCapDrop(String value) { appendItem("cap_drop", value); return this; }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public Boolean readOnly() { return readField("read_only", BOOLEAN); }
     /** Makes the image's file system read-only. Volumes and the sandbox stay writable. The default is <code>false</code>. */
     public ProjectServiceSpec readOnly(boolean value) { set("read_only", value); return this; }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public Map<String, JsonNode> hosts() { return readField("hosts", mapOf(NODE)); }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public ProjectServiceSpec hosts(Map<String, ?> value) { set("hosts", value); return this; }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public ProjectServiceSpec putHosts(String key, String value) { setEntry("hosts", key, value); return this; }
-    /** Additional entries for <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
+    /** Adds entries to <code>/etc/hosts</code>, as a map from names to addresses. Each value is an address, a list of addresses, or <code>host-gateway</code> for the agent's machine. */
     public ProjectServiceSpec putHosts(String key, List<String> value) { setEntry("hosts", key, value); return this; }
     /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public DnsSpec dns() { return readField("dns", objectOf(DnsSpec::new)); }
     /** Replaces settings in the container's <code>/etc/resolv.conf</code>. Each of the keys <code>servers</code>, <code>search</code> and <code>options</code> takes a list. */
     public ProjectServiceSpec dns(DnsSpec value) { set("dns", value); return this; }
-    /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
+    /** Sets kernel parameters, such as <code>net.core.somaxconn</code>, in the container's own network, IPC and UTS namespaces. */
     public Map<String, String> sysctls() { return readField("sysctls", mapOf(STRING)); }
-    /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
+    /** Sets kernel parameters, such as <code>net.core.somaxconn</code>, in the container's own network, IPC and UTS namespaces. */
     public ProjectServiceSpec sysctls(Map<String, String> value) { set("sysctls", value); return this; }
-    /** Kernel parameters of the container's own network, IPC and UTS namespaces, such as <code>net.core.somaxconn</code>. */
+    /** Sets kernel parameters, such as <code>net.core.somaxconn</code>, in the container's own network, IPC and UTS namespaces. */
     public ProjectServiceSpec putSysctls(String key, String value) { setEntry("sysctls", key, value); return this; }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public JsonNode instances() { return readField("instances", NODE); }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public ProjectServiceSpec instances(long value) { set("instances", value); return this; }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. Values: <code>all</code>. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. Values: <code>all</code>. */
     public ProjectServiceSpec instances(String value) { set("instances", value); return this; }
-    /** The number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
+    /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public ProjectServiceSpec instances(InstancesSpec value) { set("instances", value); return this; }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public List<JsonNode> routes() { return readField("routes", listOf(NODE)); }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public ProjectServiceSpec routes(List<?> value) { set("routes", value); return this; }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public ProjectServiceSpec addRoutes(String value) { appendItem("routes", value); return this; }
-    /** The addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
+    /** Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below. */
     public ProjectServiceSpec addRoutes(RouteSpec value) { appendItem("routes", value); return this; }
-    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
+    /** By default, mesoctl watches for failed requests to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public Boolean requestCheck() { return readField("request_check", BOOLEAN); }
-    /** By default, failed requests through an ingress can fail a deployment, and are reported as a problem. Set <code>false</code> to turn off both checks. The default is <code>true</code>. */
+    /** By default, mesoctl watches for failed requests to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to <code>false</code> to turn off both checks. The default is <code>true</code>. */
     public ProjectServiceSpec requestCheck(boolean value) { set("request_check", value); return this; }
-    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. */
+    /** Controls whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with status 0 does not restart. The default is <code>always</code>. */
     public String restart() { return readField("restart", STRING); }
-    /** Whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with 0 does not restart. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
+    /** Controls whether an instance restarts after its program exits. With <code>on-failure</code>, an instance that exits with status 0 does not restart. The default is <code>always</code>. Values: <code>always</code>, <code>on-failure</code>, <code>never</code>. */
     public ProjectServiceSpec restart(String value) { set("restart", value); return this; }
-    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
+    /** Controls how an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and <code>drain</code> becomes 5s even for apps that would otherwise skip connection draining. */
     public RolloutSpec rollout() { return readField("rollout", objectOf(RolloutSpec::new)); }
-    /** How an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and the 5s of <code>drain</code> apply to every app. */
+    /** Controls how an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and <code>drain</code> becomes 5s even for apps that would otherwise skip connection draining. */
     public ProjectServiceSpec rollout(RolloutSpec value) { set("rollout", value); return this; }
-    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
+    /** Holds settings that have no key in the native format. Write them with Marathon's key names. */
     public JsonNode marathon() { return readField("marathon", NODE); }
-    /** Settings that have no key of their own in this format. Write them with Marathon's key names. */
+    /** Holds settings that have no key in the native format. Write them with Marathon's key names. */
     public ProjectServiceSpec marathon(Object value) { set("marathon", value); return this; }
-    /** The services that this service depends on, each with the state to wait for: <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service only after the listed services have reached those states. A release also runs every job that a service needs. */
+    /** Lists the services that this service depends on. For each one, give the state to wait for: <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service only after the listed services have reached those states. If a listed service is a job, the release also runs that job. */
     public Map<String, String> needs() { return readField("needs", mapOf(STRING)); }
-    /** The services that this service depends on, each with the state to wait for: <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service only after the listed services have reached those states. A release also runs every job that a service needs. */
+    /** Lists the services that this service depends on. For each one, give the state to wait for: <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service only after the listed services have reached those states. If a listed service is a job, the release also runs that job. */
     public ProjectServiceSpec needs(Map<String, String> value) { set("needs", value); return this; }
-    /** The services that this service depends on, each with the state to wait for: <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service only after the listed services have reached those states. A release also runs every job that a service needs. */
+    /** Lists the services that this service depends on. For each one, give the state to wait for: <code>started</code>, <code>ready</code> or <code>succeeded</code>. A release changes this service only after the listed services have reached those states. If a listed service is a job, the release also runs that job. */
     public ProjectServiceSpec putNeeds(String key, String value) { setEntry("needs", key, value); return this; }
-    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
+    /** Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network. */
     public Map<String, ContainerSpec> containers() { return readField("containers", mapOf(objectOf(ContainerSpec::new))); }
-    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
+    /** Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network. */
     public ProjectServiceSpec containers(Map<String, ContainerSpec> value) { set("containers", value); return this; }
-    /** The containers of the pod, by name. All containers of an instance run on one agent and share a network. */
+    /** Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network. */
     public ProjectServiceSpec putContainers(String key, ContainerSpec value) { setEntry("containers", key, value); return this; }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public JsonNode schedule() { return readField("schedule", NODE); }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public ProjectServiceSpec schedule(String value) { set("schedule", value); return this; }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public ProjectServiceSpec schedule(ScheduleSpec value) { set("schedule", value); return this; }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public ProjectServiceSpec schedule(List<?> value) { set("schedule", value); return this; }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public ProjectServiceSpec addSchedule(String value) { appendItem("schedule", value); return this; }
-    /** The schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
+    /** Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a <code>name</code> to refer to it in commands. */
     public ProjectServiceSpec addSchedule(ScheduleSpec value) { appendItem("schedule", value); return this; }
     /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public JsonNode after() { return readField("after", NODE); }
@@ -1521,85 +1521,85 @@ public final class Types {
     public ProjectServiceSpec after(List<String> value) { set("after", value); return this; }
     /** Starts a run when all of the listed jobs have succeeded. A job cannot have both <code>after</code> and <code>schedule</code>. */
     public ProjectServiceSpec addAfter(String value) { appendItem("after", value); return this; }
-    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. */
+    /** Sets how many times a run is retried after its first attempt fails. The default is <code>0</code>. */
     public JsonNode retries() { return readField("retries", NODE); }
-    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. */
+    /** Sets how many times a run is retried after its first attempt fails. The default is <code>0</code>. */
     public ProjectServiceSpec retries(long value) { set("retries", value); return this; }
-    /** How many more attempts a run gets after its first attempt fails. The default is <code>0</code>. Values: <code>unlimited</code>. */
+    /** Sets how many times a run is retried after its first attempt fails. The default is <code>0</code>. Values: <code>unlimited</code>. */
     public ProjectServiceSpec retries(String value) { set("retries", value); return this; }
-    /** Kills a run when its attempts have taken this long in total. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
+    /** Kills a run when the total running time of its attempts reaches this limit. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
     public String timeout() { return readField("timeout", STRING); }
-    /** Kills a run when its attempts have taken this long in total. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
+    /** Kills a run when the total running time of its attempts reaches this limit. The flag <code>--timeout</code> is different: it only makes a command stop waiting. */
     public ProjectServiceSpec timeout(String value) { set("timeout", value); return this; }
-    /** How many times a run returns to the queue when it reaches the time limit in the key <code>timeout</code>. Each time, the run gets the full time limit again. The default is <code>0</code>. */
+    /** Puts a run back in the queue when it reaches its <code>timeout</code> limit, up to this many times. Each time, the run gets the full time limit again. The default is <code>0</code>. */
     public Long requeue() { return readField("requeue", LONG); }
-    /** How many times a run returns to the queue when it reaches the time limit in the key <code>timeout</code>. Each time, the run gets the full time limit again. The default is <code>0</code>. */
+    /** Puts a run back in the queue when it reaches its <code>timeout</code> limit, up to this many times. Each time, the run gets the full time limit again. The default is <code>0</code>. */
     public ProjectServiceSpec requeue(long value) { set("requeue", value); return this; }
-    /** How long a run may wait for resources. The default is <code>unlimited</code>. */
+    /** Limits how long a run may wait for resources. The default is <code>unlimited</code>. */
     public String waitFor() { return readField("wait", STRING); }
-    /** How long a run may wait for resources. The default is <code>unlimited</code>. */
+    /** Limits how long a run may wait for resources. The default is <code>unlimited</code>. */
     public ProjectServiceSpec waitFor(String value) { set("wait", value); return this; }
-    /** The file that receives stdout and stderr. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the rank in a gang. */
+    /** Writes stdout and stderr to this file. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the task's rank in a multi-node job (a gang). */
     public String output() { return readField("output", STRING); }
-    /** The file that receives stdout and stderr. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the rank in a gang. */
+    /** Writes stdout and stderr to this file. In the file name, <code>%j</code> stands for the run ID, <code>%a</code> for the array index, and <code>%t</code> for the task's rank in a multi-node job (a gang). */
     public ProjectServiceSpec output(String value) { set("output", value); return this; }
-    /** A separate file that receives stderr. The file name can use the same placeholders as <code>output</code>. */
+    /** Writes stderr to this separate file. The file name can use the same placeholders as <code>output</code>. */
     public String error() { return readField("error", STRING); }
-    /** A separate file that receives stderr. The file name can use the same placeholders as <code>output</code>. */
+    /** Writes stderr to this separate file. The file name can use the same placeholders as <code>output</code>. */
     public ProjectServiceSpec error(String value) { set("error", value); return this; }
     /** Runs one task for each index of an array. For example, <code>"0-999%50"</code> runs 1,000 tasks, at most 50 at a time. */
     public String array() { return readField("array", STRING); }
     /** Runs one task for each index of an array. For example, <code>"0-999%50"</code> runs 1,000 tasks, at most 50 at a time. */
     public ProjectServiceSpec array(String value) { set("array", value); return this; }
-    /** Stops an array when this many indexes have failed. */
+    /** Stops a job array when this many of its indexes have failed. */
     public Long maxFailures() { return readField("max_failures", LONG); }
-    /** Stops an array when this many indexes have failed. */
+    /** Stops a job array when this many of its indexes have failed. */
     public ProjectServiceSpec maxFailures(long value) { set("max_failures", value); return this; }
-    /** Starts a gang of this many tasks together, each on its own agent. A job cannot have both <code>nodes</code> and <code>array</code>. */
+    /** Starts this many tasks at the same time, each on its own agent. Such a set of tasks is called a gang. A job cannot have both <code>nodes</code> and <code>array</code>. */
     public Long nodes() { return readField("nodes", LONG); }
-    /** Starts a gang of this many tasks together, each on its own agent. A job cannot have both <code>nodes</code> and <code>array</code>. */
+    /** Starts this many tasks at the same time, each on its own agent. Such a set of tasks is called a gang. A job cannot have both <code>nodes</code> and <code>array</code>. */
     public ProjectServiceSpec nodes(long value) { set("nodes", value); return this; }
     /** Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
     public Boolean preemptible() { return readField("preemptible", BOOLEAN); }
     /** Allows mesoctl to stop the job's runs when other work needs their resources. A stopped run returns to the queue. This key also lowers the default <code>priority</code> to 10. The default is <code>false</code>. */
     public ProjectServiceSpec preemptible(boolean value) { set("preemptible", value); return this; }
-    /** Settings that have no key of their own in this format. Write them with Metronome's key names. */
+    /** Holds settings that have no key in the native format. Write them with Metronome's key names. */
     public JsonNode metronome() { return readField("metronome", NODE); }
-    /** Settings that have no key of their own in this format. Write them with Metronome's key names. */
+    /** Holds settings that have no key in the native format. Write them with Metronome's key names. */
     public ProjectServiceSpec metronome(Object value) { set("metronome", value); return this; }
-    /** Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, a rollback does not change the services that need the job. The default is <code>false</code>. */
+    /** Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, mesoctl does not roll back the services that depend on the job. The default is <code>false</code>. */
     public Boolean irreversible() { return readField("irreversible", BOOLEAN); }
-    /** Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, a rollback does not change the services that need the job. The default is <code>false</code>. */
+    /** Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, mesoctl does not roll back the services that depend on the job. The default is <code>false</code>. */
     public ProjectServiceSpec irreversible(boolean value) { set("irreversible", value); return this; }
   }
 
-  /** The project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
+  /** Defines the project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
   public static final class ProjectVolumeSpec extends JsonObject {
     public ProjectVolumeSpec() { }
     public ProjectVolumeSpec(ObjectNode json) { super(json); }
-    /** The disk space to reserve. You can increase the size later, but you cannot reduce it. */
+    /** Sets the disk space to reserve. You can increase the size later, but you cannot reduce it. */
     public String size() { return readField("size", STRING); }
-    /** The disk space to reserve. You can increase the size later, but you cannot reduce it. */
+    /** Sets the disk space to reserve. You can increase the size later, but you cannot reduce it. */
     public ProjectVolumeSpec size(String value) { set("size", value); return this; }
     /** Gives each instance its own volume. By default, all services that mount the volume share one copy, and therefore run on the same agent. The default is <code>false</code>. */
     public Boolean perInstance() { return readField("per_instance", BOOLEAN); }
     /** Gives each instance its own volume. By default, all services that mount the volume share one copy, and therefore run on the same agent. The default is <code>false</code>. */
     public ProjectVolumeSpec perInstance(boolean value) { set("per_instance", value); return this; }
-    /** The type of disk for the volume. This key requires <code>per_instance: true</code>. The default is <code>root</code>. */
+    /** Selects the type of disk for the volume. This key requires <code>per_instance: true</code>. The default is <code>root</code>. */
     public String disk() { return readField("disk", STRING); }
-    /** The type of disk for the volume. This key requires <code>per_instance: true</code>. The default is <code>root</code>. Values: <code>root</code>, <code>path</code>, <code>mount</code>. */
+    /** Selects the type of disk for the volume. This key requires <code>per_instance: true</code>. The default is <code>root</code>. Values: <code>root</code>, <code>path</code>, <code>mount</code>. */
     public ProjectVolumeSpec disk(String value) { set("disk", value); return this; }
-    /** Fills a new volume with the files that the image has at the mount path. The default is <code>true</code>. */
+    /** Initializes a new volume with a copy of the image's files at the mount path. The default is <code>true</code>. */
     public Boolean fill() { return readField("fill", BOOLEAN); }
-    /** Fills a new volume with the files that the image has at the mount path. The default is <code>true</code>. */
+    /** Initializes a new volume with a copy of the image's files at the mount path. The default is <code>true</code>. */
     public ProjectVolumeSpec fill(boolean value) { set("fill", value); return this; }
-    /** Allows a rollback to run an earlier image on data that a later image has written. Set this key if no image upgrades the format of the data, as with a directory of uploads. */
+    /** Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files. */
     public String rollback() { return readField("rollback", STRING); }
-    /** Allows a rollback to run an earlier image on data that a later image has written. Set this key if no image upgrades the format of the data, as with a directory of uploads. Values: <code>allow</code>. */
+    /** Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files. Values: <code>allow</code>. */
     public ProjectVolumeSpec rollback(String value) { set("rollback", value); return this; }
   }
 
-  /** The project's secrets, by name. A service uses a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its <code>{version}</code> in the release. Services get a new version of a secret only with a new release. */
+  /** Defines the project's secrets, by name. A service refers to a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The deploy command stores the value in the cluster, and the release records only the secret's <code>{version}</code>. Services do not get a new version of a secret until you deploy a new release. */
   public static final class ProjectSecretSpec extends JsonObject {
     public ProjectSecretSpec() { }
     public ProjectSecretSpec(ObjectNode json) { super(json); }
@@ -1664,49 +1664,49 @@ public final class Types {
   public static final class ProjectDocument extends JsonObject implements AnyDocument {
     public ProjectDocument() { if (!has("kind")) set("kind", "project"); }
     public ProjectDocument(ObjectNode json) { super(json); if (!has("kind")) set("kind", "project"); }
-    /** The kind of workload. */
+    /** Selects the kind of workload that the document defines. */
     public String kind() { return readField("kind", STRING); }
-    /** A name such as <code>shop</code>, which consists of a-z, 0-9 and <code>-</code>. */
+    /** Names the project, for example <code>shop</code>. The name can contain a-z, 0-9 and <code>-</code>. */
     public String name() { return readField("name", STRING); }
-    /** A name such as <code>shop</code>, which consists of a-z, 0-9 and <code>-</code>. */
+    /** Names the project, for example <code>shop</code>. The name can contain a-z, 0-9 and <code>-</code>. */
     public ProjectDocument name(String value) { set("name", value); return this; }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** The role whose resources and quota the tasks use. If your account is restricted to exactly one role, that role is the default. Otherwise the default is <code>marathon</code> for a project or an app with a persistent volume, and <code>*</code> for everything else. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public ProjectDocument role(String value) { set("role", value); return this; }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public ProjectDocument labels(Map<String, String> value) { set("labels", value); return this; }
-    /** Labels of the workload and its tasks. */
+    /** Attaches labels to the workload and its tasks. */
     public ProjectDocument putLabels(String key, String value) { setEntry("labels", key, value); return this; }
-    /** The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except <code>name</code> and <code>role</code>, and its default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
+    /** Defines the project's services, as a map from names to apps, pods and jobs. A service accepts the same keys as a standalone app, pod or job, except <code>name</code> and <code>role</code>. The default <code>kind</code> of a service is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
     public Map<String, ProjectServiceSpec> services() { return readField("services", mapOf(objectOf(ProjectServiceSpec::new))); }
-    /** The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except <code>name</code> and <code>role</code>, and its default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
+    /** Defines the project's services, as a map from names to apps, pods and jobs. A service accepts the same keys as a standalone app, pod or job, except <code>name</code> and <code>role</code>. The default <code>kind</code> of a service is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
     public ProjectDocument services(Map<String, ProjectServiceSpec> value) { set("services", value); return this; }
-    /** The project's apps, pods and jobs, by name. A service has the usual keys of its kind, except <code>name</code> and <code>role</code>, and its default <code>kind</code> is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
+    /** Defines the project's services, as a map from names to apps, pods and jobs. A service accepts the same keys as a standalone app, pod or job, except <code>name</code> and <code>role</code>. The default <code>kind</code> of a service is <code>app</code>. Apps and jobs on the bridge network join the project's network scope, unless they set another <code>scope</code> or <code>scope: false</code>. */
     public ProjectDocument putServices(String key, ProjectServiceSpec value) { setEntry("services", key, value); return this; }
-    /** The default for the <code>pull_secret</code> of the services' images. */
+    /** Sets the default <code>pull_secret</code> for the images of all services. */
     public String pullSecret() { return readField("pull_secret", STRING); }
-    /** The default for the <code>pull_secret</code> of the services' images. */
+    /** Sets the default <code>pull_secret</code> for the images of all services. */
     public ProjectDocument pullSecret(String value) { set("pull_secret", value); return this; }
-    /** With <code>true</code>, a port that sets neither <code>host</code> nor <code>private</code> accepts connections only from the project's network scope. The default is <code>true</code>. */
+    /** Makes ports private by default, so that they accept connections only from the project's network scope. This key does not affect a port that sets <code>host</code> or <code>private</code>. The default is <code>true</code>. */
     public Boolean privatePorts() { return readField("private_ports", BOOLEAN); }
-    /** With <code>true</code>, a port that sets neither <code>host</code> nor <code>private</code> accepts connections only from the project's network scope. The default is <code>true</code>. */
+    /** Makes ports private by default, so that they accept connections only from the project's network scope. This key does not affect a port that sets <code>host</code> or <code>private</code>. The default is <code>true</code>. */
     public ProjectDocument privatePorts(boolean value) { set("private_ports", value); return this; }
-    /** The project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
+    /** Defines the project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
     public Map<String, JsonNode> volumes() { return readField("volumes", mapOf(NODE)); }
-    /** The project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
+    /** Defines the project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
     public ProjectDocument volumes(Map<String, ?> value) { set("volumes", value); return this; }
-    /** The project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
+    /** Defines the project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
     public ProjectDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
-    /** The project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
+    /** Defines the project's volumes, by name. Each volume is an object with the keys below, or just a size such as <code>10G</code>. An app or job mounts a volume with <code>volumes: {PATH: NAME}</code> or <code>volumes: {PATH: {name, read_only}}</code>. */
     public ProjectDocument putVolumes(String key, ProjectVolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** The project's secrets, by name. A service uses a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its <code>{version}</code> in the release. Services get a new version of a secret only with a new release. */
+    /** Defines the project's secrets, by name. A service refers to a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The deploy command stores the value in the cluster, and the release records only the secret's <code>{version}</code>. Services do not get a new version of a secret until you deploy a new release. */
     public Map<String, ProjectSecretSpec> secrets() { return readField("secrets", mapOf(objectOf(ProjectSecretSpec::new))); }
-    /** The project's secrets, by name. A service uses a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its <code>{version}</code> in the release. Services get a new version of a secret only with a new release. */
+    /** Defines the project's secrets, by name. A service refers to a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The deploy command stores the value in the cluster, and the release records only the secret's <code>{version}</code>. Services do not get a new version of a secret until you deploy a new release. */
     public ProjectDocument secrets(Map<String, ProjectSecretSpec> value) { set("secrets", value); return this; }
-    /** The project's secrets, by name. A service uses a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The command stores the value in the cluster, and puts only its <code>{version}</code> in the release. Services get a new version of a secret only with a new release. */
+    /** Defines the project's secrets, by name. A service refers to a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The deploy command stores the value in the cluster, and the release records only the secret's <code>{version}</code>. Services do not get a new version of a secret until you deploy a new release. */
     public ProjectDocument putSecrets(String key, ProjectSecretSpec value) { setEntry("secrets", key, value); return this; }
     /** Backs up the persistent volumes of an app or of a whole project. The keys are <code>secret</code>, <code>cron</code>, <code>timezone</code>, <code>keep</code>, <code>max_pause</code> and <code>exclude</code>. */
     public ProjectBackupSpec backup() { return readField("backup", objectOf(ProjectBackupSpec::new)); }
