@@ -8,19 +8,27 @@ import { EXIT_STATUS_OF_ERROR } from '../base/error.js';
 const BUILT = fileURLToPath(new URL('../../dist/manual/', import.meta.url));
 const CONTENTS = 'manual';
 const ERRORS = 'reference/errors';
+const MAX_LISTED_PAGES = 12;
+
+interface ManualTopic {
+  /** A path such as `apps/secrets`. */
+  readonly name: string;
+  readonly title: string;
+  readonly headings: readonly string[];
+}
 
 interface ManualIndex {
-  /** The pages, in the order of the table of contents. A name is a path such as `apps/secrets`. */
-  readonly topics: readonly { readonly name: string; readonly title: string }[];
+  /** The pages, in the order of the table of contents. */
+  readonly topics: readonly ManualTopic[];
   /** The topic of each page that the messages of earlier releases name, such as `security` for its file in docs/. */
   readonly moved: Readonly<Record<string, string>>;
 }
 
 /**
- * Returns the text for a topic, the last part of a topic or an error code. For a word in the titles of pages, it returns
- * a list of those pages. Returns undefined if nothing matches.
+ * Returns the text for a topic, the last part of a topic or an error code. For other words, it returns a list of
+ * the pages about them. Returns undefined if nothing matches.
  */
-export function findManualText(word: string, directory = BUILT): string | undefined {
+export function findManualText(query: string, directory = BUILT): string | undefined {
   if (!existsSync(join(directory, 'topics.json'))) return undefined;
   const read = (topic: string) => readFileSync(join(directory, `${topic}.txt`), 'utf8').trimEnd();
   const withFooter = (text: string, topic: string) => {
@@ -33,25 +41,38 @@ export function findManualText(word: string, directory = BUILT): string | undefi
       `file://${join(directory, file)}`,
     ].join('\n');
   };
-  if (word === CONTENTS) return withFooter(read(CONTENTS), CONTENTS);
-  if (Object.hasOwn(EXIT_STATUS_OF_ERROR, word) || word === 'USAGE') {
+  if (query === CONTENTS || query === 'topics') return withFooter(read(CONTENTS), CONTENTS);
+  // In lower case, a code without an underscore, such as "disk", is an ordinary word.
+  const code = query.includes('_') ? query.toUpperCase() : query;
+  if (Object.hasOwn(EXIT_STATUS_OF_ERROR, code) || code === 'USAGE') {
     const paragraphs = read(ERRORS).split('\n\n');
-    return withFooter(paragraphs.filter((text) => text.startsWith(`\`${word}\`\n`)).join('\n\n'), ERRORS);
+    return withFooter(paragraphs.filter((text) => text.startsWith(`\`${code}\`\n`)).join('\n\n'), ERRORS);
   }
 
   const { moved, topics } = JSON.parse(readFileSync(join(directory, 'topics.json'), 'utf8')) as ManualIndex;
-  const name = word.replace(/^docs\/|\.md(#.*)?$/g, '');
+  const name = query.replace(/^docs\/|\.md(#.*)?$/g, '');
   const successor = Object.hasOwn(moved, name) ? moved[name] : undefined;
-  // A file name such as that of the old page about security means that page, even if a new page has the same name.
-  const wanted = name === word ? [name, successor] : [successor, name];
+  // A file name comes from a message of an earlier release, so it means the old page even if a new page has its name.
+  const wanted = name === query ? [name, successor] : [successor, name];
   for (const candidate of wanted) {
     const topic = topics.find((one) => one.name === candidate || one.name.endsWith(`/${candidate}`));
     if (topic !== undefined) return withFooter(read(topic.name), topic.name);
   }
-  const stem = (text: string) => text.toLowerCase().replace(/s$/, '');
-  const related = topics.filter((one) => `${one.name} ${one.title}`.match(/\w\w+/g)?.map(stem).includes(stem(word)));
-  if (related.length === 0) return undefined;
-  const width = Math.max(...related.map((one) => one.name.length));
-  const rows = related.map((one) => `  mesoctl help ${one.name.padEnd(width)}  ${one.title}`);
-  return [`These pages of the manual are about "${word}":`, ...rows].join('\n');
+  return listPagesAbout(query, topics);
+}
+
+/** Lists the pages that have all words of `query` in their title or in one heading, those with a matching title first. */
+function listPagesAbout(query: string, topics: readonly ManualTopic[]): string | undefined {
+  const wordsOf = (text: string) => (text.toLowerCase().match(/\w\w+/g) ?? []).map((word) => word.replace(/s$/, ''));
+  const wanted = wordsOf(query.replace(/\brollback\b/i, 'roll back'));
+  const isMatch = (text: string) => wanted.length > 0 && wanted.every((word) => wordsOf(text).includes(word));
+  const related = new Set([
+    ...topics.filter(({ name, title }) => isMatch(`${name} ${title}`)),
+    ...topics.filter(({ headings }) => headings.some(isMatch)),
+  ]);
+  if (related.size === 0) return undefined;
+  const listed = [...related].slice(0, MAX_LISTED_PAGES);
+  const width = Math.max(...listed.map(({ name }) => name.length));
+  const rows = listed.map(({ name, title }) => `  mesoctl help ${name.padEnd(width)}  ${title}`);
+  return [`These pages of the manual are about "${query}":`, ...rows].join('\n');
 }

@@ -56,8 +56,9 @@ export class MesoctlHelp extends Help {
     const topic = HELP_TOPICS.find(({ name }) => words.length === 1 && name === words[0]);
     if (topic !== undefined) return this.log(this.#formatHelpTopic(topic));
     if (words.length === 0 || this.#isKnown(words)) return super.showHelp(argv);
-    // `mesoctl logs --help` asks about a command, so it gets the suggestion rather than the page about logs.
-    const page = argv.length === 1 ? findManualText(argv[0] ?? '') : undefined;
+    // `mesoctl logs --help` and `mesoctl help task lanch` ask about a command, so they get a suggestion rather than a page.
+    const isAboutCommand = argv.length > words.length || this.#isKnown(words.slice(0, 1));
+    const page = isAboutCommand ? undefined : findManualText(words.join(' '));
     if (page === undefined) throw unknownCommandError(words, this.config);
     this.log(page);
   }

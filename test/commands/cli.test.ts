@@ -71,6 +71,8 @@ describe('the CLI without a cluster', () => {
     [['help', 'exit-codes'], '\n  5         no leader is reachable'],
     [['help', 'environment'], '\n  MESOCTL_MASTER '],
     [['help', 'task', 'launch'], 'USAGE  mesoctl task launch'],
+    [['help', 'apps/secrets'], '    $ mesoctl app deploy'],
+    [['help', 'roll', 'back'], '  mesoctl help apps/update '],
   ])('%j prints help', async (args, text) => {
     const { status, stdout, stderr } = await commands.run(args);
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });

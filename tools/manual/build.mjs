@@ -39,7 +39,11 @@ export async function buildManual(outDir = join(root, 'dist/manual'), sourceDir 
   write('search.html', renderSearchPage(parts));
   write('search-index.js', `globalThis.manualSections = JSON.parse(${JSON.stringify(JSON.stringify(sections))});\n`);
   const topics = listed
-    .map(({ page }) => ({ name: topicOf(page.source), title: page.title }))
+    .map(({ page }) => ({
+      name: topicOf(page.source),
+      title: page.title,
+      headings: page.tokens.filter(({ type }) => type === 'heading').map(({ text }) => text),
+    }))
     .filter(({ name }) => name);
   const moved = JSON.parse(readFileSync(join(import.meta.dirname, 'moved-pages.json'), 'utf8'));
   write('topics.json', JSON.stringify({ topics, moved }));

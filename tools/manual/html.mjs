@@ -28,9 +28,10 @@ export function renderPage(page, parts) {
     heading({ anchor, depth, tokens }) {
       return `<h${depth}${anchor ? ` id="${escapeHtml(anchor)}"` : ''}>${this.parser.parseInline(tokens)}</h${depth}>\n`;
     },
-    link({ anchor, href, isLocal, source, tokens }) {
+    link({ anchor, href, isLocal, raw, source, tokens }) {
       const text = this.parser.parseInline(tokens);
-      if (isLocal && source === undefined) return text;
+      // A bare URL in the text is an example.
+      if (isLocal ? source === undefined : !raw.startsWith('[')) return text;
       return `<a href="${escapeHtml(isLocal ? urlOf(source, anchor) : href)}">${text}</a>`;
     },
     image({ source, text }) {

@@ -70,8 +70,11 @@ test('help prints a page by its topic, by the end of its topic, or by its file n
   expect(help('manual')).toContain('[start/ten-minutes]');
 });
 
-test('help lists the pages whose titles have a word, and finds nothing for other words or paths', () => {
+test('help lists the pages whose titles or headings have some words, and finds nothing for other words or paths', () => {
   expect(help('GPU')).toMatch(/^ {2}mesoctl help batch\/gpus-and-gangs /m);
+  for (const words of ['rollback', 'roll back']) expect(help(words)).toMatch(/^ {2}mesoctl help apps\/update /m);
+  expect(help('uninstall')).toMatch(/^ {2}mesoctl help start\/install /m);
+  expect(help('no_leader')).toBe(help('NO_LEADER'));
   for (const word of ['tsk', 'constructor', '../topics', '', '.md']) expect(help(word), word).toBeUndefined();
 });
 
