@@ -60,10 +60,8 @@ export function testGuide(page: string, { prepare, setup = '', varies = [], veri
         writeFileSync(path, withOutputs(markdown, run.outputs));
     }
     expect(run.failures.join('\n'), 'the commands that failed').toBe('');
-    expect(readFileSync(path, 'utf8'), 'the page was edited during its test').toBeOneOf([
-      markdown,
-      withOutputs(markdown, run.outputs),
-    ]);
+    const isUnedited = [markdown, withOutputs(markdown, run.outputs)].includes(readFileSync(path, 'utf8'));
+    expect(isUnedited, 'the page was not edited during its test').toBe(true);
     await verify?.(lab);
   });
 }
