@@ -89,6 +89,8 @@ const REASON_OF_ERRNO: Readonly<Record<string, string>> = {
   ENOTFOUND: 'no such host',
   EAI_AGAIN: 'temporary DNS resolution failure',
   ETIMEDOUT: 'timeout',
+  // Node's HTTP parser reports this code if a response does not begin with "HTTP/".
+  HPE_INVALID_CONSTANT: "not an HTTP server; it may be a master's Raft port",
 };
 
 /** Returns a short human-readable cause for a socket error. */

@@ -244,9 +244,7 @@ export async function sendFollowingRedirect(request: HttpRequest): Promise<HttpR
 }
 
 function describe(failures: readonly FailedAttempt[]): string {
-  const explain = (reason: string) =>
-    reason.startsWith('Parse Error: Expected HTTP/') ? "not HTTP; it may be a master's Raft port" : reason;
-  return failures.map(({ address, reason }) => `${formatAddress(address)} (${explain(reason)})`).join(', ');
+  return failures.map(({ address, reason }) => `${formatAddress(address)} (${reason})`).join(', ');
 }
 
 function noMaster(failures: readonly FailedAttempt[]): MesoError {

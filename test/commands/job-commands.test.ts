@@ -1,5 +1,7 @@
 /** The `job` commands: immediate runs, schedules, and the reports about runs. */
+import { once } from 'node:events';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -65,6 +67,14 @@ test.each([
     status,
     stderr: expect.stringMatching(`^Error: ${address} is not a master: .*\nTry: .*--master HOST:PORT`),
   });
+});
+
+test('a server that does not speak HTTP is described as such, and not by the error of the parser', async () => {
+  const server = createServer((socket) => socket.on('error', () => undefined).end('12\nnot a header'));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { status, stderr } = await mesoctl(['task', 'list'], { MESOCTL_MASTER: address }).finally(() => server.close());
+  expect([status, stderr]).toEqual([5, expect.stringContaining(`${address} (not an HTTP server; it may be`)]);
 });
 
 test('job run returns the output and exit status of the command, and the run stays in the history', async () => {

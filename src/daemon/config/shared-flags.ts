@@ -118,7 +118,7 @@ export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
     workDir: flagWithDefault(
       {
         name: 'work-dir',
-        summary: 'directory for state that persists across restarts',
+        summary: 'directory for state that persists across restarts; without root, the default is below ~/.local/state',
         kind: kinds.path,
         group: 'storage',
       },
