@@ -52,6 +52,7 @@ test('the library and its examples pass mypy --strict, which rejects a misspelle
     // In strict mode, an unnecessary suppression is an error.
     write('typo.py', `${PREAMBLE}client.run({"cmd": "true", "memory": "1G"})  # type: ignore\n`),
     join(source, 'examples/python'),
+    join(projectRoot, 'examples/counter/app'),
   ];
   await runTool('mypy', ['--cache-dir', join(source, '../mypy-cache'), 'src', 'tests/conformance.py', ...programs]);
 });

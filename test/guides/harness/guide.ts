@@ -31,7 +31,7 @@ const REPEAT_INTERVALS_MS = { first: 500, step: 250, last: 2500 };
 const GUIDE_TIMEOUT_MS = 900_000;
 /** These commands change nothing, and show a state that may arise a moment later. */
 const READ_ONLY =
-  /^(mesoctl (why|usage|[a-z]+ (list|show|logs|history|queue|backups|files))|curl|cat|grep|dig|getent)\b/;
+  /^(mesoctl (why|usage|top --once|[a-z]+ (list|show|logs|history|queue|backups|files))|curl|cat|grep|dig|getent)\b/;
 
 /** `page` is a path relative to docs/. */
 export function testGuide(page: string, { prepare, setup = '', varies = [], verify }: GuideOptions = {}): void {
