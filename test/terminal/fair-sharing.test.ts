@@ -1,4 +1,4 @@
-/** Runs the README's example of two frameworks, in a terminal and in a pipe. */
+/** Runs the example of two frameworks in the guide to top, in a terminal and in a pipe. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -7,8 +7,8 @@ import { mesoctlPath, projectRoot } from '../harness/process.mjs';
 import { PtyProgram } from '../harness/pty.js';
 
 const DEADLINE_MS = 240_000;
-const readme = readFileSync(join(projectRoot, 'README.md'), 'utf8');
-const [, words = ''] = /^npx mesoctl (dev .*fair-sharing\.mjs)$/m.exec(readme) ?? [];
+const guide = readFileSync(join(projectRoot, 'docs/operate/top.md'), 'utf8');
+const [, words = ''] = /^npx mesoctl (dev .*fair-sharing\.mjs)$/m.exec(guide) ?? [];
 const args = [mesoctlPath, ...words.split(' ')];
 const options = { concurrent: true, timeout: 2 * DEADLINE_MS };
 

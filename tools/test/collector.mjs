@@ -4,6 +4,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { NO_TIER } from './results.mjs';
 
 const MAX_STACK_FRAMES = 3;
+const SETUP_SUFFIX = '(setup or teardown)';
 const MAX_OUTPUT_CHARS = 4000;
 
 export class Collector {
@@ -36,6 +37,9 @@ export class Collector {
   onTestModuleEnd(module) {
     const file = this.#fileResultOf(module);
     this.files.set(file.path, file);
+    // A file that fails to load has no test case that could report the error.
+    for (const result of file.tests.filter(({ name }) => name.endsWith(SETUP_SUFFIX)))
+      this.#listener.onTest(file.path, result, 0);
     this.#listener.onFile?.(file);
   }
 
@@ -65,7 +69,7 @@ export class Collector {
       .map((test) => this.#resultOf(test));
     for (const suite of [module, ...module.children.allSuites()])
       for (const error of suite.errors())
-        tests.push(failure(`${suite.fullName ?? ''} (setup or teardown)`.trimStart(), this.#describe(error)));
+        tests.push(failure(`${suite.fullName ?? ''} ${SETUP_SUFFIX}`.trimStart(), this.#describe(error)));
     const { collectDuration, duration } = module.diagnostic();
     return {
       tier: module.project.name,
