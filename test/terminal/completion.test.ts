@@ -133,7 +133,7 @@ describe.each(SHELLS)('tab completion in %s', (shell) => {
   it(`lists what there is, with what it does`, async () => {
     const program = await open(shell, '127.0.0.1:1');
     program.type('mesoctl \t\t');
-    const screen = await program.waitForText('workloads on agents');
+    const screen = await program.waitForText('single processes or containers');
     expect(screen).toMatch(/doctor\b.*check this machine's support for each isolator/);
   });
 
