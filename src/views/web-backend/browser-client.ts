@@ -16,9 +16,9 @@ import {
   parseBrowserMessage,
   parseRequestId,
   type ValidatedBrowserMessage,
-  type ValidatedBrowserRequest,
   type ValidatedSubscriptionRequest,
 } from './read-message.js';
+import { invalidRequestError } from './request-handler.js';
 import { handleBrowserRequest } from './requests.js';
 import { createSubscription } from './subscriptions/create-subscription.js';
 import type { BrowserClientContext, BrowserSubscription } from './subscriptions/subscription.js';
@@ -58,8 +58,7 @@ export class BrowserClient {
     const message = parseBrowserMessage(json);
     if (message === undefined) {
       const id = parseRequestId(json);
-      if (id !== undefined)
-        this.#sendError(id, new MesoError('BAD_INPUT', 'invalid request, or not supported by this master'));
+      if (id !== undefined) this.#sendError(id, invalidRequestError());
       return false;
     }
     return this.#dispatch(message);
@@ -137,7 +136,7 @@ export class BrowserClient {
     if (this.#shells.delete(id)) void send({ type: 'ended', id, ...end });
   }
 
-  async #handleRequest(id: number, request: ValidatedBrowserRequest): Promise<void> {
+  async #handleRequest(id: number, request: { readonly ask: string }): Promise<void> {
     if (this.#requests.size >= MAX_PENDING_REQUESTS) {
       this.#sendError(id, new MesoError('OVERLOADED', 'too many concurrent requests from this page'));
       return;

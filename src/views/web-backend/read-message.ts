@@ -7,10 +7,10 @@ import { MAX_FOLLOWED_TASKS } from '../fields/services/log-tasks.js';
 
 const MAX_TEXT_LENGTH = 4_096;
 
-const text = z.string().max(MAX_TEXT_LENGTH);
-const count = z.int().min(0);
-const names = z.array(text).max(100);
-const table = z.enum(['agents', 'frameworks', 'tasks', 'offers', 'roles']);
+export const text = z.string().max(MAX_TEXT_LENGTH);
+export const count = z.int().min(0);
+export const names = z.array(text).max(100);
+export const table = z.enum(['agents', 'frameworks', 'tasks', 'offers', 'roles']);
 const severity = z.enum(['bad', 'unknown', 'waiting', 'normal']);
 
 const part = z.discriminatedUnion('part', [
@@ -66,72 +66,8 @@ const part = z.discriminatedUnion('part', [
   z.object({ part: z.literal('job'), job: text }),
 ]);
 
-const call = z.record(z.string(), z.unknown());
-
-const kind = z.enum(['app', 'job']);
-const force = z.boolean();
-const amountChanges = z.record(text, z.number().nullable());
-const appChange = z.discriminatedUnion('action', [
-  z.object({ action: z.literal('scale'), instances: count, force }),
-  z.object({ action: z.literal('restart'), force }),
-  z.object({ action: z.literal('rollback'), version: text, from: text, force }),
-  z.object({ action: z.enum(['promote', 'pause', 'resume', 'abort']) }),
-  z.object({ action: z.literal('delete') }),
-]);
-
-const jobChange = z.discriminatedUnion('action', [
-  z.object({ action: z.enum(['run', 'suspend', 'resume', 'delete']) }),
-  z.object({ action: z.enum(['stop', 'retry']), run: text }),
-]);
-
-const projectChange = z.discriminatedUnion('action', [
-  z.object({ action: z.enum(['promote', 'abort']), from: count }),
-  z.object({ action: z.enum(['stop', 'start']), from: count, force }),
-  z.object({ action: z.literal('rollback'), from: count, release: count, accept_data_risk: z.boolean() }),
-]);
-
-const question = z.discriminatedUnion('ask', [
-  z.object({ ask: z.literal('mesos'), call }),
-  z.object({ ask: z.literal('mesoctl'), call }),
-  z.object({ ask: z.literal('timeline'), at: z.number().min(0).optional() }),
-  z.object({ ask: z.literal('detail'), table: z.literal('tasks'), key: text }),
-  z.object({ ask: z.literal('fields'), table }),
-  z.object({ ask: z.literal('members'), fold: text, filter: text }),
-  z.object({ ask: z.literal('usage'), task: text }),
-  z.object({ ask: z.literal('appUsage'), tasks: names }),
-  z.object({ ask: z.literal('launch'), task: text }),
-  z.object({ ask: z.literal('files'), task: text, path: text }),
-  z.object({ ask: z.literal('read'), task: text, path: text, offset: z.int().min(-1) }),
-  z.object({ ask: z.literal('changeProject'), project: text, change: projectChange }),
-  z.object({ ask: z.literal('changeApp'), app: text, change: appChange }),
-  z.object({ ask: z.literal('changeJob'), job: text, change: jobChange }),
-  z.object({ ask: z.literal('definition'), kind, id: text }),
-  z.object({
-    ask: z.literal('deploy'),
-    kind,
-    text: z.string(),
-    base: z.object({ id: text, revision: text }).optional(),
-    isDryRun: z.boolean(),
-    force,
-  }),
-  z.object({
-    ask: z.literal('setSecret'),
-    name: text,
-    isNew: z.boolean().optional(),
-    base64: z.base64().optional(),
-    fromVersion: count.optional(),
-    roles: names.optional(),
-  }),
-  z.object({
-    ask: z.literal('changeSchedule'),
-    machines: z.array(z.object({ hostname: text.optional(), ip: text.optional() })),
-    window: z.object({ startMs: z.number(), durationMs: z.number().optional() }).optional(),
-  }),
-  z.object({ ask: z.literal('changeQuota'), role: text, guarantees: amountChanges, limits: amountChanges, force }),
-  z.object({ ask: z.literal('deleteSecret'), name: text, force }),
-  z.object({ ask: z.literal('deleteVolume'), key: text, items: names }),
-]);
-
+/** The request's handler validates its other fields. */
+const question = z.looseObject({ ask: text });
 const id = z.int().min(0);
 const cells = z.int().min(1).max(1_000);
 
@@ -148,7 +84,6 @@ const message = z.discriminatedUnion('type', [
 
 export type ValidatedBrowserMessage = z.infer<typeof message>;
 export type ValidatedSubscriptionRequest = z.infer<typeof part>;
-export type ValidatedBrowserRequest = z.infer<typeof question>;
 
 /** Parses a client message. Returns undefined if it is malformed or of an unknown type. */
 export function parseBrowserMessage(json: string): ValidatedBrowserMessage | undefined {

@@ -3,27 +3,32 @@
  * client. Files are read from the task's agent.
  */
 
+import { z } from 'zod';
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { formatBytes } from '../../base/text/format.js';
-import { findServicesClient } from '../../services/api/connection/find-client.js';
 import * as master from '../../wire/gen/master.js';
 import * as api from '../../wire/gen/mesoctl-api.js';
 import { decodeJsonValue, encodeJson } from '../../wire/json/json.js';
 import { fetchAppUsage } from '../control/app-usage.js';
-import { changeApp, changeJob, changeProject } from '../control/change-services.js';
 import { findEntity } from '../control/find-entity.js';
 import { findSandbox } from '../control/sandbox-location.js';
 import { buildRelaunchCommandLine } from '../fields/entities/launch-command.js';
 import { type TaskFindMatch, taskDetailRecord } from '../fields/entities/task-detail.js';
 import type { RelaunchCommandResponse } from '../web/protocol.js';
 import { GroupedTaskView } from './grouped-task-view.js';
-import { changeQuota, changeSchedule } from './operations/cluster-settings.js';
-import { deployDefinition, fetchDefinition } from './operations/definitions.js';
-import { deleteSecret, setSecret } from './operations/secrets.js';
+import { ACCESS_REQUESTS } from './operations/access.js';
+import { CLUSTER_SETTING_REQUESTS } from './operations/cluster-settings.js';
+import { DEFINITION_REQUESTS } from './operations/definitions.js';
+import { DRAIN_REQUESTS } from './operations/drain.js';
+import { PROJECT_REQUESTS } from './operations/projects.js';
+import { SEARCH_REQUESTS } from './operations/search.js';
+import { SECRET_REQUESTS } from './operations/secrets.js';
 import { fetchTimeline } from './operations/timeline.js';
-import { deleteVolume } from './operations/volumes.js';
-import type { ValidatedBrowserRequest } from './read-message.js';
+import { VOLUME_REQUESTS } from './operations/volumes.js';
+import { WORKLOAD_REQUESTS } from './operations/workloads.js';
+import { names, table, text } from './read-message.js';
+import { defineRequest, invalidRequestError } from './request-handler.js';
 import { describeTableFields, RowSerializer } from './row-serializer.js';
 import { listFiles, readSandboxText } from './sandbox-files.js';
 import type { BrowserClientContext } from './subscriptions/subscription.js';
@@ -33,69 +38,56 @@ const MAX_RESPONSE_CHARS = 8 * 1024 * 1024;
 /** Timeout for extension API calls. It exceeds the minute for which the leader waits when a master is being added. */
 const CALL_TIMEOUT_MS = 75_000;
 
+const apiCall = z.record(z.string(), z.unknown());
+
+const HANDLERS = new Map(
+  [
+    defineRequest('mesos', { call: apiCall }, async ({ client }, { call }, signal) =>
+      toPlainJson(master.Response, await client.call(readCall(master.Call, call), { signal })),
+    ),
+    defineRequest('mesoctl', { call: apiCall }, async ({ client }, { call }, signal) =>
+      toPlainJson(
+        api.Response,
+        await client.callExtension(readCall(api.Call, call), { signal, timeoutMs: CALL_TIMEOUT_MS }),
+      ),
+    ),
+    defineRequest('timeline', { at: z.number().min(0).optional() }, (context, { at }, signal) =>
+      fetchTimeline(context, at, signal),
+    ),
+    defineRequest('detail', { table: z.literal('tasks'), key: text }, async (context, request, signal) => {
+      const match = await findEntity(context.client, request, signal);
+      return { ...taskDetailRecord(match as TaskFindMatch, context.model.masterTime(context.clock.unixMs())) };
+    }),
+    defineRequest('fields', { table }, (_, request) => describeTableFields(request.table)),
+    defineRequest('members', { fold: text, filter: text }, membersOf),
+    defineRequest('usage', { task: text }, (context, { task }, signal) => fetchUsagePoints(context, task, signal)),
+    defineRequest('appUsage', { tasks: names }, (context, { tasks }, signal) => fetchAppUsage(context, tasks, signal)),
+    defineRequest('launch', { task: text }, (context, { task }, signal) =>
+      fetchRelaunchCommandLine(context, task, signal),
+    ),
+    defineRequest('files', { task: text, path: text }, listFiles),
+    defineRequest('read', { task: text, path: text, offset: z.int().min(-1) }, readSandboxText),
+    ...CLUSTER_SETTING_REQUESTS,
+    ...DEFINITION_REQUESTS,
+    ...PROJECT_REQUESTS,
+    ...SECRET_REQUESTS,
+    ...VOLUME_REQUESTS,
+    ...WORKLOAD_REQUESTS,
+    ...ACCESS_REQUESTS,
+    ...DRAIN_REQUESTS,
+    ...SEARCH_REQUESTS,
+  ].map((handler) => [handler.name, handler]),
+);
+
 /** Executes a browser request and resolves to its result. Rejects with a MesoError or the signal's abort reason. */
 export async function handleBrowserRequest(
   context: BrowserClientContext,
-  request: ValidatedBrowserRequest,
+  request: { readonly ask: string },
   signal: AbortSignal,
 ): Promise<unknown> {
-  switch (request.ask) {
-    case 'mesos': {
-      const call = readCall(master.Call, request.call);
-      return toPlainJson(master.Response, await context.client.call(call, { signal }));
-    }
-    case 'mesoctl': {
-      const call = readCall(api.Call, request.call);
-      return toPlainJson(
-        api.Response,
-        await context.client.callExtension(call, { signal, timeoutMs: CALL_TIMEOUT_MS }),
-      );
-    }
-    case 'timeline':
-      return await fetchTimeline(context, request.at, signal);
-    case 'detail': {
-      const match = await findEntity(context.client, request, signal);
-      return taskDetailRecord(match as TaskFindMatch, context.model.masterTime(context.clock.unixMs()));
-    }
-    case 'fields':
-      return describeTableFields(request.table);
-    case 'members':
-      return membersOf(context, request);
-    case 'usage':
-      return await fetchUsagePoints(context, request.task, signal);
-    case 'appUsage':
-      return await fetchAppUsage(context, request.tasks, signal);
-    case 'launch':
-      return await fetchRelaunchCommandLine(context, request.task, signal);
-    case 'files':
-      return await listFiles(context, request, signal);
-    case 'read':
-      return await readSandboxText(context, request, signal);
-    case 'definition':
-      return await fetchDefinition(context, request);
-    case 'deploy':
-      return await deployDefinition(context, request);
-    case 'setSecret':
-      return await setSecret(context, request);
-    case 'deleteSecret':
-      return await deleteSecret(context, request);
-    case 'deleteVolume':
-      return await deleteVolume(context, request);
-    case 'changeSchedule':
-      await changeSchedule(context, request);
-      return {};
-    case 'changeQuota':
-      await changeQuota(context, request);
-      return {};
-    case 'changeProject':
-      await changeProject(await findServicesClient(context, signal), request, signal);
-      return {};
-    case 'changeApp':
-      return { warnings: await changeApp(await findServicesClient(context, signal), request, signal) };
-    case 'changeJob':
-      await changeJob(await findServicesClient(context, signal), request, signal);
-      return {};
-  }
+  const handler = HANDLERS.get(request.ask);
+  if (handler === undefined) throw invalidRequestError();
+  return await handler.handle(context, request, signal);
 }
 
 function membersOf(
@@ -125,12 +117,12 @@ function readCall<Call extends { readonly type?: string | undefined }>(
 function toPlainJson<Response extends object>(
   type: Parameters<typeof encodeJson<Response>>[0],
   response: Response,
-): unknown {
-  if (Object.keys(response).length === 0) return {};
-  const text = encodeJson(type, response);
-  if (text.length > MAX_RESPONSE_CHARS)
-    throw new MesoError('OVERLOADED', `the response is too large for the web UI (${formatBytes(text.length)})`);
-  return JSON.parse(text);
+): Response {
+  if (Object.keys(response).length === 0) return response;
+  const json = encodeJson(type, response);
+  if (json.length > MAX_RESPONSE_CHARS)
+    throw new MesoError('OVERLOADED', `the response is too large for the web UI (${formatBytes(json.length)})`);
+  return JSON.parse(json) as Response;
 }
 
 /**
@@ -158,8 +150,12 @@ async function fetchRelaunchCommandLine(
         one.source === task_id.value,
     )?.executor_info;
     if (own?.command === undefined) throw new MesoError('NOT_FOUND', "the agent has no record of the task's command");
-    const { text, ...rest } = buildRelaunchCommandLine({ ...task_detail, container: own.container }, own.command, role);
-    return { command: text, ...rest };
+    const { text: command, ...rest } = buildRelaunchCommandLine(
+      { ...task_detail, container: own.container },
+      own.command,
+      role,
+    );
+    return { command, ...rest };
   } finally {
     client.close();
   }

@@ -1,4 +1,4 @@
-/** The part of the web UI protocol (`protocol.ts`) for definitions, secrets, volumes, routes, quotas and maintenance. Types only. */
+/** The part of the web UI protocol (`protocol.ts`) for secrets, routes, quotas and maintenance. Types only. */
 
 import type { MachineID } from '../../wire/gen/mesos.js';
 import type { QuotaChanges } from '../fields/cluster/quota.js';
@@ -17,7 +17,6 @@ export type OperationSubscriptionRequest =
 export interface OperationPayloads {
   readonly secrets: ListPayload<SecretListRow>;
   readonly secret: SecretPayload;
-  readonly volumes: ListPayload<VolumeListRow>;
   readonly routes: ListPayload<RouteListRow>;
 }
 
@@ -61,21 +60,6 @@ export interface SecretDescription {
   readonly effects: readonly string[];
 }
 
-export interface VolumeListRow extends ListRow {
-  readonly backup?: { readonly lastAt?: number | undefined } | undefined;
-  readonly reference: string;
-  readonly appId: string | undefined;
-  readonly agentId: string;
-  readonly host: string;
-  readonly path: string;
-  readonly size: number | undefined;
-  readonly role: string;
-  readonly state: string;
-  readonly reason: string | undefined;
-  /** The confirmation prompt, which lists all volumes that are deleted together with this one. */
-  readonly deletion: { readonly text: string; readonly name: string; readonly items: readonly string[] };
-}
-
 export interface RouteListRow extends ListRow, WithTraffic {
   readonly app: string;
   readonly url: string | undefined;
@@ -84,25 +68,16 @@ export interface RouteListRow extends ListRow, WithTraffic {
   readonly problem: string;
 }
 
-export type DefinitionKind = 'app' | 'job';
-
 export type OperationRequest =
-  | { readonly ask: 'definition'; readonly kind: DefinitionKind; readonly id: string }
-  | DeployRequest
   | SetSecretRequest
   | ChangeScheduleRequest
   | ChangeQuotaRequest
-  | { readonly ask: 'deleteSecret'; readonly name: string; readonly force: boolean }
-  /** `items` are the lines of the prompt that the user confirmed. The request fails if they have changed since. */
-  | { readonly ask: 'deleteVolume'; readonly key: string; readonly items: readonly string[] };
+  | { readonly ask: 'deleteSecret'; readonly name: string; readonly force: boolean };
 
 /** A string is a message for the user. */
 export interface OperationResponses {
-  readonly definition: StoredDefinition;
-  readonly deploy: DeployResult;
   readonly setSecret: string;
   readonly deleteSecret: string;
-  readonly deleteVolume: string;
   readonly changeSchedule: Readonly<Record<string, never>>;
   readonly changeQuota: Readonly<Record<string, never>>;
 }
@@ -129,39 +104,6 @@ export interface SetSecretRequest {
   readonly base64?: string | undefined;
   readonly fromVersion?: number | undefined;
   readonly roles?: readonly string[] | undefined;
-}
-
-export interface StoredDefinition {
-  readonly id: string;
-  readonly text: string;
-  /** A digest of `text`. Unlike an app's version, it does not change with a restart. */
-  readonly revision: string;
-}
-
-export interface DeployRequest {
-  readonly ask: 'deploy';
-  readonly kind: DefinitionKind;
-  readonly text: string;
-  /** The definition from which the edit started. Undefined for a new app or job. */
-  readonly base?: Omit<StoredDefinition, 'text'> | undefined;
-  readonly isDryRun: boolean;
-  readonly force: boolean;
-}
-
-export type DeployResult =
-  | DeployPreview
-  /** The definition is no longer the request's `base`, so nothing was changed. */
-  | { readonly outcome: 'conflict'; readonly current: StoredDefinition };
-
-export interface DeployPreview {
-  readonly outcome: 'planned' | 'applied' | 'unchanged';
-  readonly id: string;
-  /** The line that `app deploy --dry-run` prints. */
-  readonly summary: string;
-  readonly warnings: readonly string[];
-  readonly diff: readonly string[];
-  /** Whether a deployment is in progress, so that the change needs `force`. */
-  readonly isLocked: boolean;
 }
 
 /** The stored problems and changes of the 24 hours before the requested time. */

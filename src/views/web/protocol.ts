@@ -16,13 +16,8 @@ import type { Amounts, ClusterSums } from '../fields/amounts.js';
 import type { Details } from '../fields/details/details.js';
 import type { FieldKind } from '../fields/field.js';
 import type { EventRow, Problem, Severity, ShareHistory, TableName } from '../fields/rows.js';
-import type {
-  AppChange,
-  AppUsage,
-  JobChange,
-  ProjectChange,
-  ServicesOverview,
-} from '../fields/services/service-rows.js';
+import type { AppChange, AppUsage, JobChange, ServicesOverview } from '../fields/services/service-rows.js';
+import type { AccessRequest, AccessResponses } from './access-protocol.js';
 import type {
   AppLogSubscriptionRequest,
   AppPayload,
@@ -35,13 +30,19 @@ import type {
   ProjectPayload,
   ProjectsPayload,
 } from './apps-protocol.js';
+import type { DefinitionRequest, DefinitionResponses } from './definitions-protocol.js';
+import type { DrainRequest, DrainResponses } from './drain-protocol.js';
 import type {
+  ListPayload,
   OperationPayloads,
   OperationRequest,
   OperationResponses,
   OperationSubscriptionRequest,
   TimelineResponse,
 } from './operations-protocol.js';
+import type { ProjectRequest, ProjectResponses } from './projects-protocol.js';
+import type { SearchRequest, SearchResponses } from './search-protocol.js';
+import type { VolumeListRow, VolumeRequest, VolumeResponses } from './volumes-protocol.js';
 
 export type { Amounts, EventRow, FieldKind, Severity, TableName };
 
@@ -157,6 +158,7 @@ export type SubscriptionRequest =
 
 /** Maps each subscription name to the type of its value. */
 export interface PayloadByName extends OperationPayloads {
+  readonly volumes: ListPayload<VolumeListRow>;
   readonly cluster: ClusterPayload;
   readonly totals: TotalsPayload;
   readonly history: ActivityHistoryPayload;
@@ -489,7 +491,13 @@ export interface MaintenanceWindow {
 // ---- requests
 
 export type BrowserRequest =
+  | AccessRequest
+  | DefinitionRequest
+  | DrainRequest
   | OperationRequest
+  | ProjectRequest
+  | SearchRequest
+  | VolumeRequest
   /** Forwards any `POST /api/v1` call except SUBSCRIBE to the leader, in the API's JSON encoding. */
   | { readonly ask: 'mesos'; readonly call: mesos.Call }
   /** Forwards any `POST /api/mesoctl/v1` call, such as WHY, CHECK, KILL_TASK or FRAMEWORK_CALLS. */
@@ -513,10 +521,16 @@ export type BrowserRequest =
   | { readonly ask: 'read'; readonly task: string; readonly path: string; readonly offset: number }
   /** Changes an app. The response only confirms acceptance; subscriptions report the progress. */
   | { readonly ask: 'changeApp'; readonly app: string; readonly change: AppChange }
-  | { readonly ask: 'changeProject'; readonly project: string; readonly change: ProjectChange }
   | { readonly ask: 'changeJob'; readonly job: string; readonly change: JobChange };
 
-export interface ResponseByName extends OperationResponses {
+export interface ResponseByName
+  extends AccessResponses,
+    DefinitionResponses,
+    DrainResponses,
+    OperationResponses,
+    ProjectResponses,
+    SearchResponses,
+    VolumeResponses {
   /** The API response as JSON, with 64-bit integers as numbers and bytes as base64. */
   readonly mesos: mesos.Response;
   readonly mesoctl: mesoctl.Response;
@@ -530,7 +544,6 @@ export interface ResponseByName extends OperationResponses {
   readonly files: readonly FileEntry[];
   readonly read: FileTextChunk;
   readonly changeApp: { readonly warnings: readonly string[] };
-  readonly changeProject: Readonly<Record<string, never>>;
   readonly changeJob: Readonly<Record<string, never>>;
 }
 

@@ -1,6 +1,7 @@
 /** Backend of the app and job editor. It parses and plans like `app deploy`, but never reads local files. */
 
 import { createHash } from 'node:crypto';
+import { z } from 'zod';
 import { assertPresent } from '../../../base/assert.js';
 import { MesoError, type MesoErrorCode } from '../../../base/error.js';
 import { workloadName } from '../../../base/text/format.js';
@@ -18,7 +19,9 @@ import {
 } from '../../../services/formats/parse-definitions.js';
 import { requireServices } from '../../control/change-services.js';
 import { submitDocuments } from '../../operations/submit-documents.js';
-import type { DefinitionKind, DeployRequest, DeployResult, StoredDefinition } from '../../web/operations-protocol.js';
+import type { DefinitionKind, DeployRequest, DeployResult, StoredDefinition } from '../../web/definitions-protocol.js';
+import * as field from '../read-message.js';
+import { defineRequest } from '../request-handler.js';
 import type { BrowserClientContext } from '../subscriptions/subscription.js';
 import { findScheduler, masterSessionOf, withDeadline } from './cluster-access.js';
 
@@ -28,7 +31,24 @@ const FILE = 'Definition';
 const MAX_TOKENS = 20_000;
 const MAX_ALIAS_EXPANSION = { nodes: 5_000, chars: 2 ** 20 };
 
-export async function fetchDefinition(
+const definitionKind = z.enum(['app', 'job']);
+
+export const DEFINITION_REQUESTS = [
+  defineRequest('definition', { kind: definitionKind, id: field.text }, fetchDefinition),
+  defineRequest(
+    'deploy',
+    {
+      kind: definitionKind,
+      text: z.string(),
+      base: z.object({ id: field.text, revision: field.text }).optional(),
+      isDryRun: z.boolean(),
+      force: z.boolean(),
+    },
+    deployDefinition,
+  ),
+];
+
+async function fetchDefinition(
   context: BrowserClientContext,
   { id, kind }: { readonly kind: DefinitionKind; readonly id: string },
 ): Promise<StoredDefinition> {
@@ -37,7 +57,10 @@ export async function fetchDefinition(
   return found.stored;
 }
 
-export async function deployDefinition(context: BrowserClientContext, request: DeployRequest): Promise<DeployResult> {
+async function deployDefinition(
+  context: BrowserClientContext,
+  request: Omit<DeployRequest, 'ask'>,
+): Promise<DeployResult> {
   await requireOperateLevel(context);
   const { base, force, isDryRun, kind } = request;
   const definition = requireOneDefinition(parseDefinitionFile(parseWithinLimits(request.text), FILE), request);
@@ -128,7 +151,7 @@ function parseWithinLimits(text: string): readonly ParsedYamlDocument[] {
 
 function requireOneDefinition(
   { definitions: [first, second], projects: [project] }: ReturnType<typeof parseDefinitionFile>,
-  { base, kind }: DeployRequest,
+  { base, kind }: Pick<DeployRequest, 'base' | 'kind'>,
 ): LocatedDefinition {
   if (project !== undefined)
     throw new MesoError(

@@ -1,4 +1,6 @@
 /** Serves the pages of secrets. A value only passes from the browser to the leader, and no response contains one. */
+
+import { z } from 'zod';
 import { MesoError } from '../../../base/error.js';
 import { withinTimeout } from '../../../client/within-timeout.js';
 import { parseSecretName } from '../../../security/secrets/secret-rules.js';
@@ -15,6 +17,8 @@ import {
 } from '../../fields/details/secret.js';
 import { callSecretsApi, requireUnusedSecret, unwrapSecretName } from '../../operations/secrets.js';
 import type { SecretListRow, SecretPayload, SetSecretRequest } from '../../web/operations-protocol.js';
+import * as field from '../read-message.js';
+import { defineRequest } from '../request-handler.js';
 import { createPollingSubscription } from '../subscriptions/polling-subscription.js';
 import type { BrowserClientContext, BrowserSubscription } from '../subscriptions/subscription.js';
 import { createListSubscription, masterSessionOf, POLL_INTERVAL_MS } from './cluster-access.js';
@@ -22,6 +26,21 @@ import { createListSubscription, masterSessionOf, POLL_INTERVAL_MS } from './clu
 const USERS_IN_LIST = 3;
 /** This timeout is short, so that a leaked value can be replaced while the scheduler is down. */
 const USES_TIMEOUT_MS = 5_000;
+
+export const SECRET_REQUESTS = [
+  defineRequest(
+    'setSecret',
+    {
+      name: field.text,
+      isNew: z.boolean().optional(),
+      base64: z.base64().optional(),
+      fromVersion: field.count.optional(),
+      roles: field.names.optional(),
+    },
+    setSecret,
+  ),
+  defineRequest('deleteSecret', { name: field.text, force: z.boolean() }, deleteSecret),
+];
 
 export function subscribeToSecrets(context: BrowserClientContext, text: string): BrowserSubscription {
   const request = { part: 'secrets', text } as const;
@@ -61,7 +80,7 @@ export function subscribeToSecret(context: BrowserClientContext, name: string): 
   return createPollingSubscription({ clock: context.clock, intervalMs: POLL_INTERVAL_MS }, poll, missing);
 }
 
-export async function setSecret(context: BrowserClientContext, request: SetSecretRequest): Promise<string> {
+async function setSecret(context: BrowserClientContext, request: Omit<SetSecretRequest, 'ask'>): Promise<string> {
   const { base64, fromVersion, isNew = false, roles } = request;
   const name = unwrapSecretName(parseSecretName(request.name));
   const value = base64 === undefined ? undefined : Buffer.from(base64, 'base64');
@@ -93,7 +112,7 @@ export async function setSecret(context: BrowserClientContext, request: SetSecre
   ].join(' ');
 }
 
-export async function deleteSecret(
+async function deleteSecret(
   context: BrowserClientContext,
   { force, name }: { readonly name: string; readonly force: boolean },
 ): Promise<string> {

@@ -9,11 +9,15 @@ import {
   volumeDeletionPrompt,
   volumeInUseError,
 } from '../../operations/volumes.js';
-import type { VolumeListRow } from '../../web/operations-protocol.js';
+import type { VolumeListRow } from '../../web/volumes-protocol.js';
+import * as field from '../read-message.js';
+import { defineRequest } from '../request-handler.js';
 import type { BrowserClientContext, BrowserSubscription } from '../subscriptions/subscription.js';
 import { createListSubscription, findScheduler, masterSessionOf } from './cluster-access.js';
 
 const AGENT_UNREACHABLE = { severity: 'unknown', reason: 'its agent is unreachable' } as const;
+
+export const VOLUME_REQUESTS = [defineRequest('deleteVolume', { key: field.text, items: field.names }, deleteVolume)];
 
 export function subscribeToVolumes(
   context: BrowserClientContext,
@@ -52,7 +56,7 @@ export function subscribeToVolumes(
   });
 }
 
-export async function deleteVolume(
+async function deleteVolume(
   context: BrowserClientContext,
   { items, key }: { readonly key: string; readonly items: readonly string[] },
 ): Promise<string> {

@@ -9,10 +9,10 @@ import { ListPage } from '../components/list-page.js';
 import { capitalize, StatusLabel } from '../components/state.js';
 import { Age } from '../live/age.js';
 import { sendRequest, useClusterName, useSubscription } from '../live/hooks.js';
-import type { VolumeListRow } from '../operations-protocol.js';
 import { ForOperators } from '../shell/account.js';
 import { useQueryParam } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
+import type { VolumeListRow } from '../volumes-protocol.js';
 import { AppLink } from './apps/app-links.js';
 
 const COLUMNS: readonly GridColumn<VolumeListRow>[] = [

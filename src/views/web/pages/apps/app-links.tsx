@@ -3,7 +3,7 @@
 import type { ReactNode } from 'react';
 import { workloadName } from '../../../../base/text/format.js';
 import { entityPath } from '../../components/entity-link.js';
-import type { DefinitionKind } from '../../operations-protocol.js';
+import type { DefinitionKind } from '../../definitions-protocol.js';
 import { ForOperators } from '../../shell/account.js';
 import { detailPath, Link } from '../../shell/router.js';
 

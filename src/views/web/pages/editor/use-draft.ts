@@ -1,7 +1,7 @@
 /** Keeps an editor's text in the tab's session storage, where it survives navigation, a reload and a new sign-in. */
 import { useEffect, useState } from 'react';
+import type { StoredDefinition } from '../../definitions-protocol.js';
 import { PATH_PREFIX } from '../../live/path-prefix.js';
-import type { StoredDefinition } from '../../operations-protocol.js';
 import { useSession } from '../../shell/account.js';
 import { showActionResult } from '../../shell/page.js';
 

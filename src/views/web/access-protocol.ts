@@ -1,0 +1,3 @@
+export type AccessRequest = never;
+
+export type AccessResponses = Readonly<Record<never, never>>;

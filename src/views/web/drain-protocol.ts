@@ -1,0 +1,3 @@
+export type DrainRequest = never;
+
+export type DrainResponses = Readonly<Record<never, never>>;

@@ -1,0 +1,3 @@
+export type SearchRequest = never;
+
+export type SearchResponses = Readonly<Record<never, never>>;
