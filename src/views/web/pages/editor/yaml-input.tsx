@@ -4,6 +4,8 @@ import { type KeyboardEvent, type Ref, useRef } from 'react';
 interface YamlInputProps {
   readonly ref: Ref<HTMLTextAreaElement>;
   readonly text: string;
+  /** The kind of document whose keys are completed and checked. */
+  readonly schema?: 'app' | 'job' | 'project' | undefined;
   readonly errorLines: readonly number[];
   readonly isReadOnly: boolean;
   readonly onChange: (text: string) => void;
