@@ -28,7 +28,7 @@ const PAGES = ['index.html', 'terminal.html'];
 /** Builds the pages and resolves with their input files. */
 export async function buildWeb() {
   rmSync(outDir, { recursive: true, force: true });
-  // Build the pages separately, duplicating shared code, so that each loads one script and one stylesheet.
+  // Build the pages separately, duplicating shared code, so that each starts with one script and one stylesheet.
   const outputs = [];
   for (const page of PAGES) outputs.push(...(await buildPage(page)).output);
   finishPages(await renderFirstFrame());
@@ -40,6 +40,8 @@ export async function buildWeb() {
 function buildPage(name) {
   return build({
     ...COMMON,
+    // The master adds a proxy's path prefix only to HTML, so scripts and styles refer to other files by relative URLs.
+    experimental: { renderBuiltUrl: (_, { hostType }) => ({ relative: hostType !== 'html' }) },
     build: {
       outDir,
       emptyOutDir: false,

@@ -18,6 +18,7 @@ import { type TaskFindMatch, taskDetailRecord } from '../fields/entities/task-de
 import type { RelaunchCommandResponse } from '../web/protocol.js';
 import { GroupedTaskView } from './grouped-task-view.js';
 import { ACCESS_REQUESTS } from './operations/access.js';
+import { BACKUP_REQUESTS } from './operations/backups.js';
 import { CLUSTER_SETTING_REQUESTS } from './operations/cluster-settings.js';
 import { DEFINITION_REQUESTS } from './operations/definitions.js';
 import { DRAIN_REQUESTS } from './operations/drain.js';
@@ -72,6 +73,7 @@ const HANDLERS = new Map(
     ...PROJECT_REQUESTS,
     ...SECRET_REQUESTS,
     ...VOLUME_REQUESTS,
+    ...BACKUP_REQUESTS,
     ...WORKLOAD_REQUESTS,
     ...ACCESS_REQUESTS,
     ...DRAIN_REQUESTS,

@@ -1,14 +1,10 @@
-/**
- * Maps each route to its page component. All pages are in the main bundle: they are small compared with React, no page
- * waits for a second download, and a tab never requests chunks that a master of another version lacks.
- */
+/** Maps each route to its page component. Pages that are loaded on demand do not add to the overview's download. */
 
 import type { ComponentType } from 'react';
 import Agent from './pages/agent.js';
 import Agents from './pages/agents.js';
 import App from './pages/app.js';
 import Apps from './pages/apps.js';
-import { AppEditor, JobEditor } from './pages/editor.js';
 import Events from './pages/events.js';
 import Framework from './pages/framework.js';
 import Frameworks from './pages/frameworks.js';
@@ -30,12 +26,19 @@ import Tasks from './pages/tasks.js';
 import Usage from './pages/usage.js';
 import Volumes from './pages/volumes.js';
 import type { PagePath, PageProps } from './routes.js';
+import { loadOnDemand } from './shell/on-demand.js';
+
+const AppEditor = loadOnDemand(async () => ({ default: (await import('./pages/editor.js')).AppEditor }));
+const JobEditor = loadOnDemand(async () => ({ default: (await import('./pages/editor.js')).JobEditor }));
+const ProjectEditor = loadOnDemand<PageProps>(() => import('./pages/project-editor.js'));
 
 export const PAGES: Readonly<Record<PagePath, ComponentType<PageProps>>> = {
   '/': Overview,
   '/apps': Apps,
   '/projects': Projects,
   '/projects/:project': Project,
+  '/projects/:project/edit': ProjectEditor,
+  '/new-project': ProjectEditor,
   '/apps/:app': App,
   '/apps/:app/edit': AppEditor,
   '/new-app': AppEditor,
@@ -47,6 +50,7 @@ export const PAGES: Readonly<Record<PagePath, ComponentType<PageProps>>> = {
   '/secrets': Secrets,
   '/secrets/:secret': Secret,
   '/volumes': Volumes,
+  '/volumes/:volume': loadOnDemand<PageProps>(() => import('./pages/volume.js')),
   '/tasks': Tasks,
   '/tasks/:framework/:task': Task,
   '/frameworks': Frameworks,
@@ -60,4 +64,8 @@ export const PAGES: Readonly<Record<PagePath, ComponentType<PageProps>>> = {
   '/maintenance': Maintenance,
   '/masters': Masters,
   '/events': Events,
+  '/accounts': loadOnDemand<PageProps>(() => import('./pages/access/accounts.js')),
+  '/teams': loadOnDemand<PageProps>(() => import('./pages/access/teams.js')),
+  '/tokens': loadOnDemand<PageProps>(() => import('./pages/access/tokens.js')),
+  '/notifications': loadOnDemand<PageProps>(() => import('./pages/access/receivers.js')),
 };

@@ -30,6 +30,7 @@ import type {
   ProjectPayload,
   ProjectsPayload,
 } from './apps-protocol.js';
+import type { BackupRequest, BackupResponses } from './backups-protocol.js';
 import type { DefinitionRequest, DefinitionResponses } from './definitions-protocol.js';
 import type { DrainRequest, DrainResponses } from './drain-protocol.js';
 import type {
@@ -496,6 +497,7 @@ export type BrowserRequest =
   | DrainRequest
   | OperationRequest
   | ProjectRequest
+  | BackupRequest
   | SearchRequest
   | VolumeRequest
   /** Forwards any `POST /api/v1` call except SUBSCRIBE to the leader, in the API's JSON encoding. */
@@ -529,6 +531,7 @@ export interface ResponseByName
     DrainResponses,
     OperationResponses,
     ProjectResponses,
+    BackupResponses,
     SearchResponses,
     VolumeResponses {
   /** The API response as JSON, with 64-bit integers as numbers and bytes as base64. */

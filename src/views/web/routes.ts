@@ -56,6 +56,7 @@ const ALL = [
       group: 1,
       goKey: 'c',
       icon: 'M2 3.5h4.5L8 5.5h6v7H2z',
+      otherPaths: ['/new-project'],
       tables: ['projects'],
     },
   },
@@ -73,6 +74,8 @@ const ALL = [
     },
   },
   { path: '/projects/:project' },
+  { path: '/projects/:project/edit' },
+  { path: '/new-project' },
   { path: '/apps/:app' },
   { path: '/apps/:app/edit' },
   { path: '/new-app' },
@@ -123,6 +126,7 @@ const ALL = [
       icon: 'M3 4.5a5 2 0 1010 0 5 2 0 10-10 0v7a5 2 0 0010 0v-7',
     },
   },
+  { path: '/volumes/:volume' },
   {
     path: '/tasks',
     nav: {
@@ -216,6 +220,46 @@ const ALL = [
       group: 0,
       goKey: 'e',
       icon: 'M1.5 8.5h3L6.3 4l3 8.5 1.8-4h3.4',
+    },
+  },
+  {
+    path: '/accounts',
+    nav: {
+      name: 'Accounts',
+      guide: 'operate/accounts',
+      group: 4,
+      goKey: 'i',
+      icon: 'M8 2.5a2.6 2.6 0 100 5.2 2.6 2.6 0 000-5.2M3 13.5a5 4 0 0110 0',
+    },
+  },
+  {
+    path: '/teams',
+    nav: {
+      name: 'Teams',
+      guide: 'operate/teams',
+      group: 4,
+      goKey: 'w',
+      icon: 'M6 3a2.2 2.2 0 100 4.4A2.2 2.2 0 006 3M2 13a4 3.5 0 018 0M10.5 3.2a2.2 2.2 0 010 4M12 9.9a3.8 3.5 0 012 3.1',
+    },
+  },
+  {
+    path: '/tokens',
+    nav: {
+      name: 'Tokens',
+      guide: 'apps/from-ci',
+      group: 4,
+      goKey: 'k',
+      icon: 'M5.2 8a2.8 2.8 0 100 5.6 2.8 2.8 0 000-5.6M7.2 8.8l6-6M11 5l2 2',
+    },
+  },
+  {
+    path: '/notifications',
+    nav: {
+      name: 'Notifications',
+      guide: 'operate/notifications',
+      group: 4,
+      goKey: 'l',
+      icon: 'M3 11.5h10L12 9.5v-3a4 4 0 00-8 0v3zM6.8 13.7h2.4',
     },
   },
 ] as const satisfies readonly Route[];

@@ -7,6 +7,7 @@ import { formatCount } from '../../../base/text/format.js';
 import { formatRequestError } from '../live/hooks.js';
 import { type RequiredPermission, usePermissionDeniedReason } from '../shell/account.js';
 import { showActionResult } from '../shell/page.js';
+import { EquivalentCommand } from './equivalent-command.js';
 import { SeverityGlyph } from './state.js';
 
 const MAX_NAMES = 10;
@@ -21,6 +22,8 @@ interface ConfirmDialogProps {
   readonly typed?: string;
   /** The permission that the change requires. Defaults to `operate`. */
   readonly permission?: RequiredPermission;
+  /** The CLI command that makes the same change. It must not contain a secret. */
+  readonly command?: string | undefined;
   /** Label of the confirm button, such as `Kill 31 tasks`. */
   readonly action: string;
   readonly isNonDestructive?: boolean;
@@ -35,6 +38,7 @@ export function ConfirmDialog({
   names = [],
   typed,
   permission,
+  command,
   action,
   isNonDestructive,
   onConfirm,
@@ -79,6 +83,7 @@ export function ConfirmDialog({
             />
           </label>
         )}
+        {command !== undefined && <EquivalentCommand command={command} />}
         <div role="alert">
           {(errorText || deniedReason) !== '' && (
             <p className="error">

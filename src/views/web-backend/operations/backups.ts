@@ -1,0 +1,3 @@
+import type { RequestHandler } from '../request-handler.js';
+
+export const BACKUP_REQUESTS: readonly RequestHandler[] = [];
