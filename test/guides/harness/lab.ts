@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { CLIENTS, Network } from '../../failover/network.js';
 import { projectRoot, sweep, until } from '../../harness/process.mjs';
-import { HUB_HOST, startMirror } from './mirror.js';
+import { type ExtraImages, HUB_HOST, startMirror } from './mirror.js';
 import { type Command, parseScript } from './page.js';
 import { RootShell } from './root-shell.js';
 
@@ -51,7 +51,7 @@ export class Lab {
   readonly #cleanups: (() => unknown)[] = [];
 
   /** The mounts are private to this process and its children. */
-  async start(): Promise<void> {
+  async start(extraImages: ExtraImages = new Map()): Promise<void> {
     chmodSync(this.scratchDir, 0o755);
     mkdirSync(this.#path('bin'));
     const files = {
@@ -76,7 +76,7 @@ export class Lab {
       ]);
       this.defer(() => execFileSync('umount', ['--lazy', merged]));
     }
-    this.defer((await startMirror(this.network.ipOf(CLIENTS), this.#path('certs'))).stop);
+    this.defer((await startMirror(this.network.ipOf(CLIENTS), this.#path('certs'), extraImages)).stop);
   }
 
   async stop(): Promise<void> {

@@ -22,26 +22,34 @@ const MEDIA_TYPE = 'application/vnd.oci.image';
 /** Guides use such a tag to show what happens when an image does not exist. */
 const MISSING_TAG = /nope|typo|missing|nonexistent|99/;
 
+/** The `docker save` archives of images that the mirror serves in addition to the stand-ins, by image name. */
+export type ExtraImages = ReadonlyMap<string, string>;
+
 /** Starts the mirror on port 443 of `ip`. `certsDir` becomes a directory for an agent's `--docker-certs-dir`. */
-export async function startMirror(ip: string, certsDir: string): Promise<{ stop(): void }> {
+export async function startMirror(ip: string, certsDir: string, extraImages: ExtraImages): Promise<{ stop(): void }> {
   const [key, cert] = [join(certsDir, 'key.pem'), join(certsDir, HUB_HOST, 'ca.crt')];
   mkdirSync(join(certsDir, HUB_HOST), { recursive: true });
   const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${HUB_HOST} -addext subjectAltName=DNS:${HUB_HOST}`;
   execFileSync('openssl', [...request.split(' '), '-keyout', key, '-out', cert], { stdio: 'ignore' });
   const blobs = new Map<string, string>();
   const server = createServer({ key: readFileSync(key), cert: readFileSync(cert) }, (req, res) =>
-    serve(blobs, req, res),
+    serve(extraImages, blobs, req, res),
   );
   await once(server.listen(443, ip), 'listening');
   return { stop: () => server.close().closeAllConnections() };
 }
 
 /** `blobs` has the path of each blob that a manifest has named so far, by digest. */
-function serve(blobs: Map<string, string>, { url = '' }: IncomingMessage, response: ServerResponse): void {
+function serve(
+  extraImages: ExtraImages,
+  blobs: Map<string, string>,
+  { url = '' }: IncomingMessage,
+  response: ServerResponse,
+): void {
   const [, image = '', kind, reference = ''] = /^\/v2\/library\/(.+)\/(manifests|blobs)\/(.+)$/.exec(url) ?? [];
   const blob = blobs.get(reference);
   const isKnownTag = kind === 'manifests' && (reference.startsWith('sha256:') || !MISSING_TAG.test(reference));
-  const archive = isKnownTag ? standInArchive(image) : undefined;
+  const archive = isKnownTag ? (extraImages.get(image) ?? standInArchive(image)) : undefined;
   if (url === '/v2/') response.end('{}');
   else if (blob !== undefined)
     createReadStream(blob).pipe(response.writeHead(200, { 'content-length': statSync(blob).size }));
