@@ -27,6 +27,8 @@ interface ConfirmDialogProps {
   /** Label of the confirm button, such as `Kill 31 tasks`. */
   readonly action: string;
   readonly isNonDestructive?: boolean;
+  /** Disables the confirm button, for example while the plan is loading. */
+  readonly isDisabled?: boolean;
   /** Performs the change. Resolves to a one-line success message. */
   readonly onConfirm: () => Promise<string>;
   readonly onClose: () => void;
@@ -41,6 +43,7 @@ export function ConfirmDialog({
   command,
   action,
   isNonDestructive,
+  isDisabled = false,
   onConfirm,
   onClose,
 }: ConfirmDialogProps) {
@@ -99,7 +102,7 @@ export function ConfirmDialog({
           <button
             type="submit"
             className={isNonDestructive === true ? 'btn main' : 'btn danger'}
-            disabled={isBusy || deniedReason !== '' || (typed !== undefined && word !== typed)}
+            disabled={isBusy || isDisabled || deniedReason !== '' || (typed !== undefined && word !== typed)}
           >
             {isBusy ? 'Working…' : action}
           </button>

@@ -1,6 +1,6 @@
 /** Framework detail page: why it gets no offers, its allocation, offer statistics, recent calls, and teardown. */
 import { formatCountWithNoun } from '../../../base/text/format.js';
-import { shellCommand } from '../../../base/text/shell-word.js';
+import { sh, shellCommand } from '../../../base/text/shell-word.js';
 import { describeFrameworkName } from '../../../wire/framework-names.js';
 import { ConfirmButton } from '../components/confirm-button.js';
 import { EmptyState, LoadingSkeleton } from '../components/empty-state.js';
@@ -120,6 +120,7 @@ function TeardownButton({ id, name, tasks, cluster }: TeardownProps) {
     <ConfirmButton
       name="Tear down…"
       title={`Tear down ${name} and kill ${what} on ${cluster}?`}
+      command={sh`mesoctl framework teardown ${id}`}
       action={`Tear down ${name}`}
       onConfirm={tearDown}
     >

@@ -35,7 +35,7 @@ export function setShortcutsEnabled(isOn: boolean): void {
 
 function handle(event: KeyboardEvent): void {
   if (event.ctrlKey || event.metaKey || event.altKey || event.defaultPrevented) return;
-  if (isTyping(event.target) || document.querySelector('dialog[open]') !== null || !areShortcutsEnabled()) return;
+  if (isTyping(event) || document.querySelector('dialog[open]') !== null || !areShortcutsEnabled()) return;
   const isSecond = event.timeStamp - prefixAt < PREFIX_MS;
   prefixAt = event.key === PREFIX && !isSecond ? event.timeStamp : Number.NEGATIVE_INFINITY;
   const name = isSecond ? `${PREFIX} ${event.key}` : event.key;
@@ -45,7 +45,9 @@ function handle(event: KeyboardEvent): void {
   action();
 }
 
-function isTyping(target: EventTarget | null): boolean {
+function isTyping(event: KeyboardEvent): boolean {
+  // `event.target` would be the host of a shadow root, such as the code editor's.
+  const [target] = event.composedPath();
   if (!(target instanceof HTMLElement)) return false;
   return target.matches('select, textarea, [contenteditable], input:not([type="checkbox"], [type="radio"])');
 }

@@ -2,6 +2,7 @@
 import { type ReactNode, useEffect, useSyncExternalStore } from 'react';
 import { replaceBidiControls } from '../../../base/text/bidi.js';
 import type { Severity } from '../../fields/rows.js';
+import { useUnavailableDialog } from '../components/dialog-link.js';
 import { SeverityGlyph } from '../components/state.js';
 import { PageActions } from './page-actions.js';
 
@@ -21,6 +22,7 @@ interface PageProps {
 export function Page({ title: rawTitle, severity = 'normal', lead, crumbs, actions, command, children }: PageProps) {
   const title = replaceBidiControls(rawTitle, '');
   useEffect(() => updatePageInfo({ title, command }), [title, command]);
+  useUnavailableDialog(() => showActionResult('That action is not available in the current state.'));
   return (
     <>
       <header className="head">

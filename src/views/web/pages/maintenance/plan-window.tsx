@@ -3,6 +3,7 @@ import { useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import { parseDuration } from '../../../../base/text/duration.js';
 import { formatCountWithNoun } from '../../../../base/text/format.js';
+import { sh } from '../../../../base/text/shell-word.js';
 import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import { RequestError } from '../../live/master-connection.js';
 import { scheduleMaintenance } from './changes.js';
@@ -25,8 +26,8 @@ function ScheduleDialog({ cluster, onClose }: { readonly cluster: string; readon
   const [names, setNames] = useState('');
   const [start, setStart] = useState(nextHour);
   const [duration, setDuration] = useState('2h');
+  const machines = names.split(/[\s,]+/).filter((name) => name !== '');
   const plan = async () => {
-    const machines = names.split(/[\s,]+/).filter((name) => name !== '');
     const durationMs = duration.trim() === '' ? undefined : parseDuration(duration);
     if (isRejection(durationMs))
       throw new RequestError({ code: 'BAD_INPUT', message: durationMs.message, suggestions: [] });
@@ -37,6 +38,7 @@ function ScheduleDialog({ cluster, onClose }: { readonly cluster: string; readon
     <ConfirmDialog
       permission="machines"
       title={`Schedule maintenance on ${cluster}`}
+      command={scheduleCommand(machines, start, duration.trim())}
       action="Add to schedule"
       isNonDestructive
       onConfirm={plan}
@@ -74,6 +76,13 @@ function ScheduleDialog({ cluster, onClose }: { readonly cluster: string; readon
       </div>
     </ConfirmDialog>
   );
+}
+
+/** The start is given in UTC, because the command may run in another time zone than the browser. */
+function scheduleCommand(machines: readonly string[], start: string, duration: string): string {
+  const time = start === '' ? 'TIME' : (new Date(start).toJSON()?.replace(':00.000Z', 'Z') ?? 'TIME');
+  const flags = ['--start', time, ...(duration === '' ? [] : ['--duration', duration])];
+  return sh`mesoctl maintenance schedule ${machines.length === 0 ? ['AGENT'] : machines} ${flags}`;
 }
 
 /** Returns the next full hour as a `datetime-local` input value, in the browser's time zone. */

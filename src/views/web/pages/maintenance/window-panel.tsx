@@ -1,6 +1,7 @@
 /** Panel for one maintenance window: its machines, their remaining tasks, and actions. */
 import { useState } from 'react';
 import { formatCount, formatCountWithNoun } from '../../../../base/text/format.js';
+import { sh } from '../../../../base/text/shell-word.js';
 import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import { EntityLink } from '../../components/entity-link.js';
 import { Panel } from '../../components/panel.js';
@@ -95,6 +96,7 @@ function Actions({ machines, cluster }: { readonly machines: readonly Machine[];
           permission="machines"
           title={`Bring ${formatCountWithNoun(down.length, 'machine')} up on ${cluster}?`}
           names={down.map(machineName)}
+          command={sh`mesoctl maintenance stop ${down.map(machineName)}`}
           action="Bring up"
           isNonDestructive
           onConfirm={async () => {
@@ -111,6 +113,7 @@ function Actions({ machines, cluster }: { readonly machines: readonly Machine[];
           permission="machines"
           title={`Remove ${formatCountWithNoun(scheduled.length, 'machine')} from the maintenance schedule of ${cluster}?`}
           names={scheduled.map(machineName)}
+          command={sh`mesoctl maintenance schedule ${scheduled.map(machineName)} --clear`}
           action="Unschedule"
           isNonDestructive
           onConfirm={async () => {
@@ -138,6 +141,7 @@ function TakeDownDialog({ machines, cluster, onClose }: TakeDownDialogProps) {
       permission="machines"
       title={`Take ${formatCountWithNoun(machines.length, 'machine')} down on ${cluster}?`}
       names={machines.map((machine) => `${machineName(machine)}: ${formatCountWithNoun(machine.tasks, 'task')}`)}
+      command={sh`mesoctl maintenance start ${machines.map(machineName)}`}
       action="Take down"
       onConfirm={async () => {
         await startMaintenance(machines);

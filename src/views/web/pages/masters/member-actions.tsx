@@ -37,6 +37,7 @@ export function MemberActions({ master, count, cluster }: MemberActionsProps) {
         <ConfirmDialog
           permission="admin"
           title={`Transfer leadership of ${cluster} to ${name}?`}
+          command={sh`mesoctl master transfer ${name}`}
           action={'Transfer leadership'}
           isNonDestructive
           onConfirm={async () => {
@@ -53,6 +54,7 @@ export function MemberActions({ master, count, cluster }: MemberActionsProps) {
           permission="admin"
           title={`Remove ${name} from ${cluster}?`}
           typed={name}
+          command={sh`mesoctl master remove ${name}`}
           action={`Remove ${name}`}
           onConfirm={async () => {
             await sendRequest({ ask: 'mesoctl', call: { type: 'REMOVE_MEMBER', remove_member: { name } } });
@@ -89,6 +91,7 @@ export function AddMasterButton({ cluster, contact }: AddMasterProps) {
       permission="admin"
       name="Add a master…"
       title={`Add a master to ${cluster}`}
+      command={sh`mesoctl master add ${`${name.trim() || 'NAME'}=${address.trim() || 'HOST:PORT'}`}`}
       action="Add the master"
       isNonDestructive
       onConfirm={add}

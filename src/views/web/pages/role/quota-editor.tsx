@@ -5,6 +5,7 @@ import type { QuotaConfig } from '../../../../wire/gen/quota.js';
 import type * as fields from '../../../fields/amounts.js';
 import { type Quota, type QuotaAmounts, toQuota, toQuotaConfigs } from '../../../fields/cluster/quota.js';
 import { EmptyState } from '../../components/empty-state.js';
+import { EquivalentCommand } from '../../components/equivalent-command.js';
 import { Panel } from '../../components/panel.js';
 import { SeverityGlyph } from '../../components/state.js';
 import { formatRequestError, sendRequest, useRequest } from '../../live/hooks.js';
@@ -109,6 +110,7 @@ function Editor({ role, cluster, has, total, configs, onCommand, onSet }: Editor
             />
           )}
         </div>
+        {command !== '' && <EquivalentCommand command={command} />}
         {command !== '' && (
           <div className="actions">
             <button type="submit" className="btn main" disabled={isBusy || !isPossible}>

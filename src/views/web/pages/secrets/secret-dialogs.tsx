@@ -1,5 +1,6 @@
 /** The dialogs that create, change, roll back and delete a secret. */
 import { useRef, useState } from 'react';
+import { sh } from '../../../../base/text/shell-word.js';
 import { SECRET_LIMITS } from '../../../../security/secrets/secret-rules.js';
 import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import { sendRequest, useClusterName } from '../../live/hooks.js';
@@ -12,8 +13,14 @@ interface SecretDialogProps {
   readonly onClose: () => void;
 }
 
+interface SetSecretDialogProps extends Partial<SecretDialogProps> {
+  /** Called with the secret's name once it is stored. */
+  readonly onSaved?: (name: string) => void;
+  readonly onClose: () => void;
+}
+
 /** Creates a secret if `secret` is undefined. */
-export function SetSecretDialog({ secret, onClose }: Partial<SecretDialogProps> & Pick<SecretDialogProps, 'onClose'>) {
+export function SetSecretDialog({ secret, onSaved, onClose }: SetSecretDialogProps) {
   const cluster = useClusterName();
   const [name, setName] = useState(secret?.details.name ?? '');
   // The roles are sent only if the user has edited them.
@@ -21,22 +28,32 @@ export function SetSecretDialog({ secret, onClose }: Partial<SecretDialogProps> 
   const [file, setFile] = useState<File>();
   // React would copy the value of a controlled field into the document.
   const typed = useRef<HTMLTextAreaElement>(null);
+  const [hasTypedValue, setHasTypedValue] = useState(false);
+  const roleList = roles?.split(/[\s,]+/).filter(Boolean);
+  const keepsValue = secret !== undefined && roles !== undefined && file === undefined && !hasTypedValue;
+  const flags = [
+    ...(file === undefined ? [] : ['--file', file.name]),
+    ...(keepsValue ? ['--keep-value'] : []),
+    ...(roleList === undefined || roleList.length === 0 ? [] : ['--role', roleList.join()]),
+  ];
   const submit = async () => {
     // As for `secret set`, a final newline is part of the value only if it comes from a file.
     const value = file ?? new Blob([typed.current?.value.replace(/\n$/, '') ?? '']);
-    const keepsValue = secret !== undefined && roles !== undefined && file === undefined && value.size === 0;
     const base64 = keepsValue ? undefined : await encodeValue(value);
-    return sendRequest({
+    const outcome = await sendRequest({
       ask: 'setSecret',
       name: name.trim(),
       isNew: secret === undefined,
       base64,
-      roles: roles?.split(/[\s,]+/).filter(Boolean),
+      roles: roleList,
     });
+    onSaved?.(name.trim());
+    return outcome;
   };
   return (
     <ConfirmDialog
       title={secret ? `Change secret ${name} on ${cluster}` : `New secret on ${cluster}`}
+      command={sh`mesoctl secret set ${[name.trim() || 'NAME', ...flags]}`}
       action="Save the secret"
       isNonDestructive
       onConfirm={submit}
@@ -61,6 +78,7 @@ export function SetSecretDialog({ secret, onClose }: Partial<SecretDialogProps> 
           <textarea
             ref={typed}
             rows={2}
+            onChange={(event) => setHasTypedValue(event.target.value.replace(/\n$/, '') !== '')}
             disabled={file !== undefined}
             autoComplete="off"
             autoCapitalize="off"
@@ -107,6 +125,7 @@ export function RollBackSecretDialog({ secret, onClose }: SecretDialogProps) {
   return (
     <ConfirmDialog
       title={`Roll back secret ${name} on ${cluster}?`}
+      command={sh`mesoctl secret rollback ${name} ${fromVersion ?? 'VERSION'}`}
       action={`Restore version ${fromVersion}`}
       onConfirm={() => sendRequest({ ask: 'setSecret', name, fromVersion })}
       onClose={onClose}
@@ -139,6 +158,7 @@ export function DeleteSecretDialog({ secret, onClose }: SecretDialogProps) {
     <ConfirmDialog
       title={`Delete secret ${name} on ${cluster}?`}
       typed={name}
+      command={sh`mesoctl secret delete ${force ? [name, '--force'] : [name]}`}
       action="Delete the secret"
       onConfirm={submit}
       onClose={onClose}
