@@ -1,6 +1,7 @@
 /** Dialog that lists the keyboard shortcuts, with an accessibility switch that disables single-key shortcuts. */
 import { useEffect, useRef, useState } from 'react';
-import { ROUTES } from '../routes.js';
+import { navRoutesOf } from '../routes.js';
+import { useSession } from './account.js';
 import { areShortcutsEnabled, setShortcutsEnabled } from './keys.js';
 
 const KEYS: readonly (readonly [keys: string, does: string])[] = [
@@ -22,7 +23,7 @@ export function KeyHelp({ onClose }: { readonly onClose: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [isOn, setOn] = useState(areShortcutsEnabled);
   useEffect(() => dialog.current?.showModal(), []);
-  const pages = ROUTES.flatMap(({ nav }) => (nav === undefined ? [] : [[`g ${nav.goKey}`, nav.name] as const]));
+  const pages = navRoutesOf(useSession()).map(({ nav }) => [`g ${nav.goKey}`, nav.name] as const);
   return (
     <dialog ref={dialog} aria-label="Keyboard shortcuts" onClose={onClose}>
       <h2>Keyboard shortcuts</h2>

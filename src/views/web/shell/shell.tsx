@@ -10,10 +10,11 @@ import { setPaused, useIsPaused, useSubscription } from '../live/hooks.js';
 import { currentAccessState, watchSession } from '../live/session.js';
 import { PAGES } from '../pages.js';
 import type { ClusterPayload, ProblemsPayload } from '../protocol.js';
-import { ROUTES } from '../routes.js';
-import { AccountControls } from './account.js';
+import { navRoutesOf, ROUTES } from '../routes.js';
+import { AccountControls, useSession } from './account.js';
 import { PageErrorBoundary } from './error-boundary.js';
 import { DataFreshnessIndicator, StaleBanner } from './freshness.js';
+import { GuideLink } from './guide-link.js';
 import { KeyHelp } from './key-help.js';
 import { useKeyboardShortcuts } from './keys.js';
 import { NavSidebar } from './nav-sidebar.js';
@@ -38,6 +39,7 @@ function OpenShell() {
   const cluster = useSubscription({ part: 'cluster' });
   const problems = useSubscription({ part: 'problems', count: MAX_BADGE_PROBLEMS });
   const [isHelpOpen, setHelpOpen] = useState(false);
+  const session = useSession();
   const isPaused = useIsPaused();
   const { command, outcome } = usePageInfo();
   useTitle(cluster, problems);
@@ -51,7 +53,7 @@ function OpenShell() {
       ),
     '.': focusPageActions,
     Escape: () => document.activeElement instanceof HTMLElement && document.activeElement.blur(),
-    ...Object.fromEntries(ROUTES.flatMap(({ path, nav }) => (nav ? [[`g ${nav.goKey}`, () => navigate(path)]] : []))),
+    ...Object.fromEntries(navRoutesOf(session).map(({ path, nav }) => [`g ${nav.goKey}`, () => navigate(path)])),
   });
   return (
     <>
@@ -59,7 +61,8 @@ function OpenShell() {
         Skip to content
       </a>
       <BarFillPatterns />
-      <NavSidebar cluster={cluster} problems={problems}>
+      <NavSidebar problems={problems} session={session}>
+        <GuideLink className="close">Guide for this page</GuideLink>
         <button type="button" className="close" aria-pressed={isPaused} onClick={() => setPaused(!isPaused)}>
           {isPaused ? 'Resume updates' : 'Pause all updates'}
         </button>
@@ -75,6 +78,7 @@ function OpenShell() {
         <Search />
         <div className="tools">
           <DataFreshnessIndicator cluster={cluster} />
+          <GuideLink className="tool">Guide</GuideLink>
           <button
             type="button"
             className="tool"
