@@ -16,6 +16,7 @@ import {
   type SchedulerConnectionOptions,
   type SchedulerRequest,
 } from './connection/scheduler-connection.js';
+import type { NamesReport } from './names.js';
 import { HttpNativeClient, type NativeClient, withFallback } from './native-client.js';
 import type { ProjectSummary } from './projects.js';
 import type {
@@ -90,6 +91,16 @@ export class ServicesClient {
     const query = new URLSearchParams({ first: String(first), text });
     const page = (await this.#request({ path: `/mesoctl/v1/apps?${query}` }, signal)) as AppListPage;
     return { ...page, apps: await withAppVerdicts(page.apps) };
+  }
+
+  /** Returns the objects whose names match `text` best. Rejects with REFUSED if the scheduler predates this route. */
+  async searchNames(text: string, signal: AbortSignal): Promise<NamesReport> {
+    const report = await this.#requestOptional(`/mesoctl/v1/names?${new URLSearchParams({ text })}`, signal);
+    if (report !== undefined) return report as NamesReport;
+    throw new MesoError(
+      'REFUSED',
+      'the built-in scheduler runs an earlier version without search: upgrade all masters',
+    );
   }
 
   /** Returns undefined if the app does not exist. */

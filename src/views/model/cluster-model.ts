@@ -109,6 +109,8 @@ export interface ClusterHistory {
 export interface Table<R> {
   readonly size: number;
   get(key: string): R | undefined;
+  /** Iterates over all rows, in no particular order. */
+  rows(): Iterable<R>;
   /** Opens a sorted, filtered view that tracks the table's changes. Close the view when it is no longer displayed. */
   open(options?: ViewOptions): SortedView<R>;
 }

@@ -35,6 +35,7 @@ import {
   showJob,
   startRun,
 } from './jobs.js';
+import { searchNames } from './names.js';
 import { listProblems } from './problems.js';
 import { listQueue } from './queue.js';
 import { forgetIngress, listRoutes } from './routes.js';
@@ -79,6 +80,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^secret-uses$/, { get: listSecretUses }],
   [/^image-uses$/, { get: listImageUses }],
   [/^deletions$/, { get: listDeletions }],
+  [/^names$/, { get: searchNames }],
   [/^needs$/, { get: listNeeds }],
   [/^defaults$/, { get: ({ permissions: { defaults } }) => jsonReply({ role: defaults.role, user: defaults.user }) }],
   [/^features$/, { get: () => jsonReply({ features: supportedDefinitionFeatures() }) }],

@@ -1,55 +1,51 @@
-/** Global search over IDs, hosts and names. `/` focuses it, the arrow keys select a result, and Enter opens it. */
-import { type KeyboardEvent, useId, useRef, useState } from 'react';
-import { entityPath } from '../components/entity-link.js';
+/** The search box for everything in the sidebar. `/` focuses it, the arrow keys select a result, and Enter opens it. */
+import { type KeyboardEvent, useEffect, useId, useRef, useState } from 'react';
+import { MAX_SEARCH_CHARS } from '../../../base/text/name-search.js';
 import { SeverityGlyph } from '../components/state.js';
-import { useSubscription } from '../live/hooks.js';
-import type { TableName, TableRow } from '../protocol.js';
+import type { SearchResult } from '../search-protocol.js';
+import { sanitizeTableText } from '../table/untrusted-text.js';
 import { useKeyboardShortcuts } from './keys.js';
 import { Link, navigate } from './router.js';
-
-const TABLES: readonly { readonly table: TableName; readonly heading: string; readonly columns: readonly string[] }[] =
-  [
-    { table: 'agents', heading: 'Agents', columns: ['host', 'agent'] },
-    { table: 'frameworks', heading: 'Frameworks', columns: ['name', 'id'] },
-    { table: 'roles', heading: 'Roles', columns: ['role'] },
-    { table: 'tasks', heading: 'Tasks', columns: ['task', 'state', 'owner', 'host'] },
-  ];
-const MAX_RESULTS_PER_TABLE = 5;
-
-interface SearchResult {
-  readonly path: string;
-  readonly heading: string;
-  readonly row: TableRow;
-  readonly texts: readonly string[];
-}
+import { pathOfResult, type SearchState, useSearch } from './search-results.js';
 
 export function Search() {
   const input = useRef<HTMLInputElement>(null);
   const list = useId();
-  const [word, setWord] = useState('');
-  const [at, setAt] = useState(0);
-  const { found, isKnown } = useSearchResults(word.trim());
+  const [typed, setTyped] = useState('');
+  // The selection follows its result when a late source inserts others above it.
+  const [selectedId, setSelectedId] = useState('');
+  const text = typed.trim();
+  const state = useSearch(text);
+  const { results } = state;
+  const position = Math.max(0, results.map(idOf).indexOf(selectedId));
+  const selected = results[position];
   useKeyboardShortcuts({ '/': () => input.current?.focus() });
+  useEffect(() => {
+    if (selectedId !== '') document.getElementById(`${list}-${position}`)?.scrollIntoView({ block: 'nearest' });
+  }, [list, position, selectedId]);
+  const change = (value: string) => {
+    setTyped(value);
+    setSelectedId('');
+  };
   const leave = () => {
-    setWord('');
-    setAt(0);
+    change('');
     input.current?.blur();
   };
-  const open = (index: number) => {
-    const wanted = found[index];
-    if (wanted === undefined) return;
-    navigate(wanted.path);
+  const select = (result: SearchResult | undefined) => result && setSelectedId(idOf(result));
+  const open = () => {
+    if (selected === undefined) return;
+    navigate(pathOfResult(selected));
     leave();
   };
   const onKeyDown = (event: KeyboardEvent) => {
     const steps: Readonly<Record<string, () => void>> = {
-      ArrowDown: () => setAt(Math.min(found.length - 1, at + 1)),
-      ArrowUp: () => setAt(Math.max(0, at - 1)),
-      Enter: () => open(at),
+      ArrowDown: () => select(results[position + 1]),
+      ArrowUp: () => select(results[position - 1]),
+      Enter: open,
       Escape: leave,
     };
     const step = steps[event.key];
-    if (step === undefined) return;
+    if (step === undefined || event.nativeEvent.isComposing) return;
     event.preventDefault();
     step();
   };
@@ -59,64 +55,62 @@ export function Search() {
         ref={input}
         type="search"
         role="combobox"
-        aria-label="Search IDs, hosts and names"
-        aria-expanded={word !== ''}
+        aria-label="Search"
+        aria-expanded={results.length > 0}
         aria-controls={list}
-        aria-activedescendant={found[at] === undefined ? undefined : `${list}-${at}`}
-        placeholder="Search ID, host, name"
+        aria-activedescendant={selected && `${list}-${position}`}
+        placeholder="Search"
         autoComplete="off"
-        value={word}
-        onChange={(event) => {
-          setWord(event.target.value);
-          setAt(0);
-        }}
+        autoCapitalize="none"
+        spellCheck={false}
+        maxLength={MAX_SEARCH_CHARS}
+        value={typed}
+        onChange={(event) => change(event.target.value)}
         onKeyDown={onKeyDown}
-        onBlur={(event) => {
-          if (event.relatedTarget?.closest('.search-results') == null) setWord('');
-        }}
+        onBlur={() => change('')}
       />
       <kbd aria-hidden="true">/</kbd>
-      {word.trim() !== '' && (
-        <div className="search-results" id={list} role="listbox" aria-label="Search results">
-          {found.map(({ path, heading, row, texts }, index) => (
-            <Link
-              key={path}
-              id={`${list}-${index}`}
-              to={path}
-              role="option"
-              aria-selected={index === at}
-              tabIndex={-1}
-              onClick={leave}
-            >
-              <SeverityGlyph severity={row.severity} />
-              <strong>{texts[0]}</strong>
-              <span className="muted">{[heading.slice(0, -1).toLowerCase(), ...texts.slice(1)].join(', ')}</span>
-            </Link>
-          ))}
-          {found.length === 0 && <p role="status">{isKnown ? `No matches for “${word.trim()}”.` : 'Searching…'}</p>}
+      {text !== '' && (
+        // biome-ignore lint/a11y/noStaticElementInteractions: the input keeps the focus, because Safari does not focus a tapped link
+        <div className="search-results" onMouseDown={(event) => event.preventDefault()}>
+          <div id={list} role="listbox" aria-label="Search results" hidden={results.length === 0}>
+            {results.map((result, index) => (
+              <Link
+                key={idOf(result)}
+                id={`${list}-${index}`}
+                to={pathOfResult(result)}
+                role="option"
+                aria-selected={index === position}
+                tabIndex={-1}
+                onClick={leave}
+              >
+                <span className="kind">{result.kind}</span>{' '}
+                <strong>
+                  <SeverityGlyph severity={result.severity} />
+                  {sanitizeTableText(result.name)}
+                </strong>{' '}
+                <span className="detail">{sanitizeTableText(result.detail)}</span>
+              </Link>
+            ))}
+          </div>
+          <div role="status">
+            {describeState(state, text).map((line) => (
+              <p key={line}>{line}</p>
+            ))}
+          </div>
         </div>
       )}
     </search>
   );
 }
 
-function useSearchResults(word: string): { readonly found: readonly SearchResult[]; readonly isKnown: boolean } {
-  const filter = `"${word.replaceAll('"', '')}"`;
-  const parts = TABLES.map(({ table, columns }) =>
-    // `TABLES` is constant, so the hooks always run in the same order.
-    // biome-ignore lint/correctness/useHookAtTopLevel: see above
-    useSubscription(
-      word === '' ? undefined : { part: 'table', table, columns, filter, from: 0, count: MAX_RESULTS_PER_TABLE },
-    ),
-  );
-  const found = parts.flatMap((part, index) => {
-    const { table, heading, columns } = TABLES[index] ?? { table: 'tasks', heading: '', columns: [] };
-    return (part?.rows ?? []).map((row) => ({
-      path: entityPath(table, row.key),
-      heading,
-      row,
-      texts: columns.map((column) => String(row.cells[column] ?? '')),
-    }));
-  });
-  return { found, isKnown: parts.every((part) => part !== undefined) };
+/** Receivers of different roles may have the same key, and differ only in their detail. */
+function idOf({ detail, key, kind }: SearchResult): string {
+  return `${kind} ${key} ${kind === 'receiver' ? detail : ''}`;
+}
+
+function describeState({ failures, hasMore, isPending, results }: SearchState, text: string): readonly string[] {
+  if (isPending) return [...failures, 'Searching…'];
+  if (hasMore) return [...failures, 'These are the best matches. Type more to find others.'];
+  return results.length === 0 && failures.length === 0 ? [`No matches for “${text}”.`] : failures;
 }
