@@ -14,14 +14,14 @@ it('calls the matchers of apps and volumes only in the resolvers and in commands
     (file) => /\.tsx?$/.test(file) && CALL_OF_MATCHER.test(readFileSync(join(SOURCES, file), 'utf8')),
   );
   expect(callers.sort(), 'a command that changes something must use resolveApp or VolumeCatalog.find').toEqual([
-    'cli/shared/sessions/resolve-app.ts',
     'cli/workloads/app/app-history.ts',
     'cli/workloads/app/app-logs.ts',
     'cli/workloads/app/exec-app.ts',
     'cli/workloads/app/show-app.ts',
     'cli/workloads/app/why-app.ts',
-    'cli/workloads/volume/volume-catalog.ts',
-    'cli/workloads/volume/volume-reference.ts',
     'views/fields/services/app-name.ts',
+    'views/operations/resolve-app.ts',
+    'views/operations/volumes/volume-catalog.ts',
+    'views/operations/volumes/volume-reference.ts',
   ]);
 });

@@ -5,13 +5,13 @@ import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { AgentVolumes } from '../../../src/cli/workloads/volume/agent-volumes.js';
-import { withImportTarget, withNewReservation } from '../../../src/cli/workloads/volume/import-target.js';
-import type { VolumeCatalog } from '../../../src/cli/workloads/volume/volume-catalog.js';
-import { chooseVolume, matchVolumes } from '../../../src/cli/workloads/volume/volume-reference.js';
 import { adviseToStop } from '../../../src/services/api/messages/reservation-messages.js';
 import type { VolumeReport } from '../../../src/services/api/reports.js';
 import { toVolumeRows } from '../../../src/views/fields/services/volume-rows.js';
+import { AgentVolumes } from '../../../src/views/operations/volumes/agent-volumes.js';
+import { withImportTarget, withNewReservation } from '../../../src/views/operations/volumes/import-target.js';
+import type { VolumeCatalog } from '../../../src/views/operations/volumes/volume-catalog.js';
+import { chooseVolume, matchVolumes } from '../../../src/views/operations/volumes/volume-reference.js';
 import { volumeInUseError } from '../../../src/views/operations/volumes.js';
 import { residentSpec } from '../../sim/services/resident-simulation.js';
 import { specOf } from '../apps/fixtures.js';
@@ -119,7 +119,7 @@ test.each([
   const spec = { pod: { containers: [...mounting, { user: 'proxy', volumeMounts: [] }] } };
   const printMessage = vi.fn();
   const catalog = {
-    cluster: { timeoutMs: 60_000, console: { printMessage } },
+    cluster: { timeoutMs: 60_000 },
     callServices: (call: (client: object) => unknown) =>
       call({ app: async () => ({ spec }), defaultUser: async () => 'nobody' }),
   };
@@ -127,6 +127,7 @@ test.each([
   await agent.import(row, Readable.from([Buffer.from('tar')]), {
     replace: false,
     signal: new AbortController().signal,
+    warn: printMessage,
   });
   expect(query.get('user')).toBe(owner);
   expect(printMessage.mock.calls).toEqual(owner ? [] : [[expect.stringContaining('run as nobody and daemon')]]);
@@ -156,9 +157,9 @@ test('an import whose archive cannot be read fails with that error, because its 
     yield Buffer.from('tar');
     throw failure;
   }
-  await expect(agent.import(row, dump(), { replace: true, signal: new AbortController().signal })).rejects.toBe(
-    failure,
-  );
+  await expect(
+    agent.import(row, dump(), { replace: true, signal: new AbortController().signal, warn: vi.fn() }),
+  ).rejects.toBe(failure);
 });
 
 /** Plans `volume import REFERENCE --agent S2` for an app with the instance aaaa on S1 and one other volume. */

@@ -7,13 +7,13 @@ import { deployFiles } from '../../../src/cli/workloads/deploy/deploy-files.js';
 import { actOnProject } from '../../../src/cli/workloads/project/change-project.js';
 import { deployProjectFiles } from '../../../src/cli/workloads/project/deploy-project.js';
 import { runWhyProject, showProject } from '../../../src/cli/workloads/project/show-project.js';
-import { AgentVolumes } from '../../../src/cli/workloads/volume/agent-volumes.js';
-import { withImportTarget } from '../../../src/cli/workloads/volume/import-target.js';
-import { VolumeCatalog } from '../../../src/cli/workloads/volume/volume-catalog.js';
-import { chooseVolume, matchVolumes } from '../../../src/cli/workloads/volume/volume-reference.js';
+import { CliVolumeCatalog } from '../../../src/cli/workloads/volume/volume-catalog.js';
 import { ServicesClient } from '../../../src/services/api/services-client.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
 import { toVolumeRows, volumeToJson } from '../../../src/views/fields/services/volume-rows.js';
+import { AgentVolumes } from '../../../src/views/operations/volumes/agent-volumes.js';
+import { withImportTarget } from '../../../src/views/operations/volumes/import-target.js';
+import { chooseVolume, matchVolumes } from '../../../src/views/operations/volumes/volume-reference.js';
 import { volumeDeletionPrompt } from '../../../src/views/operations/volumes.js';
 import { ROLE, resourcesOf } from '../../sim/services/reserving-cluster.js';
 import { startNativePort } from '../services/http/native-fixture.js';
@@ -52,7 +52,7 @@ async function start() {
   const app = (id = '/shop/db') => machine.view.apps.get(id);
   return {
     ...{ app, finish, port, services, world },
-    catalog: new VolumeCatalog(session.cluster as never, services),
+    catalog: new CliVolumeCatalog(session.cluster as never, services),
     ownVolumes: () => persistentVolumesOf(app()?.spec ?? {}).map(({ containerPath }) => containerPath),
     rows: async () => toVolumeRows((await services.volumes(new AbortController().signal)).volumes),
     set: (input: object, name = 'db') => finish(setApp(name, { words: [], ...input }, FLAGS as never)),

@@ -76,15 +76,14 @@ vi.mock('../../../src/views/fields/field.js', async (original) => ({
   ...(await original<object>()),
   textColumn: (_name: string, _priority: number, textOf: unknown) => textOf,
 }));
-vi.mock('../../../src/cli/workloads/volume/backup-scope.js', async (original) => ({
-  ...(await original<object>()),
-  openWithSecret: () => ({ snapshots: () => world.snapshots, stream: () => [] }),
+vi.mock('../../../src/cli/workloads/volume/local-repository.js', () => ({
+  openWithSecret: () => ({ snapshots: () => world.snapshots }),
 }));
 vi.mock('../../../src/cli/workloads/volume/run-transfer.js', () => ({
   runTransfer: async (_title: string, _cluster: object, work: Work) =>
-    record(...(await work({ report: record, count: () => [] })).messages),
+    record(...(await work({ report: record })).messages),
 }));
-vi.mock('../../../src/cli/workloads/volume/import-volume.js', () => ({
+vi.mock('../../../src/views/operations/volumes/import-archive.js', () => ({
   importArchive(volume: string) {
     if (volume === world.interruptedAt) throw new Error('interrupted');
     return { messages: [], summary: [`import ${volume}`], row: rowsOf(volume.replace('/a0000000', ''))[0] };

@@ -1,6 +1,6 @@
 /** Which volumes the argument of a backup command selects. A restore overwrites exactly these. */
 import { expect, it } from 'vitest';
-import { resolveBackupScope } from '../../../src/cli/workloads/volume/backup-scope.js';
+import { resolveBackupScope } from '../../../src/views/operations/volumes/backup-scope.js';
 
 function appOf(id: string, names: readonly string[], more = {}) {
   const volumes = names.flatMap((name) => [

@@ -1,17 +1,16 @@
 /** How the commands carry a version in an archive, and when a failed restore withdraws its marks. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { watchVersion, withVersion } from '../../../src/cli/workloads/volume/archive-version.js';
-import { withUnfinishedRestore } from '../../../src/cli/workloads/volume/unfinished-restore.js';
-import type { VolumeCatalog } from '../../../src/cli/workloads/volume/volume-catalog.js';
 import { encodeTarEnd, encodeTarHeader } from '../../../src/runtime/archive/tar-writer.js';
 import type { ServicesClient } from '../../../src/services/api/services-client.js';
 import type { VolumeRow } from '../../../src/views/fields/services/volume-rows.js';
+import { withUnfinishedRestore } from '../../../src/views/operations/volumes/unfinished-restore.js';
+import type { VolumeCatalog } from '../../../src/views/operations/volumes/volume-catalog.js';
 
 const VERSION = { id: 'c01d', generation: 7, isFinal: true } as const;
 const ENTRY = { type: '0', path: 'rows', linkPath: '', size: 2 ** 21, mode: 0o644, uid: 0, gid: 0, mtimeNs: 0n };
@@ -50,7 +49,7 @@ it.each([
     { id: 'wal', data: VERSION, isUnrestored: true },
   ];
   const restore = withUnfinishedRestore(rows as VolumeRow[], { callServices }, async (watch) => {
-    for (let sent = 0; sent < count; sent++) await buffer(watch(Readable.from([encodeTarEnd()])));
+    for (let sent = 0; sent < count; sent++) watch()();
     throw new MesoError(code, 'the import failed');
   });
   await expect(restore).rejects.toMatchObject({ code });

@@ -1,8 +1,8 @@
 /** What `volume list` prints, with a scripted catalog. */
 import { expect, it, vi } from 'vitest';
 import { listVolumes } from '../../../src/cli/workloads/volume/list-volumes.js';
-import { matchVolumes } from '../../../src/cli/workloads/volume/volume-reference.js';
 import { toVolumeRows, type VolumeRow } from '../../../src/views/fields/services/volume-rows.js';
+import { matchVolumes } from '../../../src/views/operations/volumes/volume-reference.js';
 
 const catalog = vi.hoisted(() => ({ current: {} }));
 vi.mock('../../../src/cli/workloads/volume/volume-catalog.js', () => ({

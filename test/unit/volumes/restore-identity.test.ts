@@ -1,10 +1,10 @@
 /** A restore matches backups by their data and cluster, also after a volume has changed its kind. */
 import { expect, it } from 'vitest';
 import type { MesoError } from '../../../src/base/error.js';
-import type { VolumeOwner } from '../../../src/cli/workloads/volume/backup-scope.js';
-import { planRestore } from '../../../src/cli/workloads/volume/restore-plan.js';
-import type { Snapshot } from '../../../src/runtime/volumes/backup/restic.js';
 import type { VolumeRow } from '../../../src/views/fields/services/volume-rows.js';
+import type { VolumeOwner } from '../../../src/views/operations/volumes/backup-scope.js';
+import { planRestore } from '../../../src/views/operations/volumes/restore-plan.js';
+import type { Snapshot } from '../../../src/wire/backup-snapshot.js';
 
 const [SHARED, OWN] = ['shop:data', 'shop/db'];
 const holding = (id: string) => ({ data: { id, generation: 1 } });

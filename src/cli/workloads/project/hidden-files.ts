@@ -4,10 +4,10 @@ import type { ProjectChangeResponse } from '../../../services/api/changes.js';
 import type { AppDocument, ProjectDocument } from '../../../services/formats/native/document-schema.js';
 import { LOCAL_VOLUME_PREFIX } from '../../../services/spec/project-spec.js';
 import { toVolumeRows } from '../../../views/fields/services/volume-rows.js';
+import { AgentVolumes } from '../../../views/operations/volumes/agent-volumes.js';
+import { isCurrent } from '../../../views/operations/volumes/volume-reference.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
-import { AgentVolumes } from '../volume/agent-volumes.js';
-import { VolumeCatalog } from '../volume/volume-catalog.js';
-import { isCurrent } from '../volume/volume-reference.js';
+import { CliVolumeCatalog } from '../volume/volume-catalog.js';
 
 /** Warns of each new file that hides data. That loses nothing, because the data stays in the volume. */
 export async function warnOfHiddenFiles(
@@ -36,7 +36,7 @@ export async function warnOfHiddenFiles(
     if (files.length === 0) continue;
     const hiding: typeof files = [];
     try {
-      const agent = await AgentVolumes.of(row, new VolumeCatalog(cluster, services));
+      const agent = await AgentVolumes.of(row, new CliVolumeCatalog(cluster, services));
       for (const file of files) if (await agent.hasData(row, file.inside)) hiding.push(file);
     } catch (error) {
       console.printMessage(

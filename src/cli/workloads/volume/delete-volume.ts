@@ -3,6 +3,8 @@
 import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { instanceReference, type VolumeRow, volumeToJson } from '../../../views/fields/services/volume-rows.js';
+import { DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
+import { requireOne } from '../../../views/operations/volumes/volume-reference.js';
 import {
   deletionUnitOf,
   isDeletedWith,
@@ -11,9 +13,7 @@ import {
   volumeInUseError,
 } from '../../../views/operations/volumes.js';
 import { confirmByName } from '../../shared/input/confirm.js';
-import { DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
-import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
-import { requireOne } from './volume-reference.js';
+import { type CliVolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
 
 interface DeleteFlags extends VolumeFlags {
   readonly confirm?: string | undefined;
@@ -48,7 +48,7 @@ export function deleteVolume(reference: string, flags: DeleteFlags): Promise<num
 async function findDeletable(
   reference: string,
   { agent }: Pick<VolumeFlags, 'agent'>,
-  catalog: VolumeCatalog,
+  catalog: CliVolumeCatalog,
 ): Promise<{ readonly first: VolumeRow; readonly rows: readonly VolumeRow[] }> {
   const rows = await catalog.find(reference, { ...DESTRUCTIVE, agent });
   const outermost = rows.filter(

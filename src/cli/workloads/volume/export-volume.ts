@@ -7,15 +7,15 @@ import { unwrapParsedFlag } from '../../../base/flags/bad-flag.js';
 import { formatBytes } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { type VolumeRow, volumeToJson } from '../../../views/fields/services/volume-rows.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
+import { AgentVolumes } from '../../../views/operations/volumes/agent-volumes.js';
+import { chooseVolume } from '../../../views/operations/volumes/volume-reference.js';
 import { parseMaxPause } from '../../../wire/volume-transfer.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type ChunkWriter, saveFile } from '../sandbox/save-file.js';
-import { AgentVolumes } from './agent-volumes.js';
 import { withVersion } from './archive-version.js';
 import { copyArchive } from './copy-archive.js';
 import { runTransfer } from './run-transfer.js';
 import { type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
-import { chooseVolume } from './volume-reference.js';
 
 const GZIP_NAME = /\.t?gz$/;
 

@@ -14,14 +14,14 @@ import {
   type VolumeRow,
   volumeToJson,
 } from '../../../views/fields/services/volume-rows.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
+import { AgentVolumes } from '../../../views/operations/volumes/agent-volumes.js';
+import { chooseVolume } from '../../../views/operations/volumes/volume-reference.js';
 import type { AgentVolume } from '../../../wire/volume-transfer.js';
 import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
 import { formatDetails } from '../../shared/output/format-details.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
-import { AgentVolumes } from './agent-volumes.js';
-import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
-import { chooseVolume } from './volume-reference.js';
+import { type CliVolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
 
 /** How long `volume list` waits for all agents together. The use of the remaining volumes is left out. */
 const USAGE_TIMEOUT_MS = 2_000;
@@ -70,7 +70,7 @@ export function listVolumes(
   });
 }
 
-async function withUsedBytes(rows: readonly VolumeRow[], catalog: VolumeCatalog): Promise<readonly VolumeRow[]> {
+async function withUsedBytes(rows: readonly VolumeRow[], catalog: CliVolumeCatalog): Promise<readonly VolumeRow[]> {
   const signal = removeListenerLimit(AbortSignal.timeout(USAGE_TIMEOUT_MS));
   const permits = new Semaphore(CONCURRENT_AGENTS);
   const used = new Map<string, number | undefined>();
@@ -109,7 +109,7 @@ export function showVolume(reference: string, flags: VolumeFlags & Pick<Services
   });
 }
 
-async function readUsage(row: VolumeRow, catalog: VolumeCatalog): Promise<VolumeUsage> {
+async function readUsage(row: VolumeRow, catalog: CliVolumeCatalog): Promise<VolumeUsage> {
   let volume: AgentVolume | undefined;
   try {
     const agent = await AgentVolumes.of(row, catalog);

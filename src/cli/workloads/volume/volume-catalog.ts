@@ -1,67 +1,26 @@
-/** Finds the volumes that a command's arguments name. */
+/** Opens the catalog of volumes for a command. */
 
-import { workloadName } from '../../../base/text/format.js';
 import type { OperatorClient } from '../../../client/operator-client.js';
-import { toVolumeRows, type VolumeRow } from '../../../views/fields/services/volume-rows.js';
-import { VolumeInventory } from '../../../views/operations/volumes.js';
-import { deletedNameError, firstSegmentOf, type NameUse } from '../../shared/sessions/deleted-names.js';
+import type { NameUse } from '../../../views/operations/deleted-names.js';
+import { VolumeCatalog } from '../../../views/operations/volumes/volume-catalog.js';
+import type { Agent } from '../../../wire/gen/mesoctl-api.js';
 import { findServicesSession, type ServicesSessionFlags } from '../../shared/sessions/services-session.js';
 import { type ClusterSession, withSession } from '../../shared/sessions/session.js';
 import { findAgents } from '../image/call-agents.js';
-import { isNamedInFull, matchVolumes, outranksVolumes } from './volume-reference.js';
 
 export interface VolumeFlags extends ServicesSessionFlags {
   readonly agent?: string | undefined;
   readonly json: boolean;
 }
 
-export function withVolumeCatalog<T>(flags: VolumeFlags, run: (catalog: VolumeCatalog) => Promise<T>): Promise<T> {
+export function withVolumeCatalog<T>(flags: VolumeFlags, run: (catalog: CliVolumeCatalog) => Promise<T>): Promise<T> {
   return withSession(flags, async (cluster) =>
-    run(new VolumeCatalog(cluster, (await findServicesSession(flags, cluster))?.services)),
+    run(new CliVolumeCatalog(cluster, (await findServicesSession(flags, cluster))?.services)),
   );
 }
 
-export class VolumeCatalog extends VolumeInventory<ClusterSession<OperatorClient>> {
-  /** Returns the volumes that match, or all volumes without a reference. `agent` restricts them to one agent. */
-  async find(
-    reference: string | undefined,
-    { agent, ...use }: NameUse & Pick<VolumeFlags, 'agent'>,
-  ): Promise<readonly VolumeRow[]> {
-    const select = (rows: readonly VolumeRow[]) => (reference === undefined ? rows : matchVolumes(rows, reference));
-    const report = await this.report();
-    const ofApps = select(toVolumeRows(report?.volumes ?? []));
-    // Listing all agents is expensive in a large cluster.
-    const needsOthers = reference === undefined || ofApps.length === 0;
-    const others = needsOthers ? select(await this.ofOtherFrameworks(report)) : [];
-    const matches = [...ofApps, ...others];
-    if (use.isDestructive && reference !== undefined && report !== undefined)
-      await this.#refuseDeletedName(reference, matches);
-    return this.#onAgent(matches, agent, use);
-  }
-
-  /** Applies the rule of `deleted-names.ts`. */
-  async #refuseDeletedName(reference: string, matches: readonly VolumeRow[]): Promise<void> {
-    const [first] = matches;
-    if (first === undefined || matches.some((row) => isNamedInFull(row, reference))) return;
-    const deletions = await this.callServices((services, signal) =>
-      services.deletions(firstSegmentOf(reference), signal),
-    );
-    const found = deletions.find((one) => outranksVolumes(one, matches, reference));
-    if (found === undefined) return;
-    const deleted = `${found.kind === 'app' ? 'the app' : 'the volume of'} ${workloadName(found.name)}`;
-    throw deletedNameError({ noun: 'volume', reference, deleted, at: found.at, near: first.reference });
-  }
-
-  async #onAgent(
-    rows: readonly VolumeRow[],
-    reference: string | undefined,
-    use: NameUse,
-  ): Promise<readonly VolumeRow[]> {
-    if (reference === undefined) return rows;
-    // The masters cannot resolve the agent of a lost volume.
-    const exact = rows.filter(({ agentId, host }) => reference === agentId || reference === host);
-    if (exact.length > 0) return exact;
-    const [agent] = await findAgents([reference], this.cluster, use);
-    return rows.filter(({ agentId }) => agentId === agent?.agent_id.value);
+export class CliVolumeCatalog extends VolumeCatalog<ClusterSession<OperatorClient>> {
+  async findAgent(reference: string, use: NameUse): Promise<Agent | undefined> {
+    return (await findAgents([reference], this.cluster, use))[0];
   }
 }

@@ -5,30 +5,10 @@ import { text } from 'node:stream/consumers';
 import { MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
-import type { BackupPlan, BackupVolume } from '../../../wire/backup-task.js';
+import type { Snapshot } from '../../../wire/backup-snapshot.js';
 import { readArchivedVersion } from '../../../wire/volume-transfer.js';
 import { captureStderrTail, startProcess } from '../../process/start-process.js';
 import { type ResticSettings, redact } from './restic-settings.js';
-
-/** The copy and the data that a backup comes from. Releases before 0.4.0 record no `cluster`, `data` or `rank`. */
-export type BackupOrigin = Pick<BackupVolume, 'data' | 'instance' | 'lineage' | 'since'> &
-  Pick<BackupPlan, 'cluster' | 'rank'>;
-
-/** A restic snapshot, which holds the archive of one volume. */
-export interface Snapshot extends BackupOrigin, Pick<BackupVolume, 'app' | 'name'> {
-  readonly snapshotId: string;
-  /** The backup id, shared by the snapshots of all volumes that were cloned together. */
-  readonly backup: string;
-  readonly role: string;
-  readonly timeMs: number;
-  readonly bytes: number;
-  /** True if the clone's volumes have been empty at each of their backups. */
-  readonly isBlank?: boolean;
-  /** The id of the last backup before a collapse in size that is still unresolved. */
-  readonly shrunkFrom?: string | undefined;
-  /** Whether the repository has every volume of the clone. */
-  readonly isComplete: boolean;
-}
 
 /** An entry of `restic snapshots --json`. */
 interface ResticSnapshot {
@@ -72,32 +52,13 @@ function parseSnapshot({ id, tags = [], time }: ResticSnapshot) {
   return { ...origin, backup, bytes, isBlank, parts, shrunkFrom, snapshotId: id, timeMs: Date.parse(time) };
 }
 
-/** Whether both values are known, and differ. */
-export function differ<T>(a: T | undefined, b: T | undefined): boolean {
-  return a !== undefined && b !== undefined && a !== b;
-}
-
-/** Whether both come from one copy, or from copies that have replaced each other within a cluster. */
-export function isSameLineage(a: BackupOrigin, b: BackupOrigin): boolean {
-  return a.instance === b.instance || (Boolean(a.lineage) && a.lineage === b.lineage && !differ(a.cluster, b.cluster));
-}
-
-/** Whether both are stages of the same data in one lineage. */
-export function isSameHistory(a: BackupOrigin, b: BackupOrigin): boolean {
-  return isSameLineage(a, b) && !differ(a.data?.id, b.data?.id);
-}
-
-/** Returns the newest backup of a copy that has replaced the given one. `all` must be newest first. */
-export function findSuccessor(
-  all: readonly Snapshot[],
-  copy: BackupOrigin & Pick<Snapshot, 'role'>,
-): Snapshot | undefined {
-  const related = all.filter((one) => one.isComplete && one.role === copy.role && isSameHistory(one, copy));
-  return related.find((one) => one.instance !== copy.instance && (one.since ?? 0) > (copy.since ?? 0));
-}
-
 export function resticStatusOf(error: unknown): unknown {
   return error instanceof MesoError ? error.details.resticStatus : undefined;
+}
+
+/** Whether restic has exited with `status`, or with the status that versions before 0.17 use for every error. */
+export function mayBe(error: unknown, status: number): boolean {
+  return resticStatusOf(error) === status || resticStatusOf(error) === RESTIC_STATUS.failed;
 }
 
 export class Restic {
@@ -121,6 +82,11 @@ export class Restic {
     } finally {
       await stop();
     }
+  }
+
+  /** Yields the archive in a snapshot. Throws after the last chunk if it is incomplete. */
+  dump({ name, snapshotId }: Pick<Snapshot, 'name' | 'snapshotId'>): AsyncIterable<Buffer> {
+    return this.stream(['dump', '--no-lock', snapshotId, `/${name}.tar`]);
   }
 
   /** Saves `archive` as a snapshot. restic treats any EOF as success, so stdin is closed only after a whole archive. */

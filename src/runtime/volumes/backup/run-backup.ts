@@ -2,19 +2,10 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { getOrInsert } from '../../../base/get-or-insert.js';
 import { formatBytes, formatElapsedMs } from '../../../base/text/format.js';
+import { differ, findSuccessor, isSameHistory, type Snapshot } from '../../../wire/backup-snapshot.js';
 import { BACKUP_SHRUNK_STATUS, type BackupPlan, type BackupVolume, KEEP_PERIODS } from '../../../wire/backup-task.js';
 import type { RemoteClone } from './clone-socket.js';
-import {
-  differ,
-  findSuccessor,
-  formatTags,
-  isSameHistory,
-  QUERY_TIMEOUT_MS,
-  RESTIC_STATUS,
-  type Restic,
-  resticStatusOf,
-  type Snapshot,
-} from './restic.js';
+import { formatTags, mayBe, QUERY_TIMEOUT_MS, RESTIC_STATUS, type Restic, resticStatusOf } from './restic.js';
 
 export interface BackupRun extends BackupPlan {
   readonly role: string;
@@ -237,8 +228,4 @@ async function retryWhileLocked(
     waitedMs += delayMs;
     await sleep(delayMs);
   }
-}
-
-function mayBe(error: unknown, status: number): boolean {
-  return resticStatusOf(error) === status || resticStatusOf(error) === RESTIC_STATUS.failed;
 }

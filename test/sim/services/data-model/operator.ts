@@ -15,11 +15,11 @@ import { deleteVolume } from '../../../../src/cli/workloads/volume/delete-volume
 import { exportVolume } from '../../../../src/cli/workloads/volume/export-volume.js';
 import { importVolume } from '../../../../src/cli/workloads/volume/import-volume.js';
 import { restoreVolumes } from '../../../../src/cli/workloads/volume/restore-volume.js';
-import { matchVolumes } from '../../../../src/cli/workloads/volume/volume-reference.js';
 import type { ActionRequest } from '../../../../src/services/api/changes.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import { uuidOf } from '../../../../src/services/records/instance-id.js';
 import { toVolumeRows, type VolumeRow } from '../../../../src/views/fields/services/volume-rows.js';
+import { matchVolumes } from '../../../../src/views/operations/volumes/volume-reference.js';
 import { ADDRESS, Boundary, NO_TIMEOUT } from './boundary.js';
 import { type Import, Oracle, Violation } from './oracle.js';
 import { type ProjectFile, toEarlierDocuments, toProjectDocument } from './project-file.js';

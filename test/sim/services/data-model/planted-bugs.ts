@@ -69,7 +69,7 @@ export const DATA_BUGS: readonly DataBug[] = [
   },
   {
     name: 'a service starts after an interrupted restore',
-    file: 'cli/workloads/volume/unfinished-restore.ts',
+    file: 'views/operations/volumes/unfinished-restore.ts',
     from: 'targets.length < 2',
     to: 'true',
     invariant: 'starts on one backup',
@@ -85,7 +85,7 @@ export const DATA_BUGS: readonly DataBug[] = [
   },
   {
     name: 'an import abandons the writes since the export without a warning',
-    file: 'cli/workloads/volume/import-volume.ts',
+    file: 'views/operations/volumes/import-archive.ts',
     from: 'old?.hasNewerWrites',
     to: 'false',
     invariant: 'keeps the newest copy',

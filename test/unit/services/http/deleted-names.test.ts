@@ -4,15 +4,15 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DESTRUCTIVE, NON_DESTRUCTIVE } from '../../../../src/cli/shared/sessions/deleted-names.js';
-import { resolveApp, resolveApps } from '../../../../src/cli/shared/sessions/resolve-app.js';
 import type { ServicesSession } from '../../../../src/cli/shared/sessions/services-session.js';
 import { resolveJobs, resolveWholeJobs } from '../../../../src/cli/workloads/job/resolve-job.js';
-import { resolveBackupScope } from '../../../../src/cli/workloads/volume/backup-scope.js';
-import { VolumeCatalog } from '../../../../src/cli/workloads/volume/volume-catalog.js';
-import { outranksVolumes } from '../../../../src/cli/workloads/volume/volume-reference.js';
+import { CliVolumeCatalog } from '../../../../src/cli/workloads/volume/volume-catalog.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import { recordEvictedRun } from '../../../../src/services/jobs/deleted-names.js';
 import type { VolumeRow } from '../../../../src/views/fields/services/volume-rows.js';
+import { resolveApp, resolveApps } from '../../../../src/views/operations/resolve-app.js';
+import { resolveBackupScope } from '../../../../src/views/operations/volumes/backup-scope.js';
+import { outranksVolumes } from '../../../../src/views/operations/volumes/volume-reference.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { startNativePort } from './native-fixture.js';
 
@@ -46,7 +46,7 @@ async function startLab(documents: readonly object[]) {
   const { cluster, services } = sessionOf();
   const select = async (name: string, use = DESTRUCTIVE) => (await resolveApp(services, name, { ...use, signal })).id;
   await apply(documents);
-  const catalog = new VolumeCatalog(cluster as never, services);
+  const catalog = new CliVolumeCatalog(cluster, services);
   return { apply, catalog, request, select, services, sessionOf, world: lab.world };
 }
 

@@ -1,10 +1,10 @@
 /** Resolves the names of apps for commands that change them, and applies the rule of `deleted-names.ts`. */
-import { MesoError } from '../../../base/error.js';
-import { workloadName } from '../../../base/text/format.js';
-import type { AppReport } from '../../../services/api/reports.js';
-import type { ServicesClient } from '../../../services/api/services-client.js';
-import { absoluteId } from '../../../services/spec/app-id.js';
-import { findApp, findAppAndInstance, findApps } from '../../../views/fields/services/app-name.js';
+import { MesoError } from '../../base/error.js';
+import { workloadName } from '../../base/text/format.js';
+import type { AppReport } from '../../services/api/reports.js';
+import type { ServicesClient } from '../../services/api/services-client.js';
+import { absoluteId } from '../../services/spec/app-id.js';
+import { findApp, findAppAndInstance, findApps } from '../fields/services/app-name.js';
 import { deletedNameError, firstSegmentOf, type NameUse } from './deleted-names.js';
 
 interface Lookup extends NameUse {

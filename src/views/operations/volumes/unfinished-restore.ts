@@ -1,11 +1,11 @@
 /** Keeps services off their volumes while a restore has filled only some of them. */
 
 import { MesoError } from '../../../base/error.js';
-import type { VolumeRow } from '../../../views/fields/services/volume-rows.js';
+import type { VolumeRow } from '../../fields/services/volume-rows.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 
-/** Wraps an archive on its way to `importArchive`. */
-type ArchiveWatcher = (archive: AsyncIterable<Buffer>) => AsyncIterable<Buffer>;
+/** Called before each import. The returned function must be called once the agent may have the whole archive. */
+type ArchiveWatcher = () => () => void;
 
 /**
  * Marks `targets`, the volumes that `restore` overwrites or replaces, and runs it. Each import clears its own mark. If
@@ -19,19 +19,15 @@ export async function withUnfinishedRestore<T>(
   // A scheduler that reports no version cannot mark volumes.
   const ids = targets.filter(({ data, isUnrestored }) => data !== undefined && !isUnrestored).map(({ id }) => id);
   // A single import is atomic.
-  if (targets.length < 2 || ids.length === 0) return restore((archive) => archive);
+  if (targets.length < 2 || ids.length === 0) return restore(() => () => undefined);
   const mark = (isUnrestored: boolean) =>
     catalog.callServices((services, signal) => services.markRestore(ids, isUnrestored, signal));
   const archives = { begun: 0, sent: 0 };
-  async function* countSent(archive: AsyncIterable<Buffer>) {
-    yield* archive;
-    archives.sent++;
-  }
   await mark(true);
   try {
-    return await restore((archive) => {
+    return await restore(() => {
       archives.begun++;
-      return countSent(archive);
+      return () => void archives.sent++;
     });
   } catch (error) {
     // An agent changes a volume only after it has received the whole archive, and has accepted it.

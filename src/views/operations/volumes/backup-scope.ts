@@ -1,20 +1,14 @@
-/** Resolves the argument of the backup commands to volumes, and opens their restic repository. */
-import { readFile } from 'node:fs/promises';
+/** Resolves the argument of the backup commands to volumes. */
 import { MesoError } from '../../../base/error.js';
 import { workloadName } from '../../../base/text/format.js';
-import { describeSystemError } from '../../../runtime/util/system-error.js';
-import { Restic } from '../../../runtime/volumes/backup/restic.js';
-import { readResticSettings } from '../../../runtime/volumes/backup/restic-settings.js';
-import { parseSecretReference, type SecretReference } from '../../../security/secrets/secret-rules.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import type { ProjectDocument } from '../../../services/formats/native/document-schema.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
 import { backupMountsOf, warnOfUncoveredMounts } from '../../../services/spec/backup-coverage.js';
-import { toVolumeRows, type VolumeRow } from '../../../views/fields/services/volume-rows.js';
-import { callSecretsApi } from '../../../views/operations/secrets.js';
-import { deletedNameError, type NameUse } from '../../shared/sessions/deleted-names.js';
-import { resolveAppAndInstance } from '../../shared/sessions/resolve-app.js';
+import { toVolumeRows, type VolumeRow } from '../../fields/services/volume-rows.js';
+import { deletedNameError, type NameUse } from '../deleted-names.js';
+import { resolveAppAndInstance } from '../resolve-app.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 import { hasPath, isCurrent, isOfInstance, splitVolumeReference } from './volume-reference.js';
 
@@ -155,24 +149,4 @@ function resolveBackedUpApp(
 
 export function noBackupKeyError({ name }: BackupScope, alternative = ''): MesoError {
   return new MesoError('REFUSED', `${name} has no backups: add the key "backup" to its definition${alternative}`);
-}
-
-export async function openWithFile(path: string): Promise<Restic> {
-  const text = await readFile(path, 'utf8').catch((error: unknown) => {
-    throw new MesoError('BAD_INPUT', `cannot read ${path}: ${describeSystemError(error)}`);
-  });
-  return new Restic(readResticSettings(text));
-}
-
-/**
- * Opens the restic repository that the backup secret describes. Another account may have written the secret, so
- * settings that use this machine's files, programs or credentials are rejected.
- */
-export async function openWithSecret(scope: BackupScope, { cluster }: VolumeCatalog): Promise<Restic> {
-  if (scope.secret === undefined) throw noBackupKeyError(scope, ', or name a repository with --env-file');
-  const reference = parseSecretReference(scope.secret) as SecretReference;
-  const { value } = await callSecretsApi(cluster, (options) => cluster.client.readSecret(reference, options));
-  const restriction =
-    "A secret cannot use this machine's files, programs or credentials: pass the settings with --env-file";
-  return new Restic(readResticSettings(Buffer.from(value).toString(), restriction));
 }

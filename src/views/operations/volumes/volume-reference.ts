@@ -6,8 +6,8 @@ import type { DeletedName } from '../../../services/records/deletions.js';
 import { sharedVolumeIn } from '../../../services/records/reservations.js';
 import { absoluteId } from '../../../services/spec/app-id.js';
 import { isImpliedVolume } from '../../../services/spec/project-spec.js';
-import { findAppAndInstance, instanceUuid } from '../../../views/fields/services/app-name.js';
-import type { VolumeRow } from '../../../views/fields/services/volume-rows.js';
+import { findAppAndInstance, instanceUuid } from '../../fields/services/app-name.js';
+import type { VolumeRow } from '../../fields/services/volume-rows.js';
 
 const MAX_SHOWN = 5;
 const CURRENT_STATES: readonly VolumeRow['state'][] = ['in-use', 'waiting', 'spare', 'creating'];

@@ -2,6 +2,7 @@
 import { MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { keyOfDockerVolume } from '../../../services/spec/shared-volumes.js';
 import {
   type BackupOrigin,
   differ,
@@ -9,10 +10,9 @@ import {
   isSameHistory,
   isSameLineage,
   type Snapshot,
-} from '../../../runtime/volumes/backup/restic.js';
-import { keyOfDockerVolume } from '../../../services/spec/shared-volumes.js';
-import { shortInstanceId } from '../../../views/fields/services/app-volumes.js';
-import { instanceReference, type VolumeRow } from '../../../views/fields/services/volume-rows.js';
+} from '../../../wire/backup-snapshot.js';
+import { shortInstanceId } from '../../fields/services/app-volumes.js';
+import { instanceReference, type VolumeRow } from '../../fields/services/volume-rows.js';
 import type { BackupScope, VolumeOwner } from './backup-scope.js';
 import { isCurrent } from './volume-reference.js';
 
@@ -26,7 +26,7 @@ export interface RestoreStep {
   readonly omitted: readonly string[];
 }
 
-interface RestoreChoice {
+export interface RestoreChoice {
   readonly id?: string | undefined;
   readonly agent?: string | undefined;
   readonly from?: string | undefined;
@@ -43,7 +43,7 @@ interface Candidates {
 }
 
 const isShared = ({ app }: { readonly app: string }) => app.includes(':');
-export const projectOf = (app: string) => app.replace(/[/:].*/, '');
+const projectOf = (app: string) => app.replace(/[/:].*/, '');
 const withoutProject = (app: string) => app.slice(projectOf(app).length);
 
 /**
@@ -100,8 +100,17 @@ export function listUnmatched(scope: BackupScope, all: readonly Snapshot[], choi
   return [...new Set(unmatched.map((one) => (isShared(one) ? one.app : `${one.app}:${one.name}`)))];
 }
 
+/** Returns the complete backups that `volume backups` lists for `reference`, which has resolved to `scope`. */
+export function selectBackups(reference: string, scope: BackupScope, all: readonly Snapshot[]): readonly Snapshot[] {
+  // A whole project also has the backups of volumes that its services no longer mount.
+  const isWhole = scope.mounted !== undefined && reference.replace(/^\//, '') === projectOf(scope.name);
+  const isOwn = (one: Snapshot) =>
+    (isWhole && projectOf(one.app) === scope.name) || scope.owners.some((owner) => isBackupOf(owner, one, scope));
+  return all.filter((one) => one.isComplete && one.role === scope.role && isOwn(one));
+}
+
 /** Whether the snapshot is of one of the owner's volumes, which may have been of the other kind at that time. */
-export function isBackupOf(owner: VolumeOwner, one: Snapshot, scope: BackupScope, from?: string): boolean {
+function isBackupOf(owner: VolumeOwner, one: Snapshot, scope: BackupScope, from?: string): boolean {
   const source = sourceOf(owner.app, scope, from);
   if (withoutProject(source) !== withoutProject(owner.app)) return [one.app, `${one.app}:${one.name}`].includes(source);
   const homes = projectOf(one.app) === projectOf(source) ? homesOf(one, scope) : [];

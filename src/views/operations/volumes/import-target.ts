@@ -7,10 +7,10 @@ import { sh } from '../../../base/text/shell-word.js';
 import { outlivesApp } from '../../../services/records/reservations.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf, volumeMountPathOf } from '../../../services/spec/app-traits.js';
-import type { VolumeRow } from '../../../views/fields/services/volume-rows.js';
-import { volumeInUseError } from '../../../views/operations/volumes.js';
-import { type NameUse, NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
-import { resolveAppAndInstance } from '../../shared/sessions/resolve-app.js';
+import type { VolumeRow } from '../../fields/services/volume-rows.js';
+import { type NameUse, NON_DESTRUCTIVE } from '../deleted-names.js';
+import { resolveAppAndInstance } from '../resolve-app.js';
+import { volumeInUseError } from '../volumes.js';
 import { AgentVolumes } from './agent-volumes.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 import {

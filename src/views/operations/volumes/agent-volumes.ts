@@ -16,8 +16,6 @@ import { DEFAULT_AGENT_PORT } from '../../../net/address.js';
 import { sharedVolumeIn } from '../../../services/records/reservations.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { hasDockerSemantics } from '../../../services/spec/app-traits.js';
-import type { VolumeRow } from '../../../views/fields/services/volume-rows.js';
-import { volumeInUseError } from '../../../views/operations/volumes.js';
 import {
   type AgentVolume,
   TAR_MEDIA_TYPE,
@@ -25,14 +23,27 @@ import {
   TRANSFER_IDLE_TIMEOUT_MS,
   type VolumeImportResult,
 } from '../../../wire/volume-transfer.js';
-import { type NameUse, NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
-import { agentHostnameOrId, findAgents } from '../image/call-agents.js';
+import type { VolumeRow } from '../../fields/services/volume-rows.js';
+import { type NameUse, NON_DESTRUCTIVE } from '../deleted-names.js';
+import { volumeInUseError } from '../volumes.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 
 const CONNECT_TIMEOUT_MS = 10_000;
 /** Added to the agent's deadlines, so that its more specific error arrives first. */
 const DEADLINE_MARGIN_MS = 30_000;
 const MAX_JSON_BYTES = 64 * 1024 ** 2;
+
+/** Time for an import whose archive the agent reads from a task. It matches the longest run of restic. */
+const TASK_IMPORT_TIMEOUT_MS = 24 * 3_600_000;
+
+/** An archive to upload, or the container of a backup task on the same agent that offers one. */
+type ImportSource = AsyncIterable<Buffer> | { readonly containerId: string };
+
+export interface AgentImportOptions {
+  readonly replace: boolean;
+  readonly signal: AbortSignal;
+  readonly warn: (message: string) => void;
+}
 
 type Target = Pick<HttpRequest, 'access' | 'address'>;
 
@@ -47,7 +58,7 @@ export class AgentVolumes {
 
   /** Resolves an agent's hostname or id. Throws NOT_FOUND, AMBIGUOUS or AGENT_UNREACHABLE. */
   static async find(reference: string, catalog: VolumeCatalog, use: NameUse): Promise<AgentVolumes> {
-    const [agent] = await findAgents([reference], catalog.cluster, use);
+    const agent = await catalog.findAgent(reference, use);
     const host = agent?.ip ?? agent?.hostname;
     if (agent === undefined || host === undefined)
       throw new MesoError('AGENT_UNREACHABLE', `the address of agent ${reference} is unknown`);
@@ -55,7 +66,7 @@ export class AgentVolumes {
     const access = accessForRole('agent', catalog.cluster.client.accessToAgent(agent_id.value));
     return new AgentVolumes(
       agent_id.value,
-      agentHostnameOrId(agent),
+      agent.hostname || agent_id.value,
       { address: { host, port }, access },
       catalog,
       agent.state === 'UNREACHABLE',
@@ -126,21 +137,25 @@ export class AgentVolumes {
 
   async import(
     row: VolumeRow,
-    chunks: AsyncIterable<Buffer>,
-    { replace, signal }: { readonly replace: boolean; readonly signal: AbortSignal },
+    source: ImportSource,
+    { replace, signal, warn }: AgentImportOptions,
   ): Promise<VolumeImportResult> {
     const onSeveralUsers = (users: readonly string[]) =>
-      this.catalog.cluster.console.printMessage(
+      warn(
         `Warning: the files of ${row.reference} keep their owners, because its containers run as ${users.join(' and ')}. Check that each can open them.`,
       );
-    return this.#json(`the import into ${row.reference}`, {
-      path: `/volumes/import?${await this.#prepareTransfer(row, false, onSeveralUsers)}&replace=${replace}`,
-      method: 'PUT',
-      headers: { 'Content-Type': TAR_MEDIA_TYPE },
-      upload: { chunks, idleTimeoutMs: TRANSFER_IDLE_TIMEOUT_MS + DEADLINE_MARGIN_MS },
-      responseTimeoutMs: TRANSFER_FLUSH_TIMEOUT_MS + DEADLINE_MARGIN_MS,
-      signal,
-    });
+    const query = await this.#prepareTransfer(row, false, onSeveralUsers);
+    if ('containerId' in source) query.set('container', source.containerId);
+    const content =
+      'containerId' in source
+        ? { body: '', responseTimeoutMs: TASK_IMPORT_TIMEOUT_MS }
+        : {
+            headers: { 'Content-Type': TAR_MEDIA_TYPE },
+            upload: { chunks: source, idleTimeoutMs: TRANSFER_IDLE_TIMEOUT_MS + DEADLINE_MARGIN_MS },
+            responseTimeoutMs: TRANSFER_FLUSH_TIMEOUT_MS + DEADLINE_MARGIN_MS,
+          };
+    const path = `/volumes/import?${query}&replace=${replace}`;
+    return this.#json(`the import into ${row.reference}`, { path, method: 'PUT', signal, ...content });
   }
 
   /** Checks that the volume is available, and returns the query that names it and the user of its app. */
@@ -190,7 +205,7 @@ export class AgentVolumes {
     } catch (error) {
       // The source of the upload has failed. An agent imports only a whole request, so the outcome is known.
       if (request.upload && error instanceof ConnectionFailure && error.cause instanceof MesoError) throw error.cause;
-      throw connectionFailureToError(error, what, request.upload === undefined);
+      throw connectionFailureToError(error, what, request.method !== 'PUT');
     }
   }
 }

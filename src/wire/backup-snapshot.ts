@@ -1,0 +1,46 @@
+/** A volume's snapshot in a restic repository, and how snapshots relate. See src/runtime/volumes/backup/DESIGN.md. Pure. */
+import type { BackupPlan, BackupVolume } from './backup-task.js';
+
+/** The copy and the data that a backup comes from. Releases before 0.4.0 record no `cluster`, `data` or `rank`. */
+export type BackupOrigin = Pick<BackupVolume, 'data' | 'instance' | 'lineage' | 'since'> &
+  Pick<BackupPlan, 'cluster' | 'rank'>;
+
+/** A restic snapshot, which holds the archive of one volume. */
+export interface Snapshot extends BackupOrigin, Pick<BackupVolume, 'app' | 'name'> {
+  readonly snapshotId: string;
+  /** The backup id, shared by the snapshots of all volumes that were cloned together. */
+  readonly backup: string;
+  readonly role: string;
+  readonly timeMs: number;
+  readonly bytes: number;
+  /** True if the clone's volumes have been empty at each of their backups. */
+  readonly isBlank?: boolean;
+  /** The id of the last backup before a collapse in size that is still unresolved. */
+  readonly shrunkFrom?: string | undefined;
+  /** Whether the repository has every volume of the clone. */
+  readonly isComplete: boolean;
+}
+
+/** Whether both values are known, and differ. */
+export function differ<T>(a: T | undefined, b: T | undefined): boolean {
+  return a !== undefined && b !== undefined && a !== b;
+}
+
+/** Whether both come from one copy, or from copies that have replaced each other within a cluster. */
+export function isSameLineage(a: BackupOrigin, b: BackupOrigin): boolean {
+  return a.instance === b.instance || (Boolean(a.lineage) && a.lineage === b.lineage && !differ(a.cluster, b.cluster));
+}
+
+/** Whether both are stages of the same data in one lineage. */
+export function isSameHistory(a: BackupOrigin, b: BackupOrigin): boolean {
+  return isSameLineage(a, b) && !differ(a.data?.id, b.data?.id);
+}
+
+/** Returns the newest backup of a copy that has replaced the given one. `all` must be newest first. */
+export function findSuccessor(
+  all: readonly Snapshot[],
+  copy: BackupOrigin & Pick<Snapshot, 'role'>,
+): Snapshot | undefined {
+  const related = all.filter((one) => one.isComplete && one.role === copy.role && isSameHistory(one, copy));
+  return related.find((one) => one.instance !== copy.instance && (one.since ?? 0) > (copy.since ?? 0));
+}
