@@ -7,7 +7,6 @@ import {
   createToken,
   deleteTokens,
   listTokens,
-  parseTokenId,
 } from '../../../src/cli/access/account/tokens.js';
 import {
   changeUser,
@@ -20,6 +19,7 @@ import {
 import { whoAmI } from '../../../src/cli/access/account/whoami.js';
 import { revokeNode, rotateClusterCa, showSecurity } from '../../../src/cli/access/security/cluster-nodes.js';
 import type { AccountSession } from '../../../src/cli/shared/sessions/account-calls.js';
+import { parseTokenId } from '../../../src/views/operations/access/tokens.js';
 import type { Call, Response } from '../../../src/wire/gen/mesoctl-api.js';
 import type { Token, User } from '../../../src/wire/gen/mesoctl-security.js';
 import { schemaErrors } from '../../harness/schemas.js';

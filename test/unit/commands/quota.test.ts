@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { removeQuotas, type SetQuotaOptions, setQuota } from '../../../src/cli/cluster/quota/change-quota.js';
 import { printQuotas } from '../../../src/cli/cluster/quota/list-quotas.js';
-import { parseAmountChanges } from '../../../src/cli/cluster/quota/quota-amounts.js';
+import { parseAmountChanges } from '../../../src/views/fields/cluster/quota-amounts.js';
 import type * as master from '../../../src/wire/gen/master.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as quota from '../../../src/wire/gen/quota.js';

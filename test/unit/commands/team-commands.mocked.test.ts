@@ -10,13 +10,13 @@ import {
 } from '../../../src/cli/access/team/change-teams.js';
 import { printTeam } from '../../../src/cli/access/team/read-teams.js';
 import { readTeamFiles } from '../../../src/cli/access/team/team-file.js';
-import { readWorkloads } from '../../../src/cli/access/team/team-workloads.js';
 import { withSession } from '../../../src/cli/shared/sessions/session.js';
+import { readWorkloads } from '../../../src/views/operations/access/team-workloads.js';
 import type { Team } from '../../../src/wire/gen/mesoctl-teams.js';
 
 vi.mock('../../../src/cli/shared/sessions/session.js', { spy: true });
 vi.mock('../../../src/cli/access/team/team-file.js', { spy: true });
-vi.mock('../../../src/cli/access/team/team-workloads.js', { spy: true });
+vi.mock('../../../src/views/operations/access/team-workloads.js', { spy: true });
 
 const quota = { guarantees: { cpus: { value: 1 } }, limits: { cpus: { value: 2 } } };
 const SHOP: Team = { name: 'shop', quota, policy: { networks: ['bridge', 'host'] } };

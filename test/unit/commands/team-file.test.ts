@@ -4,14 +4,14 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { toTeamDocument } from '../../../src/cli/access/team/team-document.js';
 import { readTeamFiles } from '../../../src/cli/access/team/team-file.js';
-import { grantsFor, listNewViolations } from '../../../src/cli/access/team/team-workloads.js';
 import { formatJsonOrYaml } from '../../../src/cli/shared/output/output-format.js';
 import { NO_TEAMS } from '../../../src/security/rules/teams.js';
 import type { WorkloadNeeds } from '../../../src/services/api/reports.js';
+import { toTeamDocument } from '../../../src/views/fields/access/team-document.js';
 import { roleDetails } from '../../../src/views/fields/details/role.js';
 import type { RoleRow } from '../../../src/views/fields/rows.js';
+import { grantsFor, listNewViolations } from '../../../src/views/operations/access/team-workloads.js';
 import type { Team } from '../../../src/wire/gen/mesoctl-teams.js';
 import { projectRoot } from '../../harness/process.mjs';
 

@@ -27,10 +27,10 @@ import { LeaderRoute } from '../../../client/leader-route.js';
 import { OperatorClient } from '../../../client/operator-client.js';
 import { type Address, formatAddress } from '../../../net/address.js';
 import { normalizePastedToken } from '../../../security/tokens/pasted.js';
+import { formatCaller } from '../../../views/fields/access/account-records.js';
 import { promptSecret } from '../../shared/input/prompt-secret.js';
 import type { Console } from '../../shared/output/console.js';
 import { warnIfEnvOverrides } from '../context/change-contexts.js';
-import { formatCaller } from './account-records.js';
 import { computeCertFingerprint, fetchUnverifiedCas } from './fetch-ca.js';
 import { saveLogin } from './saved-login.js';
 

@@ -3,9 +3,9 @@
 import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { ClusterContext } from '../../../client/contexts/contexts.js';
+import { parseTokenId } from '../../../views/operations/access/tokens.js';
 import { type AccountSession, callAccountApi } from '../../shared/sessions/account-calls.js';
 import { contextsSharingToken, removeSavedToken } from './saved-login.js';
-import { parseTokenId } from './tokens.js';
 
 /** Logs out of the session's context. `authorization` is the Authorization header that contains the token. */
 export async function logOut(

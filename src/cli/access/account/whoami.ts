@@ -1,17 +1,17 @@
 /** Implements `whoami`: prints the authenticated identity and its permissions. */
 import { sh } from '../../../base/text/shell-word.js';
-import { replaceControlChars } from '../../../views/text/width.js';
-import type { WhoAmI } from '../../../wire/gen/mesoctl-security.js';
-import { formatJsonOrYaml, type OutputFormat } from '../../shared/output/output-format.js';
-import { formatTable } from '../../shared/output/table.js';
-import { type AccountSession, callAccountApi, formatMasterAddress } from '../../shared/sessions/account-calls.js';
 import {
   accessLevelName,
   callerToJson,
   formatAllowedNames,
   formatRelativeTime,
   formatRoles,
-} from './account-records.js';
+} from '../../../views/fields/access/account-records.js';
+import { replaceControlChars } from '../../../views/text/width.js';
+import type { WhoAmI } from '../../../wire/gen/mesoctl-security.js';
+import { formatJsonOrYaml, type OutputFormat } from '../../shared/output/output-format.js';
+import { formatTable } from '../../shared/output/table.js';
+import { type AccountSession, callAccountApi, formatMasterAddress } from '../../shared/sessions/account-calls.js';
 
 export async function whoAmI(format: OutputFormat, session: AccountSession): Promise<void> {
   const { console, nowMs } = session;

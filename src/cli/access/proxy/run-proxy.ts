@@ -8,12 +8,12 @@
 import type { OperatorClient } from '../../../client/operator-client.js';
 import { formatAddress } from '../../../net/address.js';
 import { isLoopback } from '../../../net/ip.js';
+import { formatCaller } from '../../../views/fields/access/account-records.js';
 import type { WhoAmI } from '../../../wire/gen/mesoctl-security.js';
 import { type ListenFlags, parseListenEndpoint } from '../../shared/args/listen-address.js';
 import { InterruptSignalListener } from '../../shared/input/interrupts.js';
 import { callAccountApi } from '../../shared/sessions/account-calls.js';
 import type { ClusterSession } from '../../shared/sessions/session.js';
-import { formatCaller } from '../account/account-records.js';
 import { startProxyListener } from './proxy-port.js';
 
 /** Runs the proxy until a signal arrives, and returns the exit status. */

@@ -5,6 +5,7 @@
 import { MesoError } from '../../../base/error.js';
 import { pause } from '../../../base/system/pause.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
+import { formatRelativeTime, nodeToJson } from '../../../views/fields/access/account-records.js';
 import { toJsonTimestamp } from '../../../views/fields/json.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type { Authority, Node, Nodes, OpenClient } from '../../../wire/gen/mesoctl-security.js';
@@ -12,7 +13,6 @@ import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
 import { formatJsonOrYaml, type OutputFormat } from '../../shared/output/output-format.js';
 import { formatTable } from '../../shared/output/table.js';
 import { type AccountSession, callAccountApi } from '../../shared/sessions/account-calls.js';
-import { formatRelativeTime, nodeToJson } from '../account/account-records.js';
 
 const POLL_MS = 1_000;
 

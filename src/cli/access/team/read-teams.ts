@@ -3,41 +3,31 @@
 import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { isBoundTo } from '../../../security/rules/shares.js';
-import { NO_TEAMS, rolesOfTeam, type Teams } from '../../../security/rules/teams.js';
+import { NO_TEAMS, rolesOfTeam } from '../../../security/rules/teams.js';
+import { toTeamDocument } from '../../../views/fields/access/team-document.js';
 import { toQuotaAmounts } from '../../../views/fields/cluster/quota.js';
-import { fetchQuotaConfigs, quotaConfigOf } from '../../../views/operations/cluster-settings.js';
+import { formatQuotaAmounts } from '../../../views/fields/cluster/quota-amounts.js';
+import {
+  grantsFor,
+  listNewViolations,
+  readWorkloads,
+  type TeamSession,
+} from '../../../views/operations/access/team-workloads.js';
+import { fetchQuota, fetchTeams, withTeams } from '../../../views/operations/access/teams.js';
+import { fetchUsers } from '../../../views/operations/access/users.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type { Level } from '../../../wire/gen/mesoctl-security.js';
-import type { Quota, Team } from '../../../wire/gen/mesoctl-teams.js';
+import type { Team } from '../../../wire/gen/mesoctl-teams.js';
 import { validateTeam } from '../../../wire/validation/team-call.js';
-import { formatQuotaAmounts } from '../../cluster/quota/quota-amounts.js';
-import { readRoleSettings } from '../../cluster/quota/role-settings.js';
 import { formatJsonOrYaml, type OutputFormat } from '../../shared/output/output-format.js';
 import { formatTable } from '../../shared/output/table.js';
-import { callAccountApi } from '../../shared/sessions/account-calls.js';
+import { toAccessSession } from '../../shared/sessions/account-calls.js';
 import type { ServicesSessionFlags } from '../../shared/sessions/services-session.js';
-import { toTeamDocument } from './team-document.js';
-import { grantsFor, listNewViolations, readWorkloads, type TeamSession } from './team-workloads.js';
+import { type TeamCommandSession, toTeamSession } from './team-session.js';
 
-export async function fetchTeams(session: TeamSession): Promise<Teams> {
-  const teams = await callAccountApi({ type: 'LIST_TEAMS' }, 'teams', 'the list of teams', session);
-  return new Map(teams?.map((team) => [team.name, team]));
-}
-
-/** Returns the quota and the run limits of a role that is not a team yet. */
-export async function fetchQuota(name: string, session: TeamSession): Promise<Quota> {
-  const { guarantees, limits } = quotaConfigOf(name, await fetchQuotaConfigs(session));
-  const { runLimits } = await readRoleSettings(session);
-  return {
-    guarantees,
-    limits,
-    run_limits: runLimits.find(({ account, role }) => role === name && account === undefined),
-  };
-}
-
-export async function listTeams(format: OutputFormat, session: TeamSession): Promise<void> {
+export async function listTeams(format: OutputFormat, session: TeamCommandSession): Promise<void> {
   const { console } = session;
-  const teams = [...(await fetchTeams(session)).values()];
+  const teams = [...(await fetchTeams(toAccessSession(session))).values()];
   if (format === 'json' || format === 'yaml')
     return console.print(await formatJsonOrYaml(format, teams.map(toTeamDocument)));
   if (teams.length === 0) return console.printMessage('No teams. Try: mesoctl team create NAME --member ACCOUNT');
@@ -57,9 +47,9 @@ export async function listTeams(format: OutputFormat, session: TeamSession): Pro
 export async function printTeam(
   name: string,
   flags: ServicesSessionFlags & { readonly adopt: boolean; readonly json: boolean },
-  session: TeamSession,
+  session: TeamCommandSession,
 ): Promise<void> {
-  const stored = (await fetchTeams(session)).get(name);
+  const stored = (await fetchTeams(toAccessSession(session))).get(name);
   if (stored !== undefined && flags.adopt)
     throw new MesoError('REFUSED', `cannot adopt role ${name}: it is already a team`, {
       suggestions: [sh`mesoctl team print ${name}`],
@@ -68,20 +58,19 @@ export async function printTeam(
     throw new MesoError('NOT_FOUND', `team "${replaceControlChars(name)}" not found`, {
       suggestions: ['mesoctl team list', sh`mesoctl team print ${name} --adopt`],
     });
-  const team = stored ?? (await adoptRole(name, flags, session));
+  const team = stored ?? (await adoptRole(name, toTeamSession(flags, session)));
   await session.console.print(await formatJsonOrYaml(flags.json ? 'json' : 'yaml', toTeamDocument(team)));
 }
 
 /** Builds a team that permits the role's current workloads. Warns about features they use that no team can permit. */
-async function adoptRole(name: string, flags: ServicesSessionFlags, session: TeamSession): Promise<Team> {
-  const { console } = session;
+async function adoptRole(name: string, session: TeamSession): Promise<Team> {
   const isOwn = (role: string) => isBoundTo(rolesOfTeam({ name }), role);
-  const users = (await callAccountApi({ type: 'LIST_USERS' }, 'users', 'the list of users', session)) ?? [];
+  const users = await fetchUsers(session);
   const accountsWith = (wanted: Level) =>
     users
       .filter(({ level, roles = [] }) => level === wanted && roles.includes(name) && roles.every(isOwn))
       .map((user) => user.name);
-  const workloads = await readWorkloads(flags, session);
+  const workloads = await readWorkloads(session);
   const team = {
     name,
     quota: await fetchQuota(name, session),
@@ -98,19 +87,6 @@ async function adoptRole(name: string, flags: ServicesSessionFlags, session: Tea
     ...listNewViolations(workloads, NO_TEAMS, withTeams(NO_TEAMS, [team])),
     ...(sharer ? [`${sharer.name} also runs as ${host_user}, so it can read the team's files on an agent`] : []),
   ];
-  for (const warning of warnings) console.printMessage(`mesoctl: warning: ${replaceControlChars(warning)}`);
+  for (const warning of warnings) session.warn(replaceControlChars(warning));
   return team;
-}
-
-/**
- * Returns the teams as they would be after SET_TEAM, with a placeholder for host users that the leader has yet to
- * allocate.
- */
-export function withTeams(before: Teams, changed: readonly Team[]): Teams {
-  const after = new Map(before);
-  for (const team of changed) {
-    const host_user = team.policy.host_user ?? before.get(team.name)?.policy.host_user ?? 'a newly allocated user';
-    after.set(team.name, { ...team, policy: { ...team.policy, host_user } });
-  }
-  return after;
 }

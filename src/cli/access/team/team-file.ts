@@ -13,10 +13,10 @@ import { MAX_REPORTED_ERRORS, nodeAt, plainValue } from '../../../services/forma
 import { mapSchema, parseWithCoercion, strictSchemaFactory } from '../../../services/spec/schemas/schema.js';
 import type { FieldError, FieldPath } from '../../../services/spec/spec-errors.js';
 import { formatWarning } from '../../../services/spec/warnings.js';
+import { DEFAULT_NETWORK, mapSorted } from '../../../views/fields/access/team-document.js';
 import type { Team } from '../../../wire/gen/mesoctl-teams.js';
 import { findTeamError } from '../../../wire/validation/team-call.js';
 import { readDefinitionSources } from '../../shared/files/definition-files.js';
-import { DEFAULT_NETWORK, mapSorted } from './team-document.js';
 
 const { fields } = strictSchemaFactory;
 const names = z.array(z.string().min(1)).default([]);

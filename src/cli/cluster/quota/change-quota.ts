@@ -15,7 +15,9 @@ import {
   toQuota,
   toQuotaConfigs,
 } from '../../../views/fields/cluster/quota.js';
+import { formatQuotaAmounts } from '../../../views/fields/cluster/quota-amounts.js';
 import { fetchQuotaConfigs, quotaConfigOf } from '../../../views/operations/cluster-settings.js';
+import { readRoleSettings, sendPreemptible, sendRunLimits } from '../../../views/operations/role-settings.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type * as master from '../../../wire/gen/master.js';
 import type * as quota from '../../../wire/gen/quota.js';
@@ -24,9 +26,7 @@ import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
 import { fetchClusterDisplayName } from '../../shared/sessions/cluster-name.js';
 import { type SendOptions, sendChange } from '../../shared/sessions/send-change.js';
 import type { ClusterSession } from '../../shared/sessions/session.js';
-import { formatQuotaAmounts } from './quota-amounts.js';
 import { explainQuotaRejection } from './quota-refusal.js';
-import { readRoleSettings, sendPreemptible, sendRunLimits } from './role-settings.js';
 import {
   applyRunLimitFlags,
   formatRunLimits,

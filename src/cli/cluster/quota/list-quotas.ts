@@ -2,6 +2,7 @@
 
 import { sh } from '../../../base/text/shell-word.js';
 import { plainCellFormatContext } from '../../../views/fields/field.js';
+import { readRoleSettings } from '../../../views/operations/role-settings.js';
 import { chooseColumns, type ListFlags } from '../../shared/list/list-options.js';
 import { ListTable } from '../../shared/list/list-table.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../../shared/output/output-format.js';
@@ -9,7 +10,6 @@ import { loadModel } from '../../shared/sessions/load-model.js';
 import { type ClusterSession, type SessionFlags, withSession } from '../../shared/sessions/session.js';
 import { QUOTA_COLUMNS } from './quota-columns.js';
 import { type QuotaRow, quotaRows, roleQuotasToJson, withSettings } from './quota-rows.js';
-import { readRoleSettings } from './role-settings.js';
 import { formatRunLimits, type RunLimitsJson } from './run-limits.js';
 
 export type QuotaListFlags = SessionFlags &

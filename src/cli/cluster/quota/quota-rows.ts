@@ -4,8 +4,8 @@ import { groupBy } from '../../../base/group-by.js';
 import { STANDARD_RESOURCE_NAMES } from '../../../offers/resources/resource-kind.js';
 import { type QuotaAmounts, toQuotaAmounts } from '../../../views/fields/cluster/quota.js';
 import type { Severity } from '../../../views/fields/rows.js';
+import type { RoleSettings } from '../../../views/operations/role-settings.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
-import type { RoleSettings } from './role-settings.js';
 import { type RunLimitsJson, runLimitsToJson } from './run-limits.js';
 
 export interface QuotaRow {

@@ -7,11 +7,11 @@ import {
   scalarsOf,
   toQuotaAmounts,
 } from '../../../views/fields/cluster/quota.js';
+import { formatQuotaAmounts, parseAmountChanges } from '../../../views/fields/cluster/quota-amounts.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type { RunLimits } from '../../../wire/gen/mesoctl-claims.js';
 import { validateRunLimits } from '../../../wire/run-limits.js';
 import { parseDurationFlag } from '../../shared/args/client-flags.js';
-import { formatQuotaAmounts, parseAmountChanges } from './quota-amounts.js';
 
 export const RUN_LIMIT_FLAGS = ['max-priority', 'default-kill-after', 'max-kill-after', 'account-limit'] as const;
 type ValueFlag = Exclude<(typeof RUN_LIMIT_FLAGS)[number], 'account-limit'>;

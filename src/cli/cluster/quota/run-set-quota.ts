@@ -2,10 +2,10 @@
 
 import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { parseAmountChanges } from '../../../views/fields/cluster/quota-amounts.js';
 import { validateRole } from '../../../wire/validation/roles.js';
 import { type SessionFlags, withSession } from '../../shared/sessions/session.js';
 import { setQuota } from './change-quota.js';
-import { parseAmountChanges } from './quota-amounts.js';
 import { RUN_LIMIT_FLAGS, type RunLimitFlags } from './run-limits.js';
 
 export interface SetQuotaFlags extends SessionFlags, RunLimitFlags {

@@ -1,19 +1,16 @@
 /** Implements the `notify` commands. */
 import { formatAgeSince } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { Call } from '../../../wire/gen/mesoctl-api.js';
+import * as operations from '../../../views/operations/access/receivers.js';
 import type { NotificationSettings, SetDestination } from '../../../wire/gen/mesoctl-history.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
 import { formatTable } from '../../shared/output/table.js';
-import { type AccountSession, callAccountApi } from '../../shared/sessions/account-calls.js';
+import { type AccountSession, toAccessSession } from '../../shared/sessions/account-calls.js';
 
 interface ReceiverFlags {
   readonly json?: boolean | undefined;
   readonly role?: string | undefined;
 }
-
-/** How long the leader waits for a receiver to respond to a notification. */
-const DELIVERY_TIMEOUT_MS = 10_000;
 
 export async function addReceiver(
   name: string,
@@ -21,24 +18,29 @@ export async function addReceiver(
   session: AccountSession,
 ): Promise<void> {
   const { format, role, 'url-secret': url_secret } = flags;
-  await change({ type: 'ADD_RECEIVER', add_receiver: { name, role, format, url_secret } }, 'Added', flags, session);
+  await print(
+    await operations.addReceiver({ name, role, format, url_secret }, toAccessSession(session)),
+    flags,
+    session,
+  );
   const next = role ? sh`mesoctl notify test ${name} --role ${role}` : sh`mesoctl notify test ${name}`;
   if (!flags.json) session.console.hint(`Try: ${next}`);
 }
 
-export function removeReceiver(name: string, flags: ReceiverFlags, session: AccountSession): Promise<void> {
-  return change({ type: 'REMOVE_RECEIVER', remove_receiver: { name, role: flags.role } }, 'Removed', flags, session);
+export async function removeReceiver(name: string, flags: ReceiverFlags, session: AccountSession): Promise<void> {
+  await print(await operations.removeReceiver({ name, role: flags.role }, toAccessSession(session)), flags, session);
 }
 
-export function testReceiver(name: string, flags: ReceiverFlags, session: AccountSession): Promise<void> {
-  const call: Call = { type: 'TEST_RECEIVER', test_receiver: { name, role: flags.role } };
-  const timeoutMs = session.timeoutMs + DELIVERY_TIMEOUT_MS;
-  return change(call, 'Delivered a test message to', flags, { ...session, timeoutMs });
+export async function testReceiver(name: string, flags: ReceiverFlags, session: AccountSession): Promise<void> {
+  await print(await operations.testReceiver({ name, role: flags.role }, toAccessSession(session)), flags, session);
 }
 
-export function setDestination(entry: SetDestination, flags: ReceiverFlags, session: AccountSession): Promise<void> {
-  const done = entry.allowed ? 'Allowed' : 'Disallowed';
-  return change({ type: 'SET_DESTINATION', set_destination: entry }, done, flags, session);
+export async function setDestination(
+  entry: SetDestination,
+  flags: ReceiverFlags,
+  session: AccountSession,
+): Promise<void> {
+  await print(await operations.setDestination(entry, toAccessSession(session)), flags, session);
 }
 
 export async function listReceivers(
@@ -47,7 +49,7 @@ export async function listReceivers(
 ): Promise<void> {
   const { console } = session;
   const output = resolveOutputFormat(flags);
-  const settings = await send({ type: 'LIST_RECEIVERS' }, session);
+  const settings = await operations.fetchNotificationSettings(toAccessSession(session));
   if (output === 'json' || output === 'yaml') return console.print(await formatJsonOrYaml(output, toJson(settings)));
   const { destinations = [], receivers = [] } = settings;
   if (output === 'name') return console.print(receivers.map(({ name }) => `${name}\n`).join(''));
@@ -64,17 +66,12 @@ export async function listReceivers(
   if (destinations.length > 0) console.printMessage(`Allowed destinations: ${destinations.join(' ')}`);
 }
 
-async function change(call: Call, done: string, { json }: ReceiverFlags, session: AccountSession): Promise<void> {
-  const changed = await send(call, session);
-  const [one] = changed.receivers ?? [];
-  const what = one
-    ? `receiver ${one.name} of ${one.role ? `role ${one.role}` : 'the whole cluster'}`
-    : `notifications to ${changed.destinations?.[0]}`;
-  await session.console.print(json ? await formatJsonOrYaml('json', toJson(changed)) : `${done} ${what}\n`);
-}
-
-async function send(call: Call, session: AccountSession): Promise<NotificationSettings> {
-  return (await callAccountApi(call, 'notifications', 'the notification settings', session)) ?? {};
+async function print(
+  { changed, summary }: operations.NotificationChange,
+  { json }: ReceiverFlags,
+  { console }: AccountSession,
+): Promise<void> {
+  await console.print(json ? await formatJsonOrYaml('json', toJson(changed)) : `${summary}\n`);
 }
 
 function toJson({ destinations = [], receivers = [] }: NotificationSettings) {

@@ -1,9 +1,7 @@
 /** Reads secrets from a prompt or from stdin. Secrets are never flags, which every process on the machine can read. */
 import { MesoError } from '../../../base/error.js';
+import { MIN_PASSWORD_LENGTH } from '../../../views/fields/access/account-texts.js';
 import type { Console } from '../output/console.js';
-
-/** Minimum password length. The master enforces the same limit. */
-const MIN_PASSWORD_LENGTH = 12;
 
 /**
  * Reads a new password: twice on a terminal, once from a pipe. Throws BAD_INPUT if it is too short or the two entries

@@ -1,17 +1,20 @@
 /**
  * Reads and changes the `preemptible` flags and run limits of roles, which the master stores separately from quotas.
  */
-import { MesoError } from '../../../base/error.js';
-import type * as api from '../../../wire/gen/mesoctl-api.js';
-import type { RunLimits } from '../../../wire/gen/mesoctl-claims.js';
-import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
+import { MesoError } from '../../base/error.js';
+import { withinTimeout } from '../../client/within-timeout.js';
+import type * as api from '../../wire/gen/mesoctl-api.js';
+import type { RunLimits } from '../../wire/gen/mesoctl-claims.js';
+import type { MasterSession } from './session.js';
+
+type Session = MasterSession<'callExtension'>;
 
 export interface RoleSettings {
   readonly marked: ReadonlySet<string>;
   readonly runLimits: readonly RunLimits[];
 }
 
-export async function readRoleSettings({ client, timeoutMs }: ClusterSession): Promise<RoleSettings> {
+export async function readRoleSettings({ client, timeoutMs }: Session): Promise<RoleSettings> {
   try {
     const { preemptible_roles, run_limits = [] } = await withinTimeout(timeoutMs, 'the settings of roles', (signal) =>
       client.callExtension({ type: 'LIST_CLAIMS' }, { signal }),
@@ -23,12 +26,7 @@ export async function readRoleSettings({ client, timeoutMs }: ClusterSession): P
   }
 }
 
-export function sendPreemptible(
-  role: string,
-  preemptible: boolean,
-  dry_run: boolean,
-  session: ClusterSession,
-): Promise<void> {
+export function sendPreemptible(role: string, preemptible: boolean, dry_run: boolean, session: Session): Promise<void> {
   const unsupported = `cannot change whether role ${role} is preemptible: the leader runs a version without preemption`;
   return send({ type: 'SET_PREEMPTIBLE', set_preemptible: { role, preemptible, dry_run } }, unsupported, session);
 }
@@ -36,14 +34,14 @@ export function sendPreemptible(
 export function sendRunLimits(
   limits: RunLimits,
   dry_run: boolean,
-  session: ClusterSession,
+  session: Session,
   expected?: api.Expected,
 ): Promise<void> {
   const unsupported = `cannot limit the runs of role ${limits.role}: the leader runs a version without run limits`;
   return send({ type: 'SET_RUN_LIMITS', set_run_limits: { limits, dry_run }, expected }, unsupported, session);
 }
 
-async function send(call: api.Call, unsupported: string, { client, timeoutMs }: ClusterSession): Promise<void> {
+async function send(call: api.Call, unsupported: string, { client, timeoutMs }: Session): Promise<void> {
   try {
     await withinTimeout(timeoutMs, `the response to ${call.type}`, (signal) => client.callExtension(call, { signal }));
   } catch (error) {

@@ -1,8 +1,9 @@
 /** Pure formatting of the users, tokens and nodes of a secured cluster as JSON records and as text. */
 import { formatAgeSince } from '../../../base/text/format.js';
 import { ACCESS_LEVELS } from '../../../security/caller.js';
-import { toJsonTimestamp } from '../../../views/fields/json.js';
 import type { Level, Node, NodeRole, Token, User, WhoAmI } from '../../../wire/gen/mesoctl-security.js';
+import { replaceControlChars } from '../../text/width.js';
+import { toJsonTimestamp } from '../json.js';
 
 export type AccessLevelName = (typeof ACCESS_LEVELS)[number];
 
@@ -117,4 +118,19 @@ export function formatRoles({ level, roles, view_roles = [] }: Pick<WhoAmI, 'lev
 export function formatRelativeTime(at: number | undefined, now: number): string {
   if (at === undefined || at <= 0) return 'never';
   return at > now ? `in ${formatAgeSince(2 * now - at, now)}` : `${formatAgeSince(at, now)} ago`;
+}
+
+export function formatLevel({ ingress, level, member }: User): string {
+  if (ingress === true) return 'ingress';
+  return accessLevelName(level) ?? (member === true ? 'member' : '');
+}
+
+export function formatExpiry({ expires_at, renewal_seconds }: Token, now: number): string {
+  return `${formatRelativeTime(expires_at, now)}${renewal_seconds && now < (expires_at ?? 0) ? ' if unused' : ''}`;
+}
+
+/** Describes what a token is for, such as `ann`, `ann (browser)` or `join agent`. */
+export function describeTokenPurpose({ driver, join, session, user }: Token): string {
+  if (join !== undefined) return `join ${join.toLowerCase()}`;
+  return `${replaceControlChars(user ?? '')}${session === true ? ' (browser)' : ''}${driver === true ? ' (driver)' : ''}`;
 }

@@ -3,8 +3,8 @@ import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import { splitList } from '../../../base/text/split-list.js';
 import { formatAmounts, parseAmount, validateResourceSpelling } from '../../../offers/resources/amount-text.js';
-import type { AmountChanges, QuotaAmounts } from '../../../views/fields/cluster/quota.js';
-import { replaceControlChars } from '../../../views/text/width.js';
+import { replaceControlChars } from '../../text/width.js';
+import type { AmountChanges, QuotaAmounts } from './quota.js';
 
 const NONE = 'none';
 

@@ -6,31 +6,37 @@ import { posix } from 'node:path';
 import { MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
 import type { OperatorClient } from '../../../client/operator-client.js';
+import { withinTimeout } from '../../../client/within-timeout.js';
 import { isRootUser } from '../../../security/rules/root-user.js';
 import { type ContainerNeed, findRoleViolation, needsOfTask } from '../../../security/rules/team-policy.js';
 import { isInDomain, type Teams } from '../../../security/rules/teams.js';
 import type { WorkloadNeeds } from '../../../services/api/reports.js';
+import type { ServicesClient } from '../../../services/api/services-client.js';
 import { findTeamRouteViolation } from '../../../services/spec/network/team-routes.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type * as master from '../../../wire/gen/master.js';
 import type { Team } from '../../../wire/gen/mesoctl-teams.js';
 import { isCliLaunchFramework } from '../../../wire/launch-label.js';
 import { rolesOfFramework } from '../../../wire/validation/framework-info.js';
-import { findServicesSession, type ServicesSessionFlags, send } from '../../shared/sessions/services-session.js';
-import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
-import { DEFAULT_NETWORK } from './team-document.js';
+import { DEFAULT_NETWORK } from '../../fields/access/team-document.js';
+import type { AccessSession } from './account-calls.js';
 
-export type TeamSession = ClusterSession<OperatorClient>;
+export interface TeamSession extends AccessSession {
+  readonly client: Pick<OperatorClient, 'call' | 'callExtension'>;
+  /** Returns undefined if the cluster has no built-in scheduler. Throws NO_LEADER if it has one that is not running. */
+  readonly findScheduler: () => Promise<Pick<ServicesClient, 'needs'> | undefined>;
+  /** Reports a risk of a change that is made nevertheless. */
+  readonly warn: (message: string) => void;
+}
 
 /** Returns all apps and jobs, and the tasks of other frameworks. */
-export async function readWorkloads(
-  flags: ServicesSessionFlags,
-  session: TeamSession,
-): Promise<readonly WorkloadNeeds[]> {
-  const state = await withinTimeout(session.timeoutMs, 'the tasks', (signal) => session.client.getState({ signal }));
-  const scheduler = await findServicesSession(flags, session);
+export async function readWorkloads(session: TeamSession): Promise<readonly WorkloadNeeds[]> {
+  const { get_state: state = {} } = await withinTimeout(session.timeoutMs, 'the tasks', (signal) =>
+    session.client.call({ type: 'GET_STATE' }, { signal }),
+  );
+  const scheduler = await session.findScheduler();
   if (scheduler === undefined) return needsOfTasks(state);
-  const definitions = await send(scheduler, (signal) => scheduler.services.needs(signal));
+  const definitions = await withinTimeout(session.timeoutMs, 'the response', (signal) => scheduler.needs(signal));
   if (definitions === undefined)
     throw new MesoError('REFUSED', 'the built-in scheduler runs a version without teams. Upgrade it first');
   return [...definitions, ...needsOfTasks(state)];

@@ -2,8 +2,8 @@
 import { formatExactAmounts } from '../../../offers/resources/amount-text.js';
 import { DEFAULT_TEAM_SHARE_PERCENT } from '../../../security/rules/shares.js';
 import { DURATION } from '../../../services/formats/native/units.js';
-import { formatPortRange } from '../../../views/fields/details/role.js';
 import type { Quota, Team } from '../../../wire/gen/mesoctl-teams.js';
+import { formatPortRange } from '../details/role.js';
 
 export const DEFAULT_NETWORK = 'bridge';
 
