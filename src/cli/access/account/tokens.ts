@@ -6,6 +6,7 @@
 import { sh } from '../../../base/text/shell-word.js';
 import {
   describeTokenPurpose,
+  describeValidity,
   formatExpiry,
   formatRelativeTime,
   tokenToJson,
@@ -27,14 +28,8 @@ export async function createToken(options: CreateTokenOptions, session: AccountS
   const { secret, token } = await issueToken(options, toAccessSession(session));
   if (options.json) return console.print(await formatJsonOrYaml('json', { secret, ...tokenToJson(token) }));
   await console.print(`${secret}\n`);
-  const end =
-    token.expires_at === undefined
-      ? 'The token never expires'
-      : `The token expires ${formatExpiry(token, nowMs() / 1000)}`;
-  const uses =
-    token.uses_left === undefined ? '' : `, allows ${token.uses_left === 1 ? 'one use' : `${token.uses_left} uses`}`;
   console.printMessage(
-    `${end}${uses}, and is shown only once. ${token.driver === true ? driverTokenInstructions(token) : usageInstructions(options, secret, formatMasterAddress(client))}`,
+    `${describeValidity(token, nowMs() / 1000)}, and is shown only once. ${token.driver === true ? driverTokenInstructions(token) : usageInstructions(options, secret, formatMasterAddress(client))}`,
   );
   return undefined;
 }

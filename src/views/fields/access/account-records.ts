@@ -134,3 +134,10 @@ export function describeTokenPurpose({ driver, join, session, user }: Token): st
   if (join !== undefined) return `join ${join.toLowerCase()}`;
   return `${replaceControlChars(user ?? '')}${session === true ? ' (browser)' : ''}${driver === true ? ' (driver)' : ''}`;
 }
+
+/** Describes how long and how often a new token can be used, without a final full stop. */
+export function describeValidity(token: Token, now: number): string {
+  const { expires_at, uses_left } = token;
+  const end = expires_at === undefined ? 'The token never expires' : `The token expires ${formatExpiry(token, now)}`;
+  return uses_left === undefined ? end : `${end}, allows ${uses_left === 1 ? 'one use' : `${uses_left} uses`}`;
+}

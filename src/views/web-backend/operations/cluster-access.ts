@@ -59,7 +59,7 @@ export function createListSubscription<Row extends ListRow>(
   };
 }
 
-function filterRows<Row extends ListRow>(
+export function filterRows<Row extends ListRow>(
   all: readonly Row[],
   searchable: readonly (keyof Row)[],
   text: string,

@@ -25,13 +25,14 @@ export function AccountControls({ className }: { readonly className: string }) {
 
 /**
  * The permission that a change requires. `machines` means level `operate` on an account without role restrictions,
- * because machines belong to no role.
+ * because machines belong to no role. `own` is for changes that any account may make to itself.
  */
-export type RequiredPermission = 'operate' | 'machines' | 'admin';
+export type RequiredPermission = 'own' | 'operate' | 'machines' | 'admin';
 
 /** Returns why the user lacks a permission. Empty if the user has it, or if only the master can decide. */
 export function usePermissionDeniedReason(permission: RequiredPermission = 'operate'): string {
   const session = useSession();
+  if (permission === 'own') return '';
   const identity = session?.user ?? 'this session';
   if (session?.level === 'view')
     return `Permission denied for ${identity}: requires level ${permission === 'admin' ? permission : 'operate'}`;
