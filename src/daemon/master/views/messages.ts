@@ -45,6 +45,8 @@ export type FromViewsWorker =
   | { readonly kind: 'text'; readonly tab: number; readonly text: string; readonly number: number }
   /** Requests a ticket for the user of the browser client, or of the `locate` request, with the id `tab`. */
   | { readonly kind: 'ticket'; readonly number: number; readonly tab: number }
+  /** A closed browser client has no background operation left, so its credentials are no longer needed. */
+  | { readonly kind: 'released'; readonly tab: number }
   /** The browser client must be disconnected because of an internal error. */
   | { readonly kind: 'fault'; readonly tab: number; readonly message: string; readonly stack: string | undefined }
   | {

@@ -1,7 +1,7 @@
 /**
  * Manages the web UI worker thread and relays serialized messages to and from it. The worker runs while browsers are
- * connected and for a while afterwards, so that a reload finds the model ready. If it fails, all browsers are
- * disconnected and reconnect to a new worker.
+ * connected or their background operations run, and for a while afterwards, so that a reload finds the model ready. If
+ * it fails, all browsers are disconnected and reconnect to a new worker.
  */
 import type { Worker } from 'node:worker_threads';
 import { getErrorMessage } from '../../../base/error.js';
@@ -52,6 +52,8 @@ export const TOO_MANY_TABS_MESSAGE = `This master has reached its limit of ${MAX
 export class ViewsThread {
   readonly #options: ViewsThreadOptions;
   readonly #tabs = new Map<number, OpenTab>();
+  /** The users of closed tabs whose background operations may still run, by client id. */
+  readonly #closedTabs = new Map<number, Caller>();
   /** Pending `locate` requests, by request number. */
   readonly #searches = new Map<number, Search>();
   #stopRevalidation: () => void = () => undefined;
@@ -98,7 +100,11 @@ export class ViewsThread {
   }
 
   closeTab(tab: number): void {
-    if (this.#tabs.delete(tab)) this.#post({ kind: 'close', tab });
+    const open = this.#tabs.get(tab);
+    if (open === undefined) return;
+    this.#tabs.delete(tab);
+    this.#closedTabs.set(tab, open.caller);
+    this.#post({ kind: 'close', tab });
   }
 
   async close(): Promise<void> {
@@ -148,6 +154,10 @@ export class ViewsThread {
       case 'ticket':
         void this.#answerTicket(message);
         return;
+      case 'released':
+        this.#closedTabs.delete(message.tab);
+        this.#awaitTabs();
+        return;
       case 'location':
         this.#searches.get(message.number)?.resolve(message.location);
         this.#searches.delete(message.number);
@@ -162,16 +172,22 @@ export class ViewsThread {
 
   async #answerTicket({ number, tab }: Extract<FromViewsWorker, { readonly kind: 'ticket' }>): Promise<void> {
     const worker = this.#worker;
-    const caller = tab === WORKER_CLIENT_ID ? THREAD : (this.#tabs.get(tab) ?? this.#searches.get(tab))?.caller;
+    const caller = tab === WORKER_CLIENT_ID ? THREAD : this.#callerOf(tab);
     const ticket = await (caller === undefined ? undefined : this.#options.access?.ticketFor(caller))?.catch(
       (error: unknown) => ({ error: getErrorMessage(error) }),
     );
     const message: ToViewsWorker = {
       kind: 'ticket',
       number,
-      ticket: ticket ?? { error: 'the browser tab was closed' },
+      ticket: ticket ?? { error: 'the session of the browser has ended' },
     };
     worker?.postMessage(message);
+  }
+
+  #callerOf(tab: number): Caller | undefined {
+    const closed = this.#closedTabs.get(tab);
+    if (closed !== undefined) return this.#options.access?.isStillValid(closed) === true ? closed : undefined;
+    return (this.#tabs.get(tab) ?? this.#searches.get(tab))?.caller;
   }
 
   #post(message: ToViewsWorker): void {
@@ -180,10 +196,10 @@ export class ViewsThread {
     this.#awaitTabs();
   }
 
-  /** Schedules the worker's shutdown if no client is connected. */
+  /** Schedules the worker's shutdown if no client is connected and no background operation runs. */
   #awaitTabs(): void {
     clearTimeout(this.#idle);
-    if (this.#tabs.size === 0) this.#idle = setTimeout(() => this.#end(), IDLE_MS).unref();
+    if (this.#tabs.size + this.#closedTabs.size === 0) this.#idle = setTimeout(() => this.#end(), IDLE_MS).unref();
   }
 
   #end(): void {
@@ -192,6 +208,7 @@ export class ViewsThread {
     this.#worker = undefined;
     const tabs = [...this.#tabs.values()];
     this.#tabs.clear();
+    this.#closedTabs.clear();
     for (const { connection } of tabs) connection.end();
     for (const { resolve } of this.#searches.values()) resolve({ error: 'the web UI is restarting: try again' });
     this.#searches.clear();

@@ -98,10 +98,28 @@ const parts = new RestrictedContextPool((currentTab) => openModel(apiAccessFor(c
 const unsent = new Map<number, { readonly tab: number; readonly onSent: () => void }>();
 let lastNumber = 0;
 
+/** The background operations that are running, by client id. */
+const backgroundOperations = new Map<number, Set<Promise<unknown>>>();
+
+function keepRunning(tab: number, operation: Promise<unknown>): void {
+  const running = backgroundOperations.get(tab);
+  const forget = () => running?.delete(operation);
+  running?.add(operation);
+  operation.then(forget, forget);
+}
+
+/** Gives up the credentials of a closed tab when its background operations have ended. */
+async function release(tab: number): Promise<void> {
+  await Promise.allSettled(backgroundOperations.get(tab) ?? []);
+  backgroundOperations.delete(tab);
+  post({ kind: 'released', tab });
+}
+
 const clients = new BrowserClientManager({
   // Per-client credentials are needed only in a secured cluster.
   contextOf(tab) {
-    const { context } = parts.of(tab) ?? whole;
+    const shared = (parts.of(tab) ?? whole).context;
+    const context = { ...shared, keepRunning: (operation: Promise<unknown>) => keepRunning(tab, operation) };
     if (authorities === undefined) return context;
     const own = apiAccessFor(() => tab);
     return { ...context, ...own, connect: (agent) => createAgentClient(own.client, agent) };
@@ -129,12 +147,14 @@ port.on('message', (message: ToViewsWorker) => {
   switch (message.kind) {
     case 'open':
       if (message.visibilityKey !== '') parts.enter(message.tab, message.visibilityKey);
+      backgroundOperations.set(message.tab, new Set());
       clients.open(message.tab);
       return;
     case 'close':
       clients.close(message.tab);
       parts.leave(message.tab);
       for (const [number, { tab }] of unsent) if (tab === message.tab) unsent.delete(number);
+      void release(message.tab);
       return;
     case 'text':
       clients.receive(message.tab, message.text);

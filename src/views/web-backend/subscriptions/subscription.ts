@@ -26,17 +26,21 @@ export interface BrowserClientContext {
     | 'accessToAgent'
     | 'call'
     | 'callExtension'
+    | 'check'
     | 'deleteSecret'
     | 'find'
     | 'getAgents'
     | 'listSecrets'
     | 'setSecret'
     | 'members'
+    | 'watch'
     | 'why'
   >;
   readonly connect: (agent: AgentEndpoint) => AgentClient;
   /** The credentials that `client` uses. Undefined if the cluster does not require authentication. */
   readonly access: Access | undefined;
+  /** Keeps the credentials valid and the backend running until `operation` ends, even if the tab closes. */
+  readonly keepRunning?: (operation: Promise<unknown>) => void;
   readonly clock: ViewClock;
   /** `host:port` of the master that serves the browser client. */
   readonly servedBy: string;
