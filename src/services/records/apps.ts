@@ -104,7 +104,7 @@ export type AppEventType =
   | 'changed'
   /** The scheduler changed the instance count to match the CPU usage. */
   | 'autoscaled'
-  /** A rollout completed. */
+  /** A rollout completed, and its version has stayed up for the stability period. */
   | 'deployed'
   /** A rollout was paused, resumed, cancelled or rolled back, or it failed. */
   | 'rollout'

@@ -28,6 +28,8 @@ function startApp(base: Partial<AppSpec> = {}) {
     const apps = [{ id: '/w', spec: appSpec('/w', { ...base, ...change }), basedOn }];
     sim.ask({ type: 'apps', apps, force: true }, { principal: 'ann' });
     converge();
+    // The stability period ends.
+    sim.advance(3_000);
   };
   const terminate = (state: mesos.TaskState, status: Partial<mesos.TaskStatus>) => {
     sim.cluster.update(taskIdOf(first()), state, status);
@@ -59,6 +61,20 @@ it('records changes, deployments and stops, and has the same events after a take
   sim.restart();
   sim.advance(60_000);
   expect(events()).toEqual(before);
+});
+
+it('does not record `deployed` for an app that never stays up', () => {
+  const sim = new ServicesSimulation();
+  sim.cluster.addAgent('a1', 100);
+  sim.ask({ type: 'apps', apps: [{ id: '/w', spec: appSpec('/w'), basedOn: null }], force: true });
+  for (let round = 0; round < 20; round++) {
+    sim.advance(2_000);
+    for (const instance of [...sim.core.view.instancesOf('/w').values()]) {
+      if (instance.phase === 'running') sim.cluster.update(taskIdOf(instance), 'TASK_FAILED');
+      if (instance.phase === 'placed') sim.cluster.update(taskIdOf(instance), 'TASK_RUNNING');
+    }
+  }
+  expect(sim.core.view.eventsOf('/w').map(({ type }) => type)).toEqual(['exited', 'changed']);
 });
 
 it('stores the first failure of a health check, and the kill that follows', () => {

@@ -3,7 +3,7 @@
 import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
 import { findLastHealthyVersion, withVersionNumbers } from '../../records/app-versions.js';
 import type { App, ChangeFailure } from '../../records/apps.js';
-import { recordNewVersion } from '../events/record-events.js';
+import { recordDeployment, recordNewVersion } from '../events/record-events.js';
 import { storeBackendAddresses } from '../instances/instances.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
@@ -55,7 +55,10 @@ export function markConfigurationHealthy(context: ServicesContext, appEntry: App
     appEntry.older = appEntry.older.map((app) => (needsMark(app) ? { ...app, isUnproven: false } : app));
     context.outbox.put({ kind: 'versions', appId: spec.id, versions: appEntry.older });
   }
-  if (needsMark(appEntry.app)) context.state.setApp({ ...appEntry.app, isUnproven: false });
+  if (needsMark(appEntry.app)) {
+    context.state.setApp({ ...appEntry.app, isUnproven: false });
+    if (appEntry.rollout === undefined) recordDeployment(context, appEntry);
+  }
   storeApp(context, appEntry);
 }
 

@@ -86,6 +86,17 @@ function describeChange(before: App | undefined, after: App): Pick<WorkloadChang
   return { text: `${changed.join(', ')} changed` };
 }
 
+/**
+ * Records `deployed`, unless the current version has instances that have yet to stay up. Callers report the end of the
+ * rollout and the end of the stability period, and the later of the two records the event.
+ */
+export function recordDeployment(context: ServicesContext, appEntry: AppEntry): void {
+  const { isUnproven, lastConfigChangeAt } = appEntry.app;
+  const ready = appEntry.instanceIndex.of(lastConfigChangeAt).ready.size;
+  if (isUnproven === true && ready > 0) return;
+  recordAppEvent(context, appEntry, { type: 'deployed', message: `${ready} ready` });
+}
+
 export function recordRolloutChange(
   context: ServicesContext,
   appEntry: AppEntry,
@@ -93,8 +104,7 @@ export function recordRolloutChange(
   after: Rollout,
 ): void {
   if (after.state === 'done') {
-    const ready = appEntry.instanceIndex.of(after.to).ready.size;
-    recordAppEvent(context, appEntry, { type: 'deployed', message: `${ready} ready` });
+    recordDeployment(context, appEntry);
     return;
   }
   const message = describeTransition(before, after);
