@@ -74,8 +74,10 @@ test('the usage page charts teams and projects, and exports names as text', asyn
   ]);
   await page.getByRole('button', { name: 'GPU', exact: true }).click();
   await page.getByRole('region', { name: 'By project' }).getByText('- of 120', { exact: true }).waitFor();
-  await page.getByRole('button', { name: 'Project', exact: true }).click();
-  await page.getByRole('columnheader', { name: 'Project' }).waitFor();
+  await page.getByRole('button', { name: 'Project or group' }).click();
+  await page.getByRole('columnheader', { name: 'Project or group' }).waitFor();
+  // The cluster has no projects, so this name is only a prefix.
+  await page.getByRole('cell', { name: 'genomics/*' }).waitFor();
   const [download] = await Promise.all([page.waitForEvent('download'), page.getByText('Export CSV').click()]);
   const csv = Buffer.concat(await (await download.createReadStream()).toArray()).toString();
   expect(csv).toMatch(/^\uFEFFproject,allocated_cpu_hours,.*\r\n"'007",400,160,1600,1200,40,\r\n/s);

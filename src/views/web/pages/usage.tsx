@@ -19,7 +19,7 @@ import { EmptyState, LoadingSkeleton } from '../components/empty-state.js';
 import { Panel } from '../components/panel.js';
 import { SegmentedControl } from '../components/segmented-control.js';
 import { capitalize } from '../components/state.js';
-import { useRequest } from '../live/hooks.js';
+import { useRequest, useSubscription } from '../live/hooks.js';
 import { Page } from '../shell/page.js';
 import { useQueryParam } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
@@ -75,7 +75,7 @@ export default function Usage() {
         <Panel title="Totals">
           <div className="filters">
             <SegmentedControl label="Group by" names={USAGE_DIMENSIONS} chosen={by} onChoose={setBy}>
-              {capitalize}
+              {(dimension) => capitalize(labelOf(dimension))}
             </SegmentedControl>
           </div>
           <Totals key={by} since={since} resource={resource} by={by} />
@@ -109,8 +109,19 @@ function useUsage(since: string, by: string) {
   return { rows, placeholder, warning: usage && describeUnreportedAgents(usage) };
 }
 
-function nameOf({ names: [name] }: UsageRow, by: string): string {
-  return name ? sanitizeTableText(name) : `(no ${by})`;
+/** The dimension `project` is the first part of a workload's name, which a group of plain apps or jobs has too. */
+function labelOf(by: string): string {
+  return by === 'project' ? 'project or group' : by;
+}
+
+/** Returns the function that names a row. A prefix that is not the name of a project is shown as a group: `team/*`. */
+function useRowNames(by: string): (row: UsageRow) => string {
+  const projects = useSubscription(by === 'project' ? { part: 'projects' } : undefined);
+  return ({ names: [name] }) => {
+    if (!name) return `(no ${labelOf(by)})`;
+    const isGroup = by === 'project' && name !== '(other)' && !projects?.rows.some(({ key }) => key === name);
+    return sanitizeTableText(isGroup ? `${name}/*` : name);
+  };
 }
 
 function DailyChart({ days, resource, since }: ChartProps & { readonly days: number }) {
@@ -128,15 +139,16 @@ function DailyChart({ days, resource, since }: ChartProps & { readonly days: num
 
 function Ranking({ by, resource: { allocated, unit, used }, since }: ChartProps & { readonly by: string }) {
   const { placeholder, rows } = useUsage(since, by);
+  const nameOf = useRowNames(by);
   const top = rows.toSorted((a, b) => b.hours[allocated] - a.hours[allocated]).slice(0, MAX_BARS);
   const max = Math.max(...top.flatMap(({ hours }) => [hours[allocated], hours[used] ?? 0])) || 1;
   const width = (hours: number) => `${((100 * hours) / max).toFixed(2)}%`;
   return (
-    <Panel title={`By ${by}`} about={`${unit}, used of allocated`}>
+    <Panel title={`By ${labelOf(by)}`} about={`${unit}, used of allocated`}>
       {placeholder}
       {top.map((row) => (
         <div key={row.names[0]} className="usage-rank">
-          <span>{nameOf(row, by)}</span>
+          <span>{nameOf(row)}</span>
           <span>
             {formatHours(row.hours[used])} of {formatHours(row.hours[allocated])}
           </span>
@@ -155,9 +167,10 @@ function Ranking({ by, resource: { allocated, unit, used }, since }: ChartProps 
 
 function Totals({ by, resource, since }: ChartProps & { readonly by: string }) {
   const { placeholder, rows } = useUsage(since, by);
+  const nameOf = useRowNames(by);
   if (placeholder) return placeholder;
   const columns: GridColumn<UsageRow>[] = [
-    { heading: capitalize(by), cardSlot: 'title', style: 'name', cell: (row) => nameOf(row, by) },
+    { heading: capitalize(labelOf(by)), cardSlot: 'title', style: 'name', cell: nameOf },
     ...USAGE_COLUMNS.map(
       ({ heading, key }): GridColumn<UsageRow> => ({
         heading,
