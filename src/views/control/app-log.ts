@@ -1,15 +1,13 @@
-/** Merges the log tails of an app's tasks into one labelled log. Lines have no timestamps, so they are in order of arrival. */
+/** Merges the log tails of an app's tasks into one labelled log. */
 
-import { replaceControlChars } from '../../base/text/sanitize.js';
 import { MAX_FOLLOWED_TASKS } from '../fields/services/log-tasks.js';
 import type { AppLogTask } from '../fields/services/service-rows.js';
+import { MergedLog } from './merged-log.js';
 import { followTaskLog } from './task-log.js';
 import type { AgentAccessDeps } from './task-usage.js';
 import type { LogState, ViewClock } from './ui-commands.js';
 
-const MAX_LINES = 2_000;
-/** The number of lines that each file contributes from the time before it was opened. */
-const INITIAL_LINES = 50;
+const LIMITS = { maxLines: 2_000, initialLines: 50 };
 const PUBLISH_INTERVAL_MS = 250;
 /** Many files are polled at once, so each is polled less often than the log of a single task. */
 const MIN_POLL_MS = 1_000;
@@ -33,7 +31,7 @@ export async function followAppLog(
     unixMs: () => clock.unixMs(),
     pause: (ms, abort) => clock.pause(Math.max(ms, MIN_POLL_MS), abort),
   };
-  const log = new MergedLog();
+  const log = new MergedLog(LIMITS);
   const tails = new Map<string, AbortController>();
   const start = ({ isLive, key, label }: AppLogTask) => {
     const controller = new AbortController();
@@ -65,41 +63,4 @@ export async function followAppLog(
     await clock.pause(PUBLISH_INTERVAL_MS, signal);
   }
   for (const controller of tails.values()) controller.abort();
-}
-
-class MergedLog {
-  version = 0;
-  readonly #lines: { text: string }[] = [];
-  #evicted = 0;
-  #totalBytes = 0;
-
-  /** Returns the listener for the states of one tail. */
-  addSource(label: string): (state: LogState) => void {
-    let last: { readonly number: number; text: string } | undefined;
-    let before: LogState | undefined;
-    return (state) => {
-      const { firstLine, lines, note, status, totalBytes } = state;
-      const from = Math.max(0, last === undefined ? lines.length - INITIAL_LINES : last.number - firstLine);
-      for (let index = from; index < lines.length; index++) {
-        const line = { number: firstLine + index, text: `${label} | ${lines[index]}` };
-        // The last line of the previous state may have been incomplete.
-        if (line.number === last?.number) last.text = line.text;
-        else {
-          last = line;
-          this.#lines.push(line);
-        }
-      }
-      if (status === 'failed' && before?.status !== 'failed')
-        this.#lines.push({ text: `${label} is unavailable: ${replaceControlChars(note)}` });
-      this.#evicted += this.#lines.splice(0, this.#lines.length - MAX_LINES).length;
-      this.#totalBytes += totalBytes - (before?.totalBytes ?? 0);
-      this.version += 1;
-      before = state;
-    };
-  }
-
-  snapshot(): Pick<LogState, 'firstLine' | 'lines' | 'skipped' | 'totalBytes' | 'version'> {
-    const lines = this.#lines.map(({ text }) => text);
-    return { lines, firstLine: this.#evicted + 1, skipped: 0, totalBytes: this.#totalBytes, version: this.version };
-  }
 }

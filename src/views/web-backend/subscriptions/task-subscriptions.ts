@@ -5,6 +5,7 @@ import { findDisplayServicesClient } from '../../control/display-services.js';
 import { failureText } from '../../control/failure-text.js';
 import { findEntity } from '../../control/find-entity.js';
 import { followTaskLog } from '../../control/task-log.js';
+import { followBothStreams } from '../../control/task-streams.js';
 import { fetchUsageHistory, pollTaskUsage } from '../../control/task-usage.js';
 import type { ContainerUsage, LogState } from '../../control/ui-commands.js';
 import type {
@@ -38,12 +39,10 @@ export function subscribeToTaskLog(
   return createAsyncSubscription<LogPayload>(async (publish, signal) => {
     await waitForTaskRow(context, taskKey, signal);
     const connectServices = (deadline: AbortSignal) => findDisplayServicesClient(context, deadline);
-    await followTaskLog(
-      { ...context, connectServices },
-      { taskKey, file },
-      (state) => publish(toLogPayload(state)),
-      signal,
-    );
+    const deps = { ...context, connectServices };
+    const onState = (state: LogState) => publish(toLogPayload(state));
+    if (file === 'auto') await followBothStreams(deps, taskKey, onState, signal);
+    else await followTaskLog(deps, { taskKey, file }, onState, signal);
   });
 }
 

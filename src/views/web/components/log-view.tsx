@@ -6,10 +6,13 @@ import { memo, type ReactNode, useState } from 'react';
 import { formatCount } from '../../../base/text/format.js';
 import type { LogPayload } from '../protocol.js';
 import { useKeyboardShortcuts } from '../shell/keys.js';
+import { useQueryParam } from '../shell/router.js';
 import { EmptyState, LoadingSkeleton } from './empty-state.js';
 import { SearchInput } from './search-input.js';
+import { SegmentedControl } from './segmented-control.js';
 
 const BLOCK = 100;
+const OUTPUTS = ['both', 'stdout', 'stderr'] as const;
 
 interface LogViewProps {
   readonly payload: LogPayload | undefined;
@@ -38,6 +41,24 @@ export function LogView({ payload, name, children }: LogViewProps) {
       </div>
       <Lines payload={payload} name={name} wanted={wanted.toLowerCase()} isWrapped={isWrapped} />
     </div>
+  );
+}
+
+/** Returns the stream that the URL selects. Undefined means both, which is the default. */
+export function useOutputChoice(): 'stdout' | 'stderr' | undefined {
+  const [chosen] = useQueryParam('output');
+  return chosen === 'stdout' || chosen === 'stderr' ? chosen : undefined;
+}
+
+export function OutputChoice() {
+  const [, setChosen] = useQueryParam('output');
+  return (
+    <SegmentedControl
+      label="Output"
+      names={OUTPUTS}
+      chosen={useOutputChoice() ?? 'both'}
+      onChoose={(name) => setChosen(name === 'both' ? '' : name)}
+    />
   );
 }
 

@@ -4,12 +4,10 @@ import { type DetailSection, hasContent } from '../../../fields/details/details.
 import { CopyButton } from '../../components/copy.js';
 import { DetailContent } from '../../components/details.js';
 import { EmptyState, LoadingSkeleton } from '../../components/empty-state.js';
-import { LogView } from '../../components/log-view.js';
-import { SegmentedControl } from '../../components/segmented-control.js';
+import { LogView, OutputChoice, useOutputChoice } from '../../components/log-view.js';
 import { Tabs } from '../../components/tabs.js';
 import { useSubscription } from '../../live/hooks.js';
 import { PATH_PREFIX } from '../../live/path-prefix.js';
-import { useQueryParam } from '../../shell/router.js';
 import { DownloadLink, SandboxBrowser } from './files.js';
 import type { TaskDetail } from './task-record.js';
 
@@ -71,21 +69,20 @@ function Json({ detail }: { readonly detail: TaskDetail | undefined }) {
   );
 }
 
-const OUTPUTS = ['stdout', 'stderr'] as const;
+const STREAMS = ['stdout', 'stderr'] as const;
 
 export function TaskLog({ taskKey, canSave }: { readonly taskKey: string; readonly canSave: boolean }) {
-  const [chosen, setChosen] = useQueryParam('output');
-  const requested = OUTPUTS.find((name) => name === chosen);
-  const payload = useSubscription({ part: 'log', task: taskKey, file: requested ?? 'auto' });
-  const file = requested ?? (payload?.file === 'stderr' ? 'stderr' : 'stdout');
+  const file = useOutputChoice();
+  const payload = useSubscription({ part: 'log', task: taskKey, file: file ?? 'auto' });
   return (
-    <LogView payload={payload} name={file}>
-      <SegmentedControl label="Output" names={OUTPUTS} chosen={file} onChoose={setChosen} />
-      {canSave && (
-        <DownloadLink className="btn plain" taskKey={taskKey} path={file}>
-          Save
-        </DownloadLink>
-      )}
+    <LogView payload={payload} name={file ?? 'The log'}>
+      <OutputChoice />
+      {canSave &&
+        (file === undefined ? STREAMS : [file]).map((stream) => (
+          <DownloadLink key={stream} className="btn plain" taskKey={taskKey} path={stream}>
+            Save {stream}
+          </DownloadLink>
+        ))}
     </LogView>
   );
 }
