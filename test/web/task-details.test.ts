@@ -4,8 +4,9 @@
 import { expect } from 'vitest';
 import type { Task } from '../../src/wire/gen/mesoctl-api.js';
 import { findAxeViolations, findHorizontalOverflow, visit } from './browser.js';
-import { createWebTest, HISTORY_MS, PHONE, saveScreenshot, urlOf } from './fixture.js';
+import { checkAppearance, createWebTest, HISTORY_MS, PHONE, saveScreenshot, urlOf } from './fixture.js';
 
+const POLL = { timeout: 30_000 };
 const test = createWebTest();
 
 test("an agent's page lists live tasks first, sums only those, and leads to their app", async ({ web }) => {
@@ -19,6 +20,7 @@ test("an agent's page lists live tasks first, sums only those, and leads to thei
       agent_id,
       framework_id,
       task_id: { value: `shop_web.instance-7f3a11d${i}-0000-4000-8000-00000000000a._app.1` },
+      name: 'web.shop',
       state,
       resources: { cpus: 3 },
     }),
@@ -43,20 +45,29 @@ test("an agent's page lists live tasks first, sums only those, and leads to thei
   await page.getByText('10.0.0.7', { exact: true }).waitFor();
   errors.push(...(await findAxeViolations(page, undefined)));
 
-  await page.getByRole('link', { name: 'shop_web.instance-7f3a11d2', exact: true }).click();
-  const link = (name: string) => page.getByRole('region', { name: 'Details' }).getByRole('link', { name, exact: true });
+  await page.getByRole('button', { name: '2 tasks of shop/web' }).first().waitFor();
+  await page.getByRole('link', { name: 'shop/web 7f3a11d2', exact: true }).click();
+  await page.getByRole('heading', { level: 1, name: 'shop/web 7f3a11d2', exact: true }).waitFor();
+  const details = page.getByRole('region', { name: 'Details' });
+  await details.getByText(tasks[2]?.task_id.value ?? '', { exact: true }).waitFor();
+  await details.getByRole('button', { name: 'Copy the task ID' }).waitFor();
+  expect(await details.textContent()).not.toContain('web.shop');
+  const link = (name: string) => details.getByRole('link', { name, exact: true });
   expect(await link('shop/web').getAttribute('href')).toBe('/ui/apps/shop%2Fweb');
   expect(await link('node-a@10.0.0.7').getAttribute('href')).toBe('/ui/agents/a1');
   expect([...errors, ...(await findAxeViolations(page, undefined))]).toEqual([]);
 });
 
-test('a failed task opens on stderr, and its stdout and statuses are one click away', async ({ web }) => {
+test('a task opens on both streams, and one stream and its statuses are one click away', async ({ web }) => {
   const cluster = await web.startStatic({ freezeAfterMs: HISTORY_MS });
   const failed = cluster.master.stream.allCompleted().find(({ state }) => state === 'TASK_FAILED');
   const path = `/tasks/${failed?.framework_id.value}/${failed?.task_id.value}`;
   const { page, errors } = await visit(web.browser, urlOf(cluster, path));
-  await page.getByRole('log', { name: 'stderr' }).getByText('WARN').first().waitFor();
-  await page.getByRole('button', { name: 'stdout' }).click();
+  await expect
+    .poll(() => page.getByRole('log').allTextContents(), POLL)
+    .toEqual([expect.stringMatching(/stdout \| [^\n]*priced.*stderr \| [^\n]*WARN/s)]);
+  await checkAppearance(page, 'task-log');
+  await page.getByRole('button', { name: 'stdout', exact: true }).click();
   await page.getByRole('log', { name: 'stdout' }).getByText('priced').first().waitFor();
   await page.getByRole('button', { name: 'Statuses' }).click();
   await page.getByRole('table', { name: 'Statuses' }).getByRole('cell', { name: 'Failed', exact: true }).waitFor();

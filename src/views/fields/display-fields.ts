@@ -2,6 +2,7 @@
  * The fields of `top` and the web UI, which show machine names, apps and jobs. List commands keep the advertised
  * hostname, the framework, the full task ID and their order, because scripts read their output.
  */
+import { workloadName } from '../../base/text/format.js';
 import { OFFER_OUTCOME_COLUMN } from './entities/offer.js';
 import { ownerOrFrameworkName, taskDisplayName } from './entities/task-owner.js';
 import { cellText, column, type Field, field, isColumn, problemsFirstSortField, sanitizeCell } from './field.js';
@@ -40,12 +41,22 @@ function sortCompletedLast(base: Field<FrameworkRow>): Field<FrameworkRow> {
   );
 }
 
-/** Shortens the task column, and swaps the column `framework` with the filter field `owner`. */
+/** Shows tasks by the names of their owners, and swaps the column `framework` with the filter field `owner`. */
 function toTaskDisplayField(base: Field<TaskRow>): Field<TaskRow> {
   const { key, kind, value } = base;
   if (key === 'owner') return field('framework', kind, ({ frameworkName }) => frameworkName);
   if (!isColumn(base)) return base;
-  if (key === 'task') return column(key, kind, value, { ...base, text: (row) => sanitizeCell(taskDisplayName(row)) });
+  if (key === 'task')
+    return column(key, kind, value, {
+      ...base,
+      text: ({ owner, task }) => sanitizeCell(taskDisplayName(task.task_id.value, owner)),
+    });
+  // The scheduler names a task like Marathon does, by the reversed path of its app.
+  if (key === 'name')
+    return column(key, kind, value, {
+      ...base,
+      text: ({ owner, task }) => sanitizeCell(owner ? workloadName(owner.key) : task.name),
+    });
   const options = { priority: base.priority, width: base.width, alternateValue: ({ owner }: TaskRow) => owner?.key };
   return key === 'framework' ? { ...base, ...column('owner', kind, ownerOrFrameworkName, options) } : base;
 }

@@ -4,7 +4,7 @@
  */
 
 import { getOrInsert } from '../../base/get-or-insert.js';
-import { formatCountWithNoun } from '../../base/text/format.js';
+import { formatCountWithNoun, workloadName } from '../../base/text/format.js';
 import { isTerminal } from '../../wire/task-state.js';
 import type { Amounts } from '../fields/amounts.js';
 import type { TaskRow } from '../fields/rows.js';
@@ -153,7 +153,7 @@ function sumOf(key: string, members: readonly TaskRow[]): TaskRow {
   const common = <Value>(of: (row: TaskRow) => Value): Value | undefined =>
     members.every((row) => of(row) === of(newest)) ? of(newest) : undefined;
   const sum = (name: keyof Amounts) => members.reduce((total, { task }) => total + (task.resources?.[name] ?? 0), 0);
-  const kind = taskIdPattern(newest.task.task_id.value);
+  const kind = newest.owner ? `of ${workloadName(newest.owner.key)}` : taskIdPattern(newest.task.task_id.value);
   const agents = new Set(members.map(({ task }) => task.agent_id?.value)).size;
   return {
     ...newest,

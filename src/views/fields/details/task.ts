@@ -13,7 +13,7 @@ import {
   taskSandboxPath,
   taskStatusHistory,
 } from '../entities/task-detail.js';
-import { taskOwner } from '../entities/task-owner.js';
+import { taskDisplayName, taskOwner } from '../entities/task-owner.js';
 import { isTaskFailure } from '../health/health.js';
 import type { TaskRow } from '../rows.js';
 import {
@@ -29,14 +29,17 @@ import {
 } from './details.js';
 import { formatStateLabel, labelsText, namedLink } from './values.js';
 
-/** `found` is the master's FIND response. It adds to the row, and may be older than the row. */
+/**
+ * `found` is the master's FIND response. It adds to the row, and may be older than the row. Only the rows of `top` and
+ * the web UI have an `owner`, so `task show` keeps the task's ID as its headline.
+ */
 export function taskDetails(row: TaskRow, found?: Omit<TaskFindMatch, 'task'>): Details {
   const { task, note, severity } = row;
   const match = { ...found, task };
   const age = timeSpan(task.since, 'age');
   const when = isTerminal(task.state) ? [' ', age, ' ago'] : [' for ', age];
   return {
-    name: task.task_id.value,
+    name: taskDisplayName(task.task_id.value, row.owner),
     status: [taskStateLabel(task.state), ...(task.since === undefined ? [] : when), note && `: ${note}`],
     severity,
     fields: fieldsOf(row, match),
@@ -51,8 +54,8 @@ function fieldsOf(row: TaskRow, match: TaskFindMatch): DetailField[] {
   const health = taskHealthText(match);
   const owner = taskOwner(row);
   return detailFields([
-    ['ID', id, 'headline'],
-    name === id ? ['Name', name, 'headline'] : ['Name', name],
+    row.owner ? ['ID', codeSpan(id), 'minor'] : ['ID', id, 'headline'],
+    name === id ? ['Name', name, 'headline'] : ['Name', !row.owner && name],
     [owner?.table === 'jobs' ? 'Job' : 'App', owner && linkSpan(owner.table, owner.key, workloadName(owner.key))],
     ['State', task.state, 'headline'],
     ['Since', timeSpan(task.since), 'headline'],

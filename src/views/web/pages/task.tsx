@@ -5,11 +5,13 @@ import { shellCommand } from '../../../base/text/shell-word.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import { codeSpan, type DetailField, detailFields } from '../../fields/details/details.js';
 import { taskUsageSection } from '../../fields/details/resources.js';
+import { taskDisplayName, taskOwner } from '../../fields/entities/task-owner.js';
 import { ConfirmButton } from '../components/confirm-button.js';
+import { CopyButton } from '../components/copy.js';
 import { DetailFieldList, DetailPanel, DetailText } from '../components/details.js';
 import { EmptyState, LoadingSkeleton } from '../components/empty-state.js';
 import { EntityEventsPanel } from '../components/entity-events.js';
-import { killTask } from '../components/kill-task.js';
+import { killCommand, killTask } from '../components/kill-task.js';
 import { Panel } from '../components/panel.js';
 import { rfc3339ToUnixSeconds } from '../components/parse-time.js';
 import { formatStateLabel } from '../components/state.js';
@@ -32,18 +34,20 @@ export default function Task({ params: { framework = '', task = '' } }: PageProp
   const entity = useEntity('tasks', key);
   const cluster = useSubscription({ part: 'cluster' });
   if (entity === undefined) return <LoadingSkeleton lines={12} />;
-  if (entity.row === null) return <UnlistedTask id={task} taskKey={key} />;
+  if (entity.row === null) return <UnlistedTask framework={framework} id={task} />;
   return <KnownTask entity={entity} row={entity.row} cluster={cluster?.name ?? ''} />;
 }
 
 /** The scheduler can still locate the log of an app's or job's task that the master has evicted. */
-function UnlistedTask({ id, taskKey }: { readonly id: string; readonly taskKey: string }) {
-  const log = useSubscription({ part: 'log', task: taskKey, file: 'auto' });
+function UnlistedTask({ framework, id }: { readonly framework: string; readonly id: string }) {
+  const taskKey = `${framework}/${id}`;
+  const log = useSubscription({ part: 'log', task: taskKey, file: 'stdout' });
   if (log === undefined) return <LoadingSkeleton lines={12} />;
   if (log.status === 'failed') return <NoTask id={id} />;
   return (
     <Page
-      title={id}
+      title={taskDisplayName(id, taskOwner({ task: { framework_id: { value: framework }, task_id: { value: id } } }))}
+      actions={<CopyButton className="btn" name="Copy the task ID" text={id} />}
       lead="The master no longer lists this task, so only its log is shown."
       command={shellCommand(['mesoctl', 'task', 'logs', id])}
       crumbs={<Link to="/tasks">Tasks</Link>}
@@ -97,7 +101,7 @@ function KnownTask({ entity, row, cluster }: KnownTaskProps) {
       actions={
         <>
           {launch !== undefined && !isLive && <CopyRelaunchCommandButton id={record.id} launch={launch} />}
-          {isLive && <Kill id={record.id} taskKey={row.key} cluster={cluster} />}
+          {isLive && <Kill name={taskDisplayName(record.id, row.owner)} taskKey={row.key} cluster={cluster} />}
         </>
       }
     >
@@ -109,7 +113,7 @@ function KnownTask({ entity, row, cluster }: KnownTaskProps) {
         </div>
         <div className="w4">
           <ResourceUsagePanel taskKey={row.key} record={record} isRunning={isRunning} />
-          <Panel title="Details">
+          <Panel title="Details" side={<CopyButton name="Copy the task ID" text={record.id} />}>
             <DetailFieldList fields={[...detailFields([['Command', codeSpan(launch?.program)]]), ...fields]} />
           </Panel>
           {row.severity === 'bad' && <SimilarFailures row={row} frameworkId={record.framework_id} />}
@@ -120,7 +124,7 @@ function KnownTask({ entity, row, cluster }: KnownTaskProps) {
   );
 }
 
-/** The phrase that follows the task ID in the heading, by task state. */
+/** The phrase that follows the task's name in the heading, by task state. */
 const STATE_PHRASES: Readonly<Record<string, string>> = {
   TASK_FAILED: 'failed',
   TASK_ERROR: 'could not be launched',
@@ -140,10 +144,10 @@ const STATE_PHRASES: Readonly<Record<string, string>> = {
 const CAUSES: Readonly<Record<string, string>> = { OOM: 'out of memory', killing: '', agent: '', failed: '', lost: '' };
 
 /** Builds the page heading, such as `web.11d0 failed: out of memory`. */
-function titleOf({ note }: TableRow, { id, state }: TaskRecord): string {
+function titleOf({ note, owner }: TableRow, { id, state }: TaskRecord): string {
   const phrase = STATE_PHRASES[state] ?? (note === '' ? '' : 'is running');
   const cause = CAUSES[note] ?? note;
-  return `${id}${phrase === '' ? '' : ` ${phrase}`}${cause === '' ? '' : `: ${cause}`}`;
+  return `${taskDisplayName(id, owner)}${phrase === '' ? '' : ` ${phrase}`}${cause === '' ? '' : `: ${cause}`}`;
 }
 
 function Lead({ record, isGone }: { readonly record: TaskRecord; readonly isGone: boolean }) {
@@ -176,18 +180,24 @@ function Crumbs({ fields }: { readonly fields: readonly DetailField[] }) {
 }
 
 interface KillProps {
-  readonly id: string;
+  readonly name: string;
   readonly taskKey: string;
   readonly cluster: string;
 }
 
-function Kill({ id, taskKey, cluster }: KillProps) {
+function Kill({ name, taskKey, cluster }: KillProps) {
   const kill = async () => {
     await killTask(taskKey);
-    return `killing ${id}`;
+    return `killing ${name}`;
   };
   return (
-    <ConfirmButton name="Kill…" title={`Kill ${id} on ${cluster}?`} action="Kill the task" onConfirm={kill}>
+    <ConfirmButton
+      name="Kill…"
+      title={`Kill ${name} on ${cluster}?`}
+      command={killCommand([taskKey])}
+      action="Kill the task"
+      onConfirm={kill}
+    >
       <p>Its framework may start a new one.</p>
     </ConfirmButton>
   );

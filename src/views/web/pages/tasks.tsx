@@ -3,9 +3,10 @@ import { formatCount, formatCountWithNoun } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import type { TaskState } from '../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../wire/task-state.js';
+import { taskDisplayName } from '../../fields/entities/task-owner.js';
 import { ConfirmButton } from '../components/confirm-button.js';
 import { EmptyState } from '../components/empty-state.js';
-import { killTask } from '../components/kill-task.js';
+import { killCommand, killTask } from '../components/kill-task.js';
 import { formatStateLabel } from '../components/state.js';
 import { useSubscription } from '../live/hooks.js';
 import type { Severity, TableRow, TotalsPayload } from '../protocol.js';
@@ -129,7 +130,8 @@ function Kill({ marks }: { readonly marks: MarkedRows }) {
         <ConfirmButton
           name={`Kill ${what}…`}
           title={`Kill ${what} on ${cluster?.name ?? 'this cluster'}?`}
-          names={tasks.map(({ key }) => key.slice(key.indexOf('/') + 1))}
+          names={tasks.map(({ key, owner }) => taskDisplayName(key.slice(key.indexOf('/') + 1), owner))}
+          command={killCommand(tasks.map(({ key }) => key))}
           action={`Kill ${what}`}
           onConfirm={() => killAll(tasks, marks)}
         >

@@ -75,9 +75,10 @@ it.each([
 });
 
 it.each([
-  [`${INSTANCE}._app.1`, 'shop_web.instance-7f3a11d0', 'shop/web'],
-  [`${INSTANCE}.proxy.3`, 'shop_web.instance-7f3a11d0 proxy #3', 'shop/web'],
-  ['backup.20260102T030400Z.1', 'backup.20260102T030400Z.1', 'backup'],
+  [`${INSTANCE}._app.1`, 'shop/web 7f3a11d0', 'shop/web'],
+  [`${INSTANCE}.proxy.3`, 'shop/web 7f3a11d0 proxy #3', 'shop/web'],
+  ['backup.20260102T030400Z.1', 'backup 20260102T030400Z', 'backup'],
+  ['shop.render.20260102T030400Z_17.2', 'shop/render 20260102T030400Z_17 #2', 'shop/render'],
   ['other.11d0', 'other.11d0', 'marathon'],
 ])('lists the task %s as %s of %s', (id, task, owner) => {
   expect(createCluster('display', id).shown().cells).toMatchObject({ task, owner });

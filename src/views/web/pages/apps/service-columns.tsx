@@ -77,14 +77,19 @@ export const JOB_COLUMNS: readonly GridColumn<JobRow>[] = [
     heading: 'Age',
     cardSlot: 'left',
     style: 'num',
-    label: 'ago',
-    cell: ({ last }) => <Age at={last?.at} />,
+    label: 'last run',
+    cell: ({ last }) =>
+      last && (
+        <>
+          <Age at={last.at} /> ago
+        </>
+      ),
   },
   {
     heading: 'Next in',
     cardSlot: 'right',
     style: 'num',
-    label: 'until next run',
+    label: 'next in',
     cell: ({ nextAt }) => <TimeRemaining at={nextAt} />,
   },
   {
