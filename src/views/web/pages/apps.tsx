@@ -1,7 +1,7 @@
 /** List page for apps. Shows each app's state, and why it is waiting or deploying. */
 
 import { formatCount } from '../../../base/text/format.js';
-import { appListHeadline, EXAMPLE_APP_COMMAND } from '../../fields/services/headlines.js';
+import { appListHeadline } from '../../fields/services/headlines.js';
 import type { AppRow } from '../../fields/services/service-rows.js';
 import type { AppsPayload } from '../apps-protocol.js';
 import { EmptyState } from '../components/empty-state.js';
@@ -11,8 +11,8 @@ import { useSubscription } from '../live/hooks.js';
 import { Page } from '../shell/page.js';
 import { useQueryParam } from '../shell/router.js';
 import { Grid } from '../table/grid.js';
-import { EditorLink } from './apps/app-links.js';
 import { trafficColumns } from './apps/app-traffic.js';
+import { DeployLinks, FirstSteps } from './apps/first-steps.js';
 import { hasServicesData, ServicesErrorBanner, ServicesPlaceholder } from './apps/no-services.js';
 import { APP_COLUMNS } from './apps/service-columns.js';
 
@@ -26,7 +26,7 @@ export default function Apps() {
   if (payload === undefined || !hasServicesData(payload))
     return <ServicesPlaceholder payload={payload} title="Apps" command="mesoctl app list" />;
   return (
-    <Page {...appListHeadline(payload)} actions={<EditorLink kind="app" />} command="mesoctl app list">
+    <Page {...appListHeadline(payload)} actions={<DeployLinks />} command="mesoctl app list">
       <ServicesErrorBanner error={payload.error} />
       <Panel title="All apps" about={`${formatCount(payload.total)}, problems first`}>
         {payload.total > 0 && (
@@ -64,8 +64,9 @@ function AppTable({ payload, text }: { readonly payload: AppsPayload; readonly t
     );
   if (payload.total > 0) return <EmptyState title={`No apps match ${text}`} />;
   return (
-    <EmptyState title="No apps yet">
-      Try: <code className="copy">{EXAMPLE_APP_COMMAND}</code>
-    </EmptyState>
+    <>
+      <EmptyState title="No apps yet" />
+      <FirstSteps />
+    </>
   );
 }

@@ -22,6 +22,7 @@ import { fieldColumn, type GridColumn } from '../table/columns.js';
 import { AGENT_COLUMN, STATE_COLUMN } from '../table/common-columns.js';
 import { Grid } from '../table/grid.js';
 import { TASK_COLUMNS } from '../table/task-columns.js';
+import { FirstSteps } from './apps/first-steps.js';
 import { ProjectsPanel, ServicesOverviewPanels } from './apps/services-overview.js';
 import { buildClusterHeadline } from './cluster-summary.js';
 
@@ -38,6 +39,9 @@ export default function Overview() {
   const [isAll, setAll] = useState(false);
   const problems = useSubscription({ part: 'problems', count: isAll ? MAX_ISSUES : FIRST_ISSUES });
   const isLost = useIsConnectionLost();
+  const hasTasks = Object.values(totals?.tasks ?? {}).some((count) => count > 0);
+  const isUnused = problems?.overview === null && cluster?.hasOtherFrameworks === false && !hasTasks;
+  const awaitsWorkloads = useAwaitsWorkloads(isUnused && (totals?.agentCount ?? 0) > 0);
   if (cluster === undefined || totals === undefined || problems === undefined) return <LoadingSkeleton lines={12} />;
   return (
     <Page
@@ -56,15 +60,34 @@ export default function Overview() {
       )}
       {problems.overview && <ProjectsPanel title="Projects" list={problems.overview.projects} all="/projects" />}
       {problems.overview && <ServicesOverviewPanels overview={problems.overview} />}
+      {awaitsWorkloads && (
+        <Panel title="Nothing is deployed yet">
+          <FirstSteps />
+        </Panel>
+      )}
       {totals.agentCount === 0 ? <NoAgents /> : <Resources totals={totals} sight={cluster.sight} />}
-      <div className="cols">
-        {totals.agentCount > MAX_MAP_AGENTS && <ProblemAgents total={totals.agentCount} />}
-        {totals.agentCount > 0 && totals.agentCount <= MAX_MAP_AGENTS && <Agents />}
-        <LastMinutes hasOffers={cluster.hasOtherFrameworks} />
-        <Roles />
-        <Failures hasApps={Boolean(problems.overview)} />
-      </div>
+      {(totals.agentCount === 0 ? hasTasks : !awaitsWorkloads) && (
+        <div className="cols">
+          {totals.agentCount > MAX_MAP_AGENTS && <ProblemAgents total={totals.agentCount} />}
+          {totals.agentCount > 0 && totals.agentCount <= MAX_MAP_AGENTS && <Agents />}
+          <LastMinutes hasOffers={cluster.hasOtherFrameworks} />
+          <Roles />
+          <Failures hasApps={Boolean(problems.overview)} />
+        </div>
+      )}
     </Page>
+  );
+}
+
+/**
+ * Returns whether the built-in scheduler runs, and has neither apps nor jobs. A missing overview does not show that,
+ * because the scheduler may also be absent, or may not have responded yet.
+ */
+function useAwaitsWorkloads(seemsUnused: boolean): boolean {
+  const apps = useSubscription(seemsUnused ? { part: 'apps', text: '', count: 1 } : undefined);
+  const jobs = useSubscription(seemsUnused ? { part: 'jobs' } : undefined);
+  return (
+    seemsUnused && [apps, jobs].every((list) => list?.services === 'here' && list.error === '' && list.total === 0)
   );
 }
 
