@@ -51,3 +51,16 @@ function isQuoted(node: ts.Expression): boolean {
   if (ts.isTaggedTemplateExpression(node)) return node.tag.getText() === 'sh';
   return ts.isCallExpression(node) && QUOTING.has(node.expression.getText());
 }
+
+/** Returns the literals in `text` that start with a command. Each is split at its interpolations, like a template. */
+export function listCommandTemplates(text: string, file: string): string[][] {
+  const templates: string[][] = [];
+  const visit = (node: ts.Node): void => {
+    if (ts.isStringLiteralLike(node)) templates.push([node.text]);
+    if (ts.isTemplateExpression(node))
+      templates.push([node.head.text, ...node.templateSpans.map(({ literal }) => literal.text)]);
+    ts.forEachChild(node, visit);
+  };
+  visit(ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true));
+  return templates.filter(([start]) => start?.startsWith('mesoctl '));
+}

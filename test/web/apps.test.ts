@@ -87,7 +87,7 @@ async function changeApp(page: Page, services: FakeServices): Promise<void> {
   await dialog.getByRole('button', { name: 'Scale the app' }).click();
   await page.getByRole('status').getByText('scaling shop/web to 15').waitFor();
   await page.getByRole('button', { name: 'Versions' }).click();
-  await answer(page, 'Roll back…', 'Roll back the app');
+  await answer(page, 'Roll back to v1…', 'Roll back the app');
   await page.getByRole('status').getByText('rolling back shop/web').waitFor();
   const [current, older] = services.apps.get('/shop/web')?.versions ?? [];
   const app = { kind: 'app', name: 'shop/web' };

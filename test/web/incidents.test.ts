@@ -74,7 +74,7 @@ test("an app's page has its usage, logs, configuration and versions, and preview
   await press('Versions');
   await expectText('Changes in v2', /-mem: 256M \+mem: 512M/);
   await checkAppearance(page, 'app-versions');
-  await press('Roll back…');
+  await press('Roll back to v1…');
   expect(await page.getByRole('dialog').locator('ins').allTextContents()).toEqual(['+mem: 256M', '+  MODE: blue']);
   await checkAppearance(page, 'app-rollback');
   await press('Roll back the app');
@@ -168,7 +168,12 @@ test('an account that may only view one role receives nothing about other apps, 
   await press('Logs');
   await page.getByRole('log').getByText('stdout is unavailable: permission denied').waitFor();
   await press('Versions');
-  expect(await page.getByRole('button', { name: 'Roll back…' }).first().isDisabled()).toBe(true);
+  expect(
+    await page
+      .getByRole('button', { name: /^Roll back to/ })
+      .first()
+      .isDisabled(),
+  ).toBe(true);
   expect(messages.join()).not.toMatch(/mailer|backup|listening in green|login\.example/);
   await page.goto(new URL('/ui/apps/mailer', page.url()).href);
   await page.getByRole('heading', { name: 'App not found' }).waitFor();

@@ -3,7 +3,9 @@
  * creates a new row with the same key, so `===` decides whether to redraw a line. Times are Unix seconds on the
  * master's clock, as on the wire.
  */
+
 import type * as api from '../../wire/gen/mesoctl-api.js';
+import type { AdviceAction } from './health/advice-actions.js';
 
 /**
  * An entity's health level, most severe first. It determines the glyph, the state colour and the default sort order.
@@ -151,6 +153,8 @@ export interface Problem extends ProblemEntry {
   readonly hasMoreAffected: boolean;
   /** The row key of the task whose log may explain the problem. */
   readonly failedTask?: string;
+  /** The advice that is safe to offer as buttons. Absent if there is none. */
+  readonly actions?: readonly AdviceAction[];
 }
 
 /** The first entries of the problem list, worst first. `total` counts all of them. */

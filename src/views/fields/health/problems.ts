@@ -8,6 +8,7 @@ import type * as wire from '../../../wire/gen/mesoctl-problems.js';
 import { replaceControlChars } from '../../text/width.js';
 import { type Problem, type ProblemEntry, type ProblemList, taskRowKey, type ViewLink } from '../rows.js';
 import type { ServicesStatus } from '../services/service-rows.js';
+import { findProblemActions } from './problem-actions.js';
 
 const MAX_AFFECTED = 12;
 const KINDS_WITH_PAGES = ['agent', 'app', 'framework', 'job', 'project', 'role'] as const;
@@ -64,8 +65,10 @@ export function toProblem(problem: wire.Problem): Problem {
   const { impact = '', omitted = [], subject, symptoms = [] } = problem;
   const others = symptoms.filter(({ subject: { id, kind } }) => id !== subject.id || kind !== subject.kind);
   const failedTask = findFailedTask(problem);
+  const actions = findProblemActions(problem);
   return {
     ...toEntry(problem),
+    ...(actions.length > 0 && { actions }),
     ...(failedTask && { failedTask }),
     link: subjectLink(problem.cause === 'OTHER' ? (symptoms[0] ?? problem) : problem),
     impact: replaceControlChars(impact),

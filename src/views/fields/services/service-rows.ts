@@ -182,6 +182,8 @@ export interface AppVersion {
   readonly diff: readonly string[];
   /** The unified diff that a rollback to this version would apply. */
   readonly rollbackDiff: readonly string[];
+  /** Set if a rollback without a version restores this one. */
+  readonly isRollbackTarget?: true | undefined;
 }
 
 export interface InstanceRow {

@@ -6,7 +6,7 @@ import { formatAppSpecDiff } from '../../../services/api/messages/describe-chang
 import { formatFileDiff } from '../../../services/api/messages/describe-files.js';
 import { describeDigestChanges } from '../../../services/api/messages/image-messages.js';
 import { describeSecretChanges } from '../../../services/api/messages/secret-messages.js';
-import { withVersionNumbers } from '../../../services/records/app-versions.js';
+import { previousReleaseOf, withVersionNumbers } from '../../../services/records/app-versions.js';
 import type { App } from '../../../services/records/apps.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { toRollbackSpec } from '../../../services/spec/completion/rollback-spec.js';
@@ -22,6 +22,7 @@ const MAX_DIFF_LINE_WIDTH = 500;
 
 /** `history` is newest first and includes the current version. */
 export function describeVersions(history: readonly App[]): readonly AppVersion[] {
+  const rollbackTarget = previousReleaseOf(history)?.version;
   return withVersionNumbers(history).map((app, index) => {
     const [current = app, before] = [history[0], history[index + 1]];
     return {
@@ -34,6 +35,7 @@ export function describeVersions(history: readonly App[]): readonly AppVersion[]
       diff: before === undefined ? [] : diffDefinitions(before.spec, app.spec),
       // A rollback keeps the current instance count.
       rollbackDiff: diffDefinitions(current.spec, toRollbackSpec(app.spec, current.spec)),
+      ...(index > 0 && app.version === rollbackTarget && { isRollbackTarget: true }),
     };
   });
 }

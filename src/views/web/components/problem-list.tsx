@@ -7,6 +7,7 @@ import { excerptLog } from '../../text/log-excerpt.js';
 import { Age } from '../live/age.js';
 import { masterNowSeconds, useSubscription } from '../live/hooks.js';
 import { detailPath, Link } from '../shell/router.js';
+import { AdviceButtons } from './advice-buttons.js';
 import { CopyButton } from './copy.js';
 import { entityPath } from './entity-link.js';
 import { PropertyList } from './panel.js';
@@ -76,7 +77,21 @@ function ProblemItem({ problem, isOpenByDefault }: { readonly problem: Problem; 
           ]}
         />
       )}
+      {isOpen && <Actions {...problem} />}
     </li>
+  );
+}
+
+function Actions({ actions = [], failedTask }: Problem) {
+  const hasLogs = actions.some(({ action }) => action === 'logs');
+  return (
+    <AdviceButtons actions={actions}>
+      {failedTask !== undefined && !hasLogs && (
+        <Link className="btn" to={entityPath('tasks', failedTask)}>
+          Open the logs
+        </Link>
+      )}
+    </AdviceButtons>
   );
 }
 
@@ -85,13 +100,7 @@ function useLastLines(task: string | undefined): ReactNode {
   const stdout = useSubscription(task === undefined ? undefined : { part: 'log', task, file: 'stdout' });
   const stderr = useSubscription(task === undefined ? undefined : { part: 'log', task, file: 'stderr' });
   const lines = excerptLog([stdout?.rows ?? [], stderr?.rows ?? []]);
-  if (task === undefined || lines.length === 0) return undefined;
-  return (
-    <>
-      <pre>{lines.join('\n')}</pre>
-      <Link to={entityPath('tasks', task)}>Open the task</Link>
-    </>
-  );
+  return task === undefined || lines.length === 0 ? undefined : <pre>{lines.join('\n')}</pre>;
 }
 
 function Affected({ affected, hasMoreAffected, impact }: Problem) {

@@ -2,6 +2,7 @@
 
 import { type ComponentProps, useState } from 'react';
 import { workloadName } from '../../../../base/text/format.js';
+import { appChangeCommand } from '../../../fields/services/app-command.js';
 import { appChangeAcceptedText, appChangePrompt, MAX_APP_INSTANCES } from '../../../fields/services/change-prompts.js';
 import type { AppChange, AppRow, AppVersion, RolloutControlAction } from '../../../fields/services/service-rows.js';
 import type { AppPayload } from '../../apps-protocol.js';
@@ -28,6 +29,7 @@ export function AppActions({ row, payload, cluster }: AppProps) {
   if (state === 'deleting') return null;
   const restart = appChangePrompt(row, { action: 'restart', force: false });
   const deletion = appChangePrompt(row, { action: 'delete' });
+  const rollbackTarget = payload.versions.find(({ isRollbackTarget }) => isRollbackTarget);
   return (
     <>
       <EditorLink kind="app" id={key} />
@@ -35,13 +37,14 @@ export function AppActions({ row, payload, cluster }: AppProps) {
         {(onClose) => <ScaleDialog row={row} isLocked={payload.isLocked} cluster={cluster} onClose={onClose} />}
       </DialogButton>
       {wanted > 0 && (
-        <DialogButton name="Restart…">
+        <DialogButton name="Restart…" dialogId="restart">
           {(onClose) => (
             <ForceConfirmDialog
               title={`${restart.summary} on ${cluster}?`}
               action="Restart the app"
               isLocked={payload.isLocked}
-              onConfirm={(force) => change(key, { action: 'restart', force })}
+              app={key}
+              changeOf={(force) => ({ action: 'restart', force })}
               onClose={onClose}
             >
               <p>{restart.description}</p>
@@ -49,8 +52,16 @@ export function AppActions({ row, payload, cluster }: AppProps) {
           )}
         </DialogButton>
       )}
+      {rollbackTarget && (
+        <DialogButton name="Roll back…" dialogId="rollback">
+          {(onClose) => (
+            <RollbackDialog row={row} payload={payload} cluster={cluster} version={rollbackTarget} onClose={onClose} />
+          )}
+        </DialogButton>
+      )}
       <ConfirmButton
         name="Delete…"
+        command={appChangeCommand(key, { action: 'delete' })}
         title={`${deletion.summary} on ${cluster}?`}
         typed={workloadName(key)}
         action="Delete the app"
@@ -62,16 +73,24 @@ export function AppActions({ row, payload, cluster }: AppProps) {
   );
 }
 
-interface ForceConfirmDialogProps extends Omit<ComponentProps<typeof ConfirmDialog>, 'onConfirm'> {
+interface ForceConfirmDialogProps extends Omit<ComponentProps<typeof ConfirmDialog>, 'command' | 'onConfirm'> {
+  readonly app: string;
   /** Whether a deployment is in progress. If so, this change is rejected unless it is forced. */
   readonly isLocked: boolean;
-  readonly onConfirm: (force: boolean) => Promise<string>;
+  readonly changeOf: (force: boolean) => AppChange;
+  /** The version that a rollback restores. */
+  readonly target?: AppVersion;
 }
 
-function ForceConfirmDialog({ isLocked, onConfirm, children, ...dialogProps }: ForceConfirmDialogProps) {
+function ForceConfirmDialog({ app, isLocked, changeOf, target, children, ...dialogProps }: ForceConfirmDialogProps) {
   const [isForced, setForced] = useState(false);
+  const wanted = changeOf(isForced);
   return (
-    <ConfirmDialog {...dialogProps} onConfirm={() => onConfirm(isForced)}>
+    <ConfirmDialog
+      {...dialogProps}
+      command={appChangeCommand(app, wanted, target)}
+      onConfirm={() => change(app, wanted)}
+    >
       <div className="fields">
         {children}
         {isLocked && (
@@ -101,7 +120,8 @@ function ScaleDialog({ row: { key, wanted }, isLocked, cluster, onClose }: Scale
       action={text !== '' && instances === 0 ? 'Suspend the app' : 'Scale the app'}
       isNonDestructive={instances >= wanted}
       isLocked={isLocked}
-      onConfirm={(force) => change(key, { action: 'scale', instances, force })}
+      app={key}
+      changeOf={(force) => ({ action: 'scale', instances, force })}
       onClose={onClose}
     >
       <label>
@@ -123,25 +143,38 @@ interface RollBackProps extends AppProps {
   readonly version: AppVersion;
 }
 
-export function RollbackButton({ row, payload, cluster, version }: RollBackProps) {
-  const from = payload.versions[0]?.version ?? '';
-  const back = { action: 'rollback', version: version.version, from } as const;
-  const { description, summary } = appChangePrompt(row, { ...back, force: false }, version);
+export function RollbackButton(props: RollBackProps) {
   return (
-    <DialogButton name="Roll back…">
-      {(onClose) => (
-        <ForceConfirmDialog
-          title={`${summary} on ${cluster}?`}
-          action="Roll back the app"
-          isLocked={payload.isLocked}
-          onConfirm={(force) => change(row.key, { ...back, force })}
-          onClose={onClose}
-        >
-          <p>{description}</p>
-          <DiffView label="Changes of the rollback" lines={version.rollbackDiff} />
-        </ForceConfirmDialog>
-      )}
+    <DialogButton name={`Roll back to v${props.version.number}…`}>
+      {(onClose) => <RollbackDialog {...props} onClose={onClose} />}
     </DialogButton>
+  );
+}
+
+function RollbackDialog({
+  row,
+  payload,
+  cluster,
+  onClose,
+  ...props
+}: RollBackProps & { readonly onClose: () => void }) {
+  // Both versions are read only on mount. If another version is deployed meanwhile, the scheduler refuses the rollback.
+  const [{ from, version }] = useState({ from: payload.versions[0]?.version ?? '', version: props.version });
+  const changeOf = (force: boolean): AppChange => ({ action: 'rollback', version: version.version, from, force });
+  const { description, summary } = appChangePrompt(row, changeOf(false), version);
+  return (
+    <ForceConfirmDialog
+      title={`${summary} on ${cluster}?`}
+      action="Roll back the app"
+      isLocked={payload.isLocked}
+      app={row.key}
+      changeOf={changeOf}
+      target={version}
+      onClose={onClose}
+    >
+      <p>{description}</p>
+      <DiffView label="Changes of the rollback" lines={version.rollbackDiff} />
+    </ForceConfirmDialog>
   );
 }
 
@@ -158,6 +191,8 @@ export function RolloutControlButtons({
     return (
       <ConfirmButton
         key={step}
+        dialogId={step}
+        command={appChangeCommand(row.key, { action: step })}
         name={`${name}…`}
         title={`${summary}?`}
         action={name}

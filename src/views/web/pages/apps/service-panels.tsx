@@ -1,15 +1,17 @@
 /** The parts that the pages of apps and jobs share. */
 import './apps.css';
 import type { ReactNode } from 'react';
+import { findAdviceActions } from '../../../fields/health/advice-actions.js';
 import type { Severity } from '../../../fields/rows.js';
 import type { ServiceExplanation } from '../../../fields/services/service-rows.js';
+import { AdviceButtons } from '../../components/advice-buttons.js';
 import { CopyButton } from '../../components/copy.js';
 import { Panel, PropertyList } from '../../components/panel.js';
 
 interface ExplanationProps {
   readonly explanation: ServiceExplanation | null;
   readonly severity: Severity;
-  /** Links to the places where the remedy can be applied. */
+  /** The page's own link to its logs, which replaces the one that a suggested command would yield. */
   readonly children?: ReactNode;
 }
 
@@ -17,19 +19,13 @@ interface ExplanationProps {
 export function ExplanationBox({ explanation, severity, children }: ExplanationProps) {
   if (explanation === null) return null;
   const { commands, reasons, remedy, summary } = explanation;
+  const actions = findAdviceActions(commands).filter(({ action }) => action !== 'logs' || !children);
   return (
     <section className="explanation" data-severity={severity} aria-label="Cause and remedy">
       <PropertyList
         items={[
           ['Cause', [summary, ...reasons].map((text) => <p key={text}>{text}</p>)],
-          [
-            'Next step',
-            remedy !== '' && (
-              <>
-                {remedy} {children}
-              </>
-            ),
-          ],
+          ['Next step', remedy],
           [
             'Try',
             commands.length > 0 &&
@@ -42,6 +38,7 @@ export function ExplanationBox({ explanation, severity, children }: ExplanationP
           ],
         ]}
       />
+      <AdviceButtons actions={actions}>{children}</AdviceButtons>
     </section>
   );
 }
