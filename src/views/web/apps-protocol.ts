@@ -58,6 +58,8 @@ export interface AppPayload extends ServicesPayloadBase, Omit<AppDetail, 'row'> 
   readonly row: AppRow | null;
   /** Total number of instances. `rows` contains at most `MAX_TABLE_ROWS` of them. */
   readonly instanceCount: number;
+  /** The URLs of the app's routes that a browser can open. */
+  readonly urls: readonly string[];
 }
 
 /** Subscribes to the merged logs of an app. The agents authorize each read, as for the log of one task. */

@@ -138,15 +138,24 @@ function waitText({ count, delayLeftMs, since }: NonNullable<AppReport['wait']>)
   return [`${formatCountWithNoun(count, 'instance')} for `, timeSpan(since / 1000, 'age'), backoff];
 }
 
+/** Returns the route's first URL, unless it has a wildcard. */
+export function openableUrlOf({ urls: [url] }: { readonly urls: readonly string[] }): string | undefined {
+  return url?.includes('*') ? undefined : url;
+}
+
 function routeSection({ routes = [] }: AppReport): DetailSection {
   const measures = routes.some(hasTraffic) ? TRAFFIC_MEASURES : [];
-  const rows = routes.map(({ key, problems, ready, servedBy, traffic, urls: [url] }) => [
-    { text: key, link: url === undefined || url.includes('*') ? undefined : { url } },
-    String(ready),
-    servedBy.join(', ') || 'none',
-    problems.map(({ message, remedy }) => `${message} ${remedy}`).join(' '),
-    ...measures.map(({ text }) => text(traffic)),
-  ]);
+  const rows = routes.map((route) => {
+    const { key, problems, ready, servedBy, traffic } = route;
+    const url = openableUrlOf(route);
+    return [
+      { text: key, link: url === undefined ? undefined : { url } },
+      String(ready),
+      servedBy.join(', ') || 'none',
+      problems.map(({ message, remedy }) => `${message} ${remedy}`).join(' '),
+      ...measures.map(({ text }) => text(traffic)),
+    ];
+  });
   const numbers = measures.map(({ heading }) => ({ heading, align: 'right' }) as const);
   return tableSection(
     'Routes',

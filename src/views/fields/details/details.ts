@@ -9,9 +9,11 @@ import { formatAge, formatAgeSince, formatLocalDateTime, formatTimeAndAge } from
 import { replaceControlChars } from '../../text/width.js';
 import type { ServicesTableName, Severity, TableName } from '../rows.js';
 
-/** The target of a link: an entity by its row key, a filtered list, or an external page. */
+type LinkedTable = TableName | ServicesTableName | 'volumes';
+
+/** The target of a link: an entity by its row key or a volume by its reference, a filtered list, or an external page. */
 export type DetailLink =
-  | { readonly table: TableName | ServicesTableName; readonly key: string }
+  | { readonly table: LinkedTable; readonly key: string }
   | { readonly list: TableName; readonly filter: string }
   | { readonly url: string };
 
@@ -124,7 +126,7 @@ export function codeSpan(text: string | undefined): DetailSpan {
   return text ? { text, style: 'code' } : '';
 }
 
-export function linkSpan(table: TableName | ServicesTableName, key: string, text: string = key): TextSpan {
+export function linkSpan(table: LinkedTable, key: string, text: string = key): TextSpan {
   return { text, link: { table, key } };
 }
 

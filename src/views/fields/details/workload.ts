@@ -72,7 +72,7 @@ export function mountSection(spec: Workload): DetailSection {
   ]);
   const shared = (spec.sharedVolumes ?? []).map(({ containerPath, mode, volume }) => [
     codeSpan(containerPath),
-    `shared volume ${volume}`,
+    ['shared volume ', linkSpan('volumes', volume)],
     mode,
   ]);
   return tableSection('Mounts', ['Path', 'Source', 'Mode'], [...shared, ...rows]);

@@ -2,6 +2,7 @@
 
 import { followAppLog } from '../../control/app-log.js';
 import { ServiceDetailLoader } from '../../control/service-loader.js';
+import { openableUrlOf } from '../../fields/details/app.js';
 import { appRow } from '../../fields/services/app-rows.js';
 import { appDetail } from '../../fields/services/service-details.js';
 import type {
@@ -42,6 +43,7 @@ const NO_APP: AppPayload = {
   isLocked: false,
   versions: [],
   instanceCount: 0,
+  urls: [],
   rows: [],
 };
 
@@ -56,7 +58,8 @@ export function subscribeToApp(
     if (report === undefined) return NO_APP;
     const detail = appDetail(report, await framework.of(services, signal), await loader.app(services, report, signal));
     const rows = reuseEqualItems(before?.rows ?? [], detail.rows.slice(0, MAX_TABLE_ROWS));
-    return { ...NO_APP, ...detail, instanceCount: detail.rows.length, rows };
+    const urls = report.routes?.flatMap((route) => openableUrlOf(route) ?? []) ?? [];
+    return { ...NO_APP, ...detail, instanceCount: detail.rows.length, rows, urls: [...new Set(urls)] };
   });
 }
 

@@ -146,6 +146,7 @@ function linkTo(link: DetailLink, content: ReactNode): ReactNode {
       content
     );
   const { table, key } = link;
+  if (table === 'volumes') return <Link to={detailPath(table, key)}>{content}</Link>;
   if (isServicesTable(table)) return <Link to={detailPath(table, key.replace(/^\//, ''))}>{content}</Link>;
   return (
     <EntityLink table={table} id={key}>

@@ -1,11 +1,11 @@
 /** App detail page: the cause of a problem, the current rollout, and tabs for status, logs, configuration and versions. */
 
-import { hasContent } from '../../fields/details/details.js';
+import { hasContent, joinSpans } from '../../fields/details/details.js';
 import { readyInstancesText } from '../../fields/services/headlines.js';
-import { DetailFieldList, DetailPanel } from '../components/details.js';
+import { DetailFieldList, DetailPanel, DetailText } from '../components/details.js';
 import { Tabs } from '../components/tabs.js';
 import { detailPath } from '../shell/router.js';
-import { AppLogs, AppUsagePanel } from './apps/app-activity.js';
+import { AppLogs, AppUsagePanel, RecentLogsPanel } from './apps/app-activity.js';
 import { DefinitionPanel, DiffView, ExplanationBox } from './apps/service-panels.js';
 import './apps/apps.css';
 import { useState } from 'react';
@@ -68,10 +68,17 @@ interface KnownAppProps {
 }
 
 function KnownApp({ payload, row, cluster, command }: KnownAppProps) {
+  const headline = appHeadline(row);
+  const logsPath = `${detailPath('apps', row.key.slice(1))}?tab=logs`;
   return (
     <Page
-      {...appHeadline(row)}
-      {...(payload.explanation && { lead: `${readyInstancesText(row)}.` })}
+      {...headline}
+      lead={
+        <>
+          {payload.explanation ? `${readyInstancesText(row)}.` : headline.lead}
+          <Urls urls={payload.urls} />
+        </>
+      }
       crumbs={<Link to="/apps">Apps</Link>}
       command={command}
       actions={<AppActions row={row} payload={payload} cluster={cluster} />}
@@ -79,13 +86,15 @@ function KnownApp({ payload, row, cluster, command }: KnownAppProps) {
       <ServicesErrorBanner error={payload.error} />
       <ExplanationBox explanation={payload.explanation} severity={row.severity}>
         {row.failure !== null && payload.logTasks.length > 0 && (
-          <Link to={`${detailPath('apps', row.key.slice(1))}?tab=logs`}>Open the logs</Link>
+          <Link className="btn" to={logsPath}>
+            Open the logs
+          </Link>
         )}
       </ExplanationBox>
       {payload.rollout !== null && <Rollout payload={payload} row={row} />}
       <Tabs
         tabs={{
-          Status: () => <Status payload={payload} />,
+          Status: () => <Status payload={payload} row={row} logsPath={logsPath} />,
           Logs: () => <AppLogs app={row.key} tasks={payload.logTasks} />,
           Configuration: () => <Configuration payload={payload} />,
           Versions: () => <Versions payload={payload} row={row} cluster={cluster} />,
@@ -95,18 +104,36 @@ function KnownApp({ payload, row, cluster, command }: KnownAppProps) {
   );
 }
 
-/** The sections that change while the app runs. The others are on the configuration tab. */
-const STATUS_SECTIONS: ReadonlySet<string> = new Set(['Containers', 'Routes', 'Volumes', 'Events']);
+const MAX_HEADLINE_URLS = 3;
 
-function Status({ payload }: { readonly payload: AppPayload }) {
+/** The Routes panel lists all of them. */
+function Urls({ urls }: { readonly urls: readonly string[] }) {
+  if (urls.length === 0) return null;
+  const links = urls.slice(0, MAX_HEADLINE_URLS).map((url) => ({ text: url, link: { url } }));
+  return (
+    <span className="app-urls">
+      <DetailText value={joinSpans(links, ' · ')} />
+    </span>
+  );
+}
+
+/** The sections that change while the app runs, or lead to its data. The others are on the configuration tab. */
+const STATUS_SECTIONS: ReadonlySet<string> = new Set(['Containers', 'Routes', 'Mounts', 'Volumes', 'Events']);
+
+interface StatusProps {
+  readonly payload: AppPayload;
+  readonly row: AppRow;
+  readonly logsPath: string;
+}
+
+function Status({ payload, row, logsPath }: StatusProps) {
   const { details, logTasks, trafficHistory } = payload;
   return (
     <>
-      {trafficHistory && <AppTrafficPanel history={trafficHistory} />}
-      {logTasks.length > 0 && <AppUsagePanel tasks={logTasks} />}
       <div className="cols">
         <div className="w8">
           <Instances payload={payload} />
+          {logTasks.length > 0 && <RecentLogsPanel app={row.key} tasks={logTasks} allPath={logsPath} />}
           {details.sections.map(
             (section) => STATUS_SECTIONS.has(section.title) && <DetailPanel key={section.title} section={section} />,
           )}
@@ -115,6 +142,8 @@ function Status({ payload }: { readonly payload: AppPayload }) {
           <DetailFieldList fields={details.fields} />
         </Panel>
       </div>
+      {trafficHistory && <AppTrafficPanel history={trafficHistory} />}
+      {logTasks.length > 0 && <AppUsagePanel tasks={logTasks} />}
     </>
   );
 }

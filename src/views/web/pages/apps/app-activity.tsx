@@ -1,30 +1,40 @@
 /** The logs and the resource usage of an app's instances, which come from their agents. */
 
+import './apps.css';
 import { formatCountWithNoun } from '../../../../base/text/format.js';
 import type { AppLogTask } from '../../../fields/services/service-rows.js';
-import { LogView } from '../../components/log-view.js';
+import { LogView, OutputChoice, useOutputChoice } from '../../components/log-view.js';
 import { Panel } from '../../components/panel.js';
-import { SegmentedControl } from '../../components/segmented-control.js';
 import { canChartUsage, UsageCharts } from '../../components/usage-charts.js';
 import { useRequest, useSubscription } from '../../live/hooks.js';
 import { usePeriodicRefresh } from '../../live/use-periodic-refresh.js';
-import { useQueryParam } from '../../shell/router.js';
+import { Link } from '../../shell/router.js';
 
-const OUTPUTS = ['both', 'stdout', 'stderr'] as const;
+const RECENT_LINES = 8;
 
 export function AppLogs({ app, tasks }: { readonly app: string; readonly tasks: readonly AppLogTask[] }) {
-  const [chosen, setChosen] = useQueryParam('output');
-  const file = chosen === 'stdout' || chosen === 'stderr' ? chosen : undefined;
+  const file = useOutputChoice();
   const payload = useSubscription({ part: 'appLog', app, tasks, file });
   return (
     <LogView payload={payload} name="Logs of the instances">
-      <SegmentedControl
-        label="Output"
-        names={OUTPUTS}
-        chosen={file ?? 'both'}
-        onChoose={(name) => setChosen(name === 'both' ? '' : name)}
-      />
+      <OutputChoice />
     </LogView>
+  );
+}
+
+interface RecentLogsProps {
+  readonly app: string;
+  readonly tasks: readonly AppLogTask[];
+  /** The path of the page with the whole log. */
+  readonly allPath: string;
+}
+
+export function RecentLogsPanel({ app, tasks, allPath }: RecentLogsProps) {
+  const lines = useSubscription({ part: 'appLog', app, tasks })?.rows.slice(-RECENT_LINES) ?? [];
+  return (
+    <Panel title="Recent output" side={<Link to={allPath}>All logs</Link>}>
+      <pre className="recent-logs">{lines.length === 0 ? 'Waiting for output…' : lines.join('\n')}</pre>
+    </Panel>
   );
 }
 
