@@ -71,6 +71,7 @@ const FEATURES = {
     remedy: 'it advertises an IPv6 address, so restart it with an IPv4 address in --ip or --advertise-ip',
   },
   'reached-scopes': { mustBeReported: true, use: 'reaches', remedy: 'upgrade it and the masters to 0.4.0 or later' },
+  'backup-reads': { mustBeReported: true, use: 'listing and restoring backups in the web UI' },
 } as const satisfies Record<string, FeatureRow>;
 
 export type AgentFeature = keyof typeof FEATURES;

@@ -21,6 +21,15 @@ export interface Snapshot extends BackupOrigin, Pick<BackupVolume, 'app' | 'name
   readonly isComplete: boolean;
 }
 
+export interface SnapshotListing {
+  /** The snapshots of the task's role, newest first. */
+  readonly snapshots: readonly Snapshot[];
+  /** The ids of the snapshots that restic has skipped. */
+  readonly unreadable: readonly string[];
+  /** restic's error, if it may mean that the repository does not exist. */
+  readonly missingRepository?: string | undefined;
+}
+
 /** Whether both values are known, and differ. */
 export function differ<T>(a: T | undefined, b: T | undefined): boolean {
   return a !== undefined && b !== undefined && a !== b;

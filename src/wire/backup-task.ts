@@ -16,6 +16,21 @@ export const BACKUP_SHRINK_VARIABLE = 'MESOCTL_BACKUP_ACCEPT_SHRINK';
 /** The exit status of a backup that was saved, but found a collapse in a volume's size. Its run succeeds. */
 export const BACKUP_SHRUNK_STATUS = 65;
 
+/** The environment variable that holds a `BackupRead` as JSON. The task then reads the repository, and saves nothing. */
+export const BACKUP_READ_VARIABLE = 'MESOCTL_BACKUP_READ';
+/**
+ * Replaces `BACKUP_SECRET_VARIABLE` in a task that reads. An agent that predates reads would start a backup instead, and
+ * must therefore find no repository.
+ */
+export const BACKUP_READ_SECRET_VARIABLE = 'MESOCTL_BACKUP_READ_SECRET';
+/** The file in the sandbox to which a task writes its `SnapshotListing` as JSON. */
+export const SNAPSHOT_LISTING_FILE = 'snapshots.json';
+
+export interface BackupRead {
+  /** The id of the snapshot whose archive the task offers for an import. Without it, the task lists the snapshots. */
+  readonly snapshotId?: string | undefined;
+}
+
 /** With a volume's mount path appended, the task label that holds the shell command which copies that volume. */
 export const BACKUP_COMMAND_LABEL_PREFIX = 'mesoctl.backup-command:';
 /** The environment variable that names the directory which a backup command fills. */

@@ -4,6 +4,7 @@ import type { Exchange } from '../../../http/exchange.js';
 import type { Containerizer } from '../../../runtime/containerizer.js';
 import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
 import type { FileAuthorizer, SandboxFiles } from '../../../runtime/sandbox/files.js';
+import type { ArchiveSource } from '../../../runtime/volumes/transfer/transfer-process.js';
 import type { VolumeClones } from '../../../runtime/volumes/transfer/volume-clones.js';
 import type { VolumeTransfers } from '../../../runtime/volumes/transfer/volume-transfers.js';
 import type { Action } from '../../../security/rules/actions.js';
@@ -52,6 +53,8 @@ export interface AgentHandlerContext {
   usedBytesOf(directory: string): number | undefined;
   readonly transfers: VolumeTransfers;
   readonly clones: VolumeClones;
+  /** Returns the archive that a backup task of `role` offers in this container. */
+  findOfferedArchive(containerId: string, role: string): ArchiveSource | undefined;
   readonly images: ContainerImages;
   /** Undefined if tasks can use only the host network. */
   readonly networks?: AgentNetworks | undefined;

@@ -165,9 +165,13 @@ async function importVolume(context: AgentHandlerContext, exchange: Exchange): P
   if (isRejection(request)) return exchange.reject(request);
   const { role, sizeBytes } = request.volume;
   const keepsSetuid = mayImportSetuid(exchange, role, context.findView()?.forbidsRoot === true);
-  const source: ArchiveSource = async (sink, stop) => {
+  const body: ArchiveSource = async (sink, stop) => {
     if ((await exchange.streamBody(sink, stop)) !== 'ended') throw disconnected();
   };
+  const containerId = exchange.query.get('container');
+  const source = containerId === null ? body : context.findOfferedArchive(containerId, role);
+  if (source === undefined)
+    return exchange.reject(reject('conflict', `no backup task of role ${role} offers an archive in that container`));
   const result = await context.transfers.import({ ...request, sizeBytes, mayReplace, keepsSetuid }, source);
   if (isRejection(result)) exchange.reject(result);
   else exchange.sendJson(JSON.stringify(result));

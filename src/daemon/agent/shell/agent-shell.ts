@@ -95,7 +95,7 @@ export class AgentShell {
   readonly #link: LinkClient;
   readonly #preparer: LaunchPreparer;
   readonly #volumes: TaskVolumes;
-  readonly #backups: BackupTasks;
+  readonly backups: BackupTasks;
   readonly #hostMonitor: HostResourceMonitor;
   readonly disks: DiskMonitor;
   readonly #oversubscription: Oversubscription;
@@ -116,7 +116,7 @@ export class AgentShell {
     this.#options = options;
     this.#volumes = new TaskVolumes(options.volumes, () => liveTasksIn(core.view));
     this.#preparer = new LaunchPreparer(options, this.#volumes, (event) => this.#driver.post(event));
-    this.#backups = new BackupTasks(options.clones, core.view);
+    this.backups = new BackupTasks(options.clones, core.view);
     this.#driver = new CoreDriver({
       core,
       clock,
@@ -264,7 +264,7 @@ export class AgentShell {
 
   /** Reports a container exit and resolves once it is durable. Must not be called before `recover`. */
   async onTerminated(termination: ContainerTermination): Promise<void> {
-    this.#backups.release(termination.containerId);
+    this.backups.release(termination.containerId);
     this.#options.clones.forget(termination.containerId);
     if (this.#commandChecks.onTerminated(termination)) return;
     const { core, sandboxes } = this.#options;
@@ -292,7 +292,7 @@ export class AgentShell {
     this.#launches.close();
     this.executors.close();
     this.#checks.close();
-    this.#backups.close();
+    this.backups.close();
     const ended = Promise.allSettled([...this.#signalling, this.#commandChecks.close(), this.#logMarks?.close()]);
     await Promise.race([ended, delay(SIGNAL_FLUSH_TIMEOUT_MS, undefined, { ref: false })]);
     await Promise.all([notified, this.#driver.stop()]);
@@ -305,7 +305,7 @@ export class AgentShell {
     this.#driver.post(event);
     if (event.kind !== 'container-launch-failed') return;
     this.#options.images.release(event.containerId);
-    this.#backups.release(event.containerId);
+    this.backups.release(event.containerId);
     void this.#hostMonitor.checkNow();
   }
 
@@ -317,7 +317,7 @@ export class AgentShell {
     if ((request.executor ?? request.within) !== undefined || !isBackupTask(request.task))
       throw new Error(`${BACKUP_PLAN_VARIABLE} is reserved for backup tasks, which have no image, volumes or checks`);
     const { isolation } = this.#options.containerizer.featuresFor(spec.containerInfo);
-    return this.#backups.prepare(request, spec, await this.#preparer.idsOf(spec.user), isolation);
+    return this.backups.prepare(request, spec, await this.#preparer.idsOf(spec.user), isolation);
   }
 
   #perform(effect: ShellEffect): void {
@@ -419,7 +419,7 @@ export class AgentShell {
   /** Sends SIGTERM, or SIGINT to a backup. The grace period starts even if signaling fails. */
   #terminate(containerId: string): Promise<void> {
     // Every process gets the signal, and restic before 0.17 removes its lock from the repository only after SIGINT.
-    const signal = this.#backups.has(containerId) ? SIGINT : SIGTERM;
+    const signal = this.backups.has(containerId) ? SIGINT : SIGTERM;
     const send = () => this.#options.containerizer.signal(containerId, signal);
     // Cancels any volume clone that has frozen the container before signalling, so that the task can use its grace
     // period.

@@ -1,5 +1,5 @@
 /**
- * Prepares backup tasks, which run the agent's backup worker and read their volumes through a socket. See
+ * Prepares backup tasks, which run the agent's backup worker and exchange archives with it through a socket. See
  * src/runtime/volumes/backup/DESIGN.md.
  */
 
@@ -8,12 +8,16 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { buildNodeArgsAndEnv } from '../../../base/system/node-command.js';
 import type { ContainerSpec } from '../../../runtime/containerizer.js';
 import type { Owner } from '../../../runtime/sandbox/mkdir-beneath.js';
+import { awaitArchive } from '../../../runtime/volumes/backup/archive-socket.js';
 import { serveClone } from '../../../runtime/volumes/backup/clone-socket.js';
 import { requireSearchPermission } from '../../../runtime/volumes/search-permission.js';
+import type { ArchiveSource } from '../../../runtime/volumes/transfer/transfer-process.js';
 import type { VolumeClones } from '../../../runtime/volumes/transfer/volume-clones.js';
 import {
   BACKUP_INIT_VARIABLE,
   BACKUP_PLAN_VARIABLE,
+  BACKUP_READ_SECRET_VARIABLE,
+  BACKUP_READ_VARIABLE,
   BACKUP_SECRET_VARIABLE,
   BACKUP_SHRINK_VARIABLE,
   type BackupPlan,
@@ -29,9 +33,16 @@ import { volumesIn } from './expected-volumes.js';
  */
 const SANDBOX = '/proc/self/cwd';
 
+interface TaskSocket {
+  readonly role: string;
+  /** Set if the task reads the repository. */
+  readonly read?: ArchiveSource;
+  readonly close: () => void;
+}
+
 export class BackupTasks {
-  /** The functions that close the sockets, by container id. */
-  readonly #sockets = new Map<string, () => void>();
+  /** The tasks' sockets, by container id. */
+  readonly #sockets = new Map<string, TaskSocket>();
 
   constructor(
     private readonly clones: Pick<VolumeClones, 'with'>,
@@ -48,27 +59,21 @@ export class BackupTasks {
     owner: Owner | undefined,
     isolation: readonly string[],
   ): Promise<ContainerSpec> {
-    const { containerId, role = '', sandboxDir, team, user } = spec;
-    const { [BACKUP_PLAN_VARIABLE]: plan = '', [BACKUP_SECRET_VARIABLE]: secret = '' } = spec.environment;
+    const { containerId, role = '', sandboxDir, team } = spec;
+    const { [BACKUP_PLAN_VARIABLE]: plan = '', [BACKUP_READ_VARIABLE]: read = '' } = spec.environment;
+    const secret = spec.environment[read ? BACKUP_READ_SECRET_VARIABLE : BACKUP_SECRET_VARIABLE] ?? '';
     this.release(containerId);
-    const close = await serveClone(sandboxDir, owner, (signal, use) => {
-      const { maxPauseMs, volumes } = JSON.parse(plan) as BackupPlan;
-      const own = volumesIn(this.view.total.toWire().filter((one) => isReservedBy(one, framework)));
-      const sources = volumes.map(({ id, user: named }) => {
-        const volume = own.find((one) => one.id === id && one.role === role);
-        if (volume === undefined) throw new Error(`this agent has no volume ${id} of the task's role and framework`);
-        return { volume, user: named && { ...named, name: named.name || framework.user } };
-      });
-      const runAs = user === undefined || owner?.uid === 0 ? undefined : [user];
-      return this.clones.with({ sources, maxPauseMs, runAs, signal }, use);
-    });
-    this.#sockets.set(containerId, close);
+    const socket = read
+      ? await awaitArchive(sandboxDir, owner)
+      : { close: await this.#serveClone(framework, spec, owner) };
+    this.#sockets.set(containerId, { ...socket, role });
     const dist = fileURLToPath(new URL('../../../../dist', import.meta.url));
     // The single executable resolves symlinks, so it uses the real `dist` path instead of the sandbox path. That works
     // because it unpacks its files where every user can read them.
     const worker = pathToFileURL(`${isSea() ? dist : `${SANDBOX}/dist`}/runtime/volumes/backup/backup-worker.cjs`);
     const { args, environment } = buildNodeArgsAndEnv(worker, ['--preserve-symlinks-main'], {
       [BACKUP_PLAN_VARIABLE]: plan,
+      [BACKUP_READ_VARIABLE]: read,
       [BACKUP_SECRET_VARIABLE]: secret,
       [BACKUP_INIT_VARIABLE]: spec.environment[BACKUP_INIT_VARIABLE] ?? '',
       [BACKUP_SHRINK_VARIABLE]: spec.environment[BACKUP_SHRINK_VARIABLE] ?? '',
@@ -97,17 +102,41 @@ export class BackupTasks {
     };
   }
 
+  /** Returns the archive that a task of `role` offers in this container. A repository's data never leaves its role. */
+  findArchive(containerId: string, role: string): ArchiveSource | undefined {
+    const socket = this.#sockets.get(containerId);
+    return socket?.role === role ? socket.read : undefined;
+  }
+
   has(containerId: string): boolean {
     return this.#sockets.has(containerId);
   }
 
   release(containerId: string): void {
-    this.#sockets.get(containerId)?.();
+    this.#sockets.get(containerId)?.close();
     this.#sockets.delete(containerId);
   }
 
   close(): void {
     for (const containerId of this.#sockets.keys()) this.release(containerId);
+  }
+
+  #serveClone(
+    framework: mesos.FrameworkInfo,
+    { environment, role = '', sandboxDir, user }: ContainerSpec,
+    owner: Owner | undefined,
+  ): Promise<() => void> {
+    return serveClone(sandboxDir, owner, (signal, use) => {
+      const { maxPauseMs, volumes } = JSON.parse(environment[BACKUP_PLAN_VARIABLE] ?? '') as BackupPlan;
+      const own = volumesIn(this.view.total.toWire().filter((one) => isReservedBy(one, framework)));
+      const sources = volumes.map(({ id, user: named }) => {
+        const volume = own.find((one) => one.id === id && one.role === role);
+        if (volume === undefined) throw new Error(`this agent has no volume ${id} of the task's role and framework`);
+        return { volume, user: named && { ...named, name: named.name || framework.user } };
+      });
+      const runAs = user === undefined || owner?.uid === 0 ? undefined : [user];
+      return this.clones.with({ sources, maxPauseMs, runAs, signal }, use);
+    });
   }
 }
 

@@ -39,6 +39,7 @@ export function createHandlerContext(agent: AgentComponents): AgentHandlerContex
     findUsage: (containerId) => agent.shell?.usage.find(containerId) ?? [],
     fetchProgress: (containerId) => agent.fetcher.progressOf(containerId),
     clones: agent.clones,
+    findOfferedArchive: (containerId, role) => agent.shell?.backups.findArchive(containerId, role),
     usedBytesOf: (directory) => agent.shell?.disks.usedBytesOf(directory),
     transfers: agent.transfers,
     images: agent.images,

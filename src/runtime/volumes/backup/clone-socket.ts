@@ -4,18 +4,13 @@
  * name another volume or operation.
  */
 import { once } from 'node:events';
-import { constants, lchown, open } from 'node:fs/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { getErrorMessage } from '../../../base/error.js';
-import { dialUnixSocket, requestOverSocket } from '../../../net/dial.js';
-import { createHttpServer } from '../../../net/listen.js';
 import type { Owner } from '../../sandbox/mkdir-beneath.js';
 import type { Clone } from '../transfer/volume-clones.js';
+import { lostAgent, requestAgent, serveInSandbox } from './sandbox-socket.js';
 
-const SOCKET_NAME = 'volumes.sock';
 const CLONE_HEADER = 'mesoctl-clone';
-const MAX_CONNECTIONS = 4;
 
 type WithClone = (signal: AbortSignal, use: (clone: Clone) => Promise<void>) => Promise<void>;
 
@@ -26,11 +21,7 @@ export interface RemoteClone extends Omit<Clone, 'export'> {
 }
 
 /** Serves the clone socket in the sandbox. Returns a function that closes the server. */
-export async function serveClone(
-  sandboxDir: string,
-  owner: Owner | undefined,
-  withClone: WithClone,
-): Promise<() => void> {
+export function serveClone(sandboxDir: string, owner: Owner | undefined, withClone: WithClone): Promise<() => void> {
   let current: Clone | undefined;
   async function handle(url: string, response: ServerResponse): Promise<void> {
     const abandoned = new AbortController();
@@ -51,34 +42,14 @@ export async function serveClone(
     );
     response.end();
   }
-  const server = createHttpServer({}, ({ url = '' }, response) => {
-    handle(url, response).catch((error: unknown) =>
-      response.headersSent ? response.destroy() : response.writeHead(409).end(getErrorMessage(error)),
-    );
-  });
-  server.maxConnections = MAX_CONNECTIONS;
-  // Bind through /proc/self/fd, because a sandbox path is too long for a socket address. The directory stays open until
-  // the server has closed, because closing unlinks the socket through the same path.
-  const directory = await open(sandboxDir, constants.O_DIRECTORY | constants.O_NOFOLLOW);
-  const path = `/proc/self/fd/${directory.fd}/${SOCKET_NAME}`;
-  const close = () => server.close(() => void directory.close()).closeAllConnections();
-  try {
-    await once(server.listen(path), 'listening');
-    // Ignore accept errors, which affect only a single connection.
-    server.on('error', () => undefined);
-    if (owner !== undefined) await lchown(path, owner.uid, owner.gid);
-    return close;
-  } catch (error) {
-    close();
-    throw error;
-  }
+  return serveInSandbox(sandboxDir, owner, ({ url = '' }, response) => handle(url, response));
 }
 
 /** Requests a clone through the socket in `directory`. It sets no timeout, because the agent enforces the deadlines. */
 export async function requestClone(directory: string, signal: AbortSignal): Promise<RemoteClone> {
   async function request(path: string): Promise<IncomingMessage> {
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
-      requestOverSocket(dialUnixSocket(`${directory}/${SOCKET_NAME}`), { path, signal })
+      requestAgent(directory, { path, signal })
         .on('response', resolve)
         .on('error', (cause) => reject(lostAgent(cause)))
         .end(),
@@ -99,8 +70,4 @@ export async function requestClone(directory: string, signal: AbortSignal): Prom
       }
     },
   };
-}
-
-function lostAgent(cause: unknown): Error {
-  return new Error(`the connection to the agent was lost (${getErrorMessage(cause)}): see the agent's log`, { cause });
 }

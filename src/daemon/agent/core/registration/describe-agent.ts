@@ -34,6 +34,7 @@ const RELEASE_FEATURES: AgentFeatures = {
   'docker-semantics': true,
   'container-settings': true,
   'file-owners': true,
+  'backup-reads': true,
   secrets: true,
 };
 
