@@ -4,6 +4,7 @@
  */
 
 import { isNotFound, MesoError } from '../../base/error.js';
+import type { BackupRead } from '../../wire/backup-task.js';
 import type { ArchivedVersion } from '../../wire/volume-transfer.js';
 import type { GroupSettings } from '../formats/marathon/read-group.js';
 import type { DeletedName } from '../records/deletions.js';
@@ -279,6 +280,19 @@ export class ServicesClient {
   /** Keeps tasks off the volumes with these persistence ids until each is imported, or withdraws that. */
   async markRestore(ids: readonly string[], isUnrestored: boolean, signal: AbortSignal): Promise<void> {
     await this.#request({ path: '/mesoctl/v1/volumes/restores', json: { ids, isUnrestored } }, signal);
+  }
+
+  /**
+   * Starts a leased job that reads the backups of an app or shared volume on an agent. Returns its run, or undefined if the
+   * scheduler predates this route.
+   */
+  async startBackupRead(
+    id: string,
+    json: BackupRead & { readonly agentId: string },
+    signal: AbortSignal,
+  ): Promise<Pick<Run, 'id' | 'jobId'> | undefined> {
+    const run = await this.#requestOptional(`/mesoctl/v1/volumes/backup-reads${pathOf(id)}`, signal, { json });
+    return run as Pick<Run, 'id' | 'jobId'> | undefined;
   }
 
   /** Records that `volume` was imported. Unless `isPartial` is set, the volumes of `instanceId` then replace those of `insteadOf`. */

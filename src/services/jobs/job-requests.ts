@@ -16,7 +16,7 @@ import { describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobChange, JobChangeResult } from '../core/protocol/job-protocol.js';
-import { isBackupJob } from '../core/state/backup-jobs.js';
+import { isBackupJob, isBackupReadJob } from '../core/state/backup-jobs.js';
 import { authorOf, isRunFinished, type Job, type Run } from '../records/jobs.js';
 import { manualRunId } from '../records/run-id.js';
 import { isDeepEqual } from '../spec/configuration.js';
@@ -122,11 +122,15 @@ export function checkJobChanges(
 /**
  * Refuses a client's change of a backup job, except to stop or retry a run, or to start one without overrides other
  * than the flags of `volume backup`. Also refuses a dependency on a backup job, and concurrent runs, which would prune
- * each other's snapshots.
+ * each other's snapshots. A job that reads a repository can only be renewed and deleted.
  */
 function protectBackupJobs(change: JobChange, { table }: JobRequestContext): JobChangeResult | undefined {
   if (change.isOwn || change.type === 'stop-run') return undefined;
   const id = jobIdInChange(change);
+  const readsBackups =
+    isBackupReadJob(table.jobs.get(id)?.spec) || (change.type === 'put-job' && isBackupReadJob(change.spec));
+  if (readsBackups && change.type !== 'renew-job' && change.type !== 'delete-job')
+    return refuse(409, `cannot change or start "${id}": only the scheduler defines jobs that read backups`);
   const isBackup = (other: string) => isBackupJob(table.jobs.get(other)?.spec);
   if (change.type === 'put-job' && change.spec.dependencies?.some(isBackup))
     return refuse(422, `job "${id}" cannot depend on a backup job, which is replaced when its volumes move`);

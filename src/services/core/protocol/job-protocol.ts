@@ -47,7 +47,7 @@ export type JobChange = JobOperation & {
   readonly boundRoles?: BoundRoles;
   /** True if the caller is an administrator. Set only for `change-run` and `set-priority`. */
   readonly isAdmin?: boolean | undefined;
-  /** True if the scheduler itself makes this change, to maintain a backup job. */
+  /** True if the scheduler itself has built this change, for a job of the backup program. */
   readonly isOwn?: true;
 };
 

@@ -8,8 +8,11 @@ import { defaultTeamNetwork } from '../../../security/rules/team-policy.js';
 import { teamOf } from '../../../security/rules/teams.js';
 import {
   BACKUP_PLAN_VARIABLE,
+  BACKUP_READ_SECRET_VARIABLE,
+  BACKUP_READ_VARIABLE,
   BACKUP_SECRET_VARIABLE,
   type BackupPlan,
+  type BackupRead,
   type BackupVolume,
 } from '../../../wire/backup-task.js';
 import { parseMaxPause } from '../../../wire/volume-transfer.js';
@@ -51,9 +54,16 @@ interface BackupUnit extends Pick<BackupPlan, 'predecessors' | 'rank'> {
 
 /** How late a backup may start. After that it counts as missed. */
 const MAX_DELAY_SECONDS = 3600;
+/** How long a read of the repository waits for its agent's resources. A user is waiting for it. */
+const MAX_READ_DELAY_SECONDS = 120;
 
 export function isBackupJob(spec: JobSpec | undefined): boolean {
-  return spec?.run.env[BACKUP_PLAN_VARIABLE] !== undefined;
+  return spec?.run.env[BACKUP_PLAN_VARIABLE] !== undefined && !isBackupReadJob(spec);
+}
+
+/** Whether the job only reads a repository. Its runs say nothing about the backups of any volume. */
+export function isBackupReadJob(spec: JobSpec | undefined): boolean {
+  return [BACKUP_PLAN_VARIABLE, BACKUP_READ_VARIABLE].every((name) => spec?.run.env[name] !== undefined);
 }
 
 export function* listBackupPlans({ jobs }: JobsView): Iterable<readonly [jobId: string, plan: BackupPlan]> {
@@ -243,7 +253,7 @@ function buildJob(
   isIdle: boolean,
 ): JobSpec | undefined {
   const { name, predecessors, rank } = unit;
-  const { cron, keep, max_pause, secret, timezone } = subject.settings;
+  const { cron, keep, max_pause, timezone } = subject.settings;
   const workloads = unit.users.map((spec) => ('run' in spec ? spec.run : spec));
   const copies = unit.volumes.map(({ copy }) => copy);
   const [[owner], reservation] = [workloads, copies.find(hasData)];
@@ -253,7 +263,6 @@ function buildJob(
   const uncovered = includedMountsOf(subject).flatMap(({ app, label }) => (app === undefined ? label : []));
   const maxPauseMs = parseMaxPause(max_pause) as number;
   const plan: BackupPlan = { volumes, predecessors, cluster: framework.id, rank, uncovered, maxPauseMs, keep };
-  const users = workloads.flatMap(hostUsersOf);
   // Idle volumes get one more backup, for their last writes. Further ones would only displace older backups.
   const enabled = !isIdle || unit.volumes.some(hasUnsavedWrites);
   const schedule = { timezone, overlap: 'forbid', catch_up: MAX_DELAY_SECONDS, enabled } as const;
@@ -263,19 +272,71 @@ function buildJob(
     labels: {},
     schedules: cron === undefined ? [] : [scheduleOf({ ...schedule, cron }, 0)],
     run: {
+      ...buildProgramRun(teams, { agentId: place.agentId, role, settings: subject.settings, workloads }),
       // This command runs only on old agents. An agent that supports backups replaces it.
       cmd: 'echo "The backup failed: upgrade this agent to mesoctl 0.3.0 or later" >&2; exit 1',
-      ...{ cpus: 0.1, mem: 128, disk: 0, gpus: 0, resourceLimits: { cpus: 'unlimited', mem: 'unlimited' } },
       env: { [BACKUP_PLAN_VARIABLE]: JSON.stringify(plan), [BACKUP_SECRET_VARIABLE]: { secret: 'settings' } },
-      secrets: { settings: { source: secret } },
-      fetch: [],
-      networks: [expandNetwork(defaultTeamNetwork(teamOf(teams, role)?.policy, 'host'))],
-      constraints: [[AGENT_ID_FIELD, 'IS', place.agentId]],
-      role,
-      user: users.find(isRootUser) ?? users[0],
       retries: 1,
       maxLaunchDelaySeconds: MAX_DELAY_SECONDS,
-      taskKillGracePeriodSeconds: 15,
     },
   };
+}
+
+/**
+ * Returns a job that reads the repository of `app`, an app such as `shop/db` or a shared volume such as `shop:pgdata`.
+ * It needs no volume, so it also works after a loss. Returns undefined if `app` has no `backup`.
+ */
+export function buildBackupReadJob(
+  view: ServicesView,
+  jobs: JobsView,
+  { agentId, app, suffix, ...read }: BackupRead & Readonly<Record<'agentId' | 'app' | 'suffix', string>>,
+): JobSpec | undefined {
+  const subjects = [...listBackupSubjects(view, jobs)];
+  const subject = [app, app.replace(/[/:].*/, '')].flatMap((name) => subjects.filter((one) => one.name === name))[0];
+  if (subject === undefined) return undefined;
+  const { name, services, settings } = subject;
+  const users = services.filter((spec) => backupMountsOf(spec, settings).some((mount) => mount.app === app));
+  const workloads = (users.length > 0 ? users : services).map((spec) => ('run' in spec ? spec.run : spec));
+  if (workloads[0] === undefined) return undefined;
+  return {
+    id: `${jobIdOfName(name)}.read-backups-${suffix}`,
+    description: read.snapshotId === undefined ? `Lists the backups of ${app}` : `Reads a backup of ${app}`,
+    labels: {},
+    schedules: [],
+    run: {
+      ...buildProgramRun(view.teams, { agentId, role: workloads[0].role, settings, workloads }),
+      cmd: 'echo "Cannot read the backups: upgrade this agent" >&2; exit 1',
+      env: {
+        // With a plan, masters and agents of every release treat the task as the agent's own program.
+        [BACKUP_PLAN_VARIABLE]: JSON.stringify({ volumes: [], maxPauseMs: 0 } satisfies BackupPlan),
+        [BACKUP_READ_VARIABLE]: JSON.stringify(read),
+        [BACKUP_READ_SECRET_VARIABLE]: { secret: 'settings' },
+      },
+      retries: 0,
+      maxLaunchDelaySeconds: MAX_READ_DELAY_SECONDS,
+    },
+  };
+}
+
+interface ProgramPlacement {
+  readonly agentId: string;
+  readonly role: string;
+  readonly settings: BackupSettings;
+  /** The workloads that mount the volumes. */
+  readonly workloads: readonly (AppSpec | RunSpec)[];
+}
+
+/** Returns the settings that all runs of the agent's backup program share. */
+function buildProgramRun(teams: ServicesView['teams'], { agentId, role, settings, workloads }: ProgramPlacement) {
+  const users = workloads.flatMap(hostUsersOf);
+  return {
+    ...{ cpus: 0.1, mem: 128, disk: 0, gpus: 0, resourceLimits: { cpus: 'unlimited', mem: 'unlimited' } },
+    secrets: { settings: { source: settings.secret } },
+    fetch: [],
+    networks: [expandNetwork(defaultTeamNetwork(teamOf(teams, role)?.policy, 'host'))],
+    constraints: [[AGENT_ID_FIELD, 'IS', agentId]],
+    role,
+    user: users.find(isRootUser) ?? users[0],
+    taskKillGracePeriodSeconds: 15,
+  } satisfies Partial<RunSpec>;
 }

@@ -22,6 +22,7 @@ import { updateApps } from '../marathon/app-changes.js';
 import { matchRoute, type RouteTable } from '../match-route.js';
 import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
 import { listApps, showApp, showHistory } from './apps.js';
+import { startBackupRead } from './backup-reads.js';
 import { listDeletions } from './deletions.js';
 import { controlEvacuation, showEvacuation } from './evacuations.js';
 import { listUsedFeatures } from './features.js';
@@ -70,6 +71,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^volumes\/reservations\/(.+)$/, { post: createReservation, delete: deleteReservation }],
   [/^volumes\/imports\/(.+)$/, { post: finishImport }],
   [/^volumes\/restores$/, { post: markRestore }],
+  [/^volumes\/backup-reads\/(.+)$/, { post: startBackupRead }],
   [/^volumes\/pauses\/(.+)$/, { post: expectPause }],
   [/^volumes\/sizes\/(.+)$/, { post: growVolume }],
   [/^volumes\/orphans\/([^/]+)\/([^/]+)$/, { delete: deleteOrphan }],
