@@ -90,6 +90,6 @@ export interface BackupResponses {
   readonly backUpVolume: VolumeOperation;
   readonly planRestore: RestorePlan;
   readonly restoreBackup: VolumeOperation;
-  /** The latest operation on the volume's app or shared volume that this master has run in the last hour. */
+  /** The latest operation on the volume's app or shared volume that this master remembers, for up to an hour. */
   readonly volumeOperation: { readonly operation?: VolumeOperation | undefined };
 }

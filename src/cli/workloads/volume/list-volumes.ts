@@ -1,8 +1,6 @@
 /** Implements `volume list` and `volume show`. */
 
 import { MesoError } from '../../../base/error.js';
-import { Semaphore } from '../../../base/system/semaphore.js';
-import { removeListenerLimit } from '../../../base/system/shared-signal.js';
 import { formatBytes, formatMegabytes, formatPercent, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { sharedVolumeIn } from '../../../services/records/reservations.js';
@@ -16,16 +14,13 @@ import {
 } from '../../../views/fields/services/volume-rows.js';
 import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { AgentVolumes } from '../../../views/operations/volumes/agent-volumes.js';
+import { withUsedBytes } from '../../../views/operations/volumes/used-bytes.js';
 import { chooseVolume } from '../../../views/operations/volumes/volume-reference.js';
 import type { AgentVolume } from '../../../wire/volume-transfer.js';
 import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
 import { formatDetails } from '../../shared/output/format-details.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
 import { type CliVolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
-
-/** How long `volume list` waits for all agents together. The use of the remaining volumes is left out. */
-const USAGE_TIMEOUT_MS = 2_000;
-const CONCURRENT_AGENTS = 32;
 
 interface VolumeUsage extends Partial<AgentVolume> {
   readonly usedBytes?: number;
@@ -68,19 +63,6 @@ export function listVolumes(
       format === 'table' ? catalog.cluster.console.isTerminal || flags.columns !== undefined : format !== 'name';
     return print(showsUse ? await withUsedBytes(rows, catalog) : rows, catalog.cluster);
   });
-}
-
-async function withUsedBytes(rows: readonly VolumeRow[], catalog: CliVolumeCatalog): Promise<readonly VolumeRow[]> {
-  const signal = removeListenerLimit(AbortSignal.timeout(USAGE_TIMEOUT_MS));
-  const permits = new Semaphore(CONCURRENT_AGENTS);
-  const used = new Map<string, number | undefined>();
-  const query = async (agentId: string) => {
-    const agent = await AgentVolumes.find(agentId, catalog, NON_DESTRUCTIVE);
-    for (const { id, role, used_bytes } of await agent.list(signal)) used.set(`${agentId} ${role} ${id}`, used_bytes);
-  };
-  const agentIds = new Set(rows.map(({ agentId }) => agentId));
-  await Promise.allSettled(Array.from(agentIds, (agentId) => permits.run(() => query(agentId), signal)));
-  return rows.map((row) => ({ ...row, usedBytes: used.get(`${row.agentId} ${row.role} ${row.id}`) }));
 }
 
 export function showVolume(reference: string, flags: VolumeFlags & Pick<ServicesListFlags, 'output'>): Promise<void> {

@@ -1,0 +1,241 @@
+/** A team lists, makes and restores backups through the web UI's requests. restic runs only in tasks. */
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { afterAll, beforeAll, expect, vi } from 'vitest';
+import type { VolumesReport } from '../../src/services/api/reports.js';
+import type { BackupRequest, VolumeOperation } from '../../src/views/web/backups-protocol.js';
+import { CommandHost } from '../e2e/cli-process.js';
+import type { Daemon } from '../harness/cluster.mjs';
+import { until } from '../harness/process.mjs';
+import { type S3Server, startS3Server } from '../harness/s3-server.js';
+import { createSteps } from '../harness/steps.js';
+import { type AccountName, SecuredWeb } from '../web/secured-web.js';
+
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });
+
+const WAIT = { deadlineMs: 300_000, pollMs: 500 };
+const HOSTILE = '<img src=x onerror=alert(1)>; $(id)';
+const VOLUMES = ['data', 'wal'];
+
+const step = createSteps();
+const web = new SecuredWeb();
+const commands = new CommandHost();
+const dir = mkdtempSync(`${tmpdir()}/mesoctl-web-restore-`);
+const agents: Daemon[] = [];
+let s3: S3Server;
+let backup: string;
+
+async function run(account: AccountName, ...args: string[]): Promise<string> {
+  writeFileSync(`${dir}/${account}`, web.accessOf(account).authorization?.()?.replace('Bearer ', '') ?? '', {
+    mode: 0o600,
+  });
+  const { status, stderr, stdout } = await commands.run(args, {
+    MESOCTL_MASTER: web.cluster.addresses,
+    MESOCTL_CA_FILE: `${dir}/ca.pem`,
+    MESOCTL_TOKEN_FILE: `${dir}/${account}`,
+  });
+  expect(status, `${args.join(' ')}\n${stdout}${stderr}`).toBe(0);
+  return stdout;
+}
+
+function write(name: string, text: string): string {
+  writeFileSync(`${dir}/${name}`, text);
+  return `${dir}/${name}`;
+}
+
+/** Starts an agent whose restic fails at the end of the dumps that the file `cut` lists. */
+async function addAgent(): Promise<void> {
+  const launcher = ['env', `PATH=${dir}:${process.env.PATH}`];
+  const resources = 'cpus:8;mem:4096;disk:1024;ports:[31000-32000]';
+  agents.push(
+    await web.cluster.daemons.addAgent({ resources, launcher, args: ['--token-file', web.cluster.tokenFile] }),
+  );
+}
+
+async function deploy(account: AccountName, name: string): Promise<void> {
+  await run(account, 'secret', 'set', `${name}/backup`, '--file', write('secret.env', s3.envFile()));
+  const project = {
+    kind: 'project',
+    name,
+    backup: { secret: `${name}/backup`, max_pause: '2m' },
+    release: { stable_for: '1s' },
+    volumes: { data: { size: '10M' }, wal: { size: '10M' } },
+    services: {
+      db: { cmd: 'exec sleep 9999', network: 'host', volumes: { data: { name: 'data' }, wal: { name: 'wal' } } },
+    },
+  };
+  await run(account, 'project', 'deploy', '-f', write('project.yaml', JSON.stringify(project)), '--timeout', '5m');
+}
+
+const askScheduler = async (path: string) => JSON.parse((await web.askScheduler('ada', `/mesoctl/v1/${path}`)).text);
+const volumesOf = async (project: string) =>
+  ((await askScheduler('volumes')) as VolumesReport).volumes.filter(
+    ({ appId, state }) => appId.startsWith(`/${project}:`) && state !== 'lost',
+  );
+const jobIds = async (): Promise<string[]> =>
+  (await askScheduler('jobs')).jobs.map(({ spec }: { spec: { id: string } }) => spec.id);
+
+async function filesOf(project: string): Promise<string[]> {
+  return (await volumesOf(project)).flatMap(({ id, role }) =>
+    agents
+      .filter(({ running }) => running)
+      .map(({ workDir }) => `${workDir}/volumes/roles/${role}/${id}`)
+      .filter(existsSync)
+      .map((path) => `${path}/rows`),
+  );
+}
+
+const readRows = async () => (await filesOf('shop')).map((path) => readFileSync(path, 'utf8'));
+async function writeRows(text: string): Promise<void> {
+  await run('sam', 'app', 'exec', 'shop/db', '--', 'sh', '-c', `echo -n ${text} | tee data/rows wal/rows`);
+}
+
+/** Each request has its own connection, which closes with the response. The operation therefore outlives its tab. */
+async function finish(
+  account: AccountName,
+  request: Extract<BackupRequest, { ask: 'backUpVolume' | 'restoreBackup' }>,
+) {
+  const { id } = await web.value(account, request);
+  return until<VolumeOperation>(
+    'the operation has ended',
+    async () => {
+      const { operation } = await web.value(account, { ask: 'volumeOperation', volume: request.volume });
+      return operation?.id === id && operation.state !== 'running' ? operation : undefined;
+    },
+    WAIT,
+  );
+}
+
+async function restore(choice: { volume: string; agent?: string }): Promise<VolumeOperation> {
+  const { items } = await web.value('sam', { ask: 'planRestore', backup, ...choice });
+  return finish('sam', { ask: 'restoreBackup', backup, items, ...choice });
+}
+
+beforeAll(async () => {
+  chmodSync(dir, 0o755);
+  write(
+    'restic',
+    `#!/bin/sh\n/usr/bin/restic "$@" || exit\n[ "$2" = dump ] && grep -qsx -- "$5" ${dir}/cut || exit 0\necho 'the pack is damaged' >&2; exit 1\n`,
+  );
+  chmodSync(`${dir}/restic`, 0o755);
+  s3 = await startS3Server();
+  // The masters find only a restic that leaves a mark.
+  mkdirSync(`${dir}/masters`);
+  write('masters/restic', `#!/bin/sh\ntouch ${dir}/master-ran-restic; exit 1\n`);
+  chmodSync(`${dir}/masters/restic`, 0o755);
+  await web.start({ services: true, daemon: { launcher: ['env', `PATH=${dir}/masters:${process.env.PATH}`] } });
+  write('ca.pem', web.cluster.authorities.join(''));
+  await addAgent();
+  await deploy('sam', 'shop');
+  await deploy('bob', 'blog');
+  await writeRows('saved');
+});
+
+afterAll(async () => {
+  await commands.stop();
+  await web.stop();
+  await s3?.stop();
+  rmSync(dir, { recursive: true });
+});
+
+step('reports a missing repository, and creates it with the first backup', async () => {
+  const before = await web.value('sam', { ask: 'listBackups', volume: 'shop:data' });
+  expect(before).toMatchObject({ backups: [], missingRepository: expect.stringContaining('restic snapshots failed') });
+  expect((await volumesOf('shop')).map((one) => one.backup?.lastAt)).toEqual([undefined, undefined]);
+  const failed = await finish('sam', { ask: 'backUpVolume', volume: 'shop:data' });
+  expect(failed).toMatchObject({ state: 'failed', error: expect.stringContaining('--init') });
+  const saved = await finish('sam', { ask: 'backUpVolume', volume: 'shop:data', init: true });
+  expect(saved).toMatchObject({ state: 'succeeded', command: 'mesoctl volume backup shop:data --init' });
+  const { backups } = await web.value('sam', { ask: 'listBackups', volume: 'shop' });
+  expect(backups.map(({ volume }) => volume).sort()).toEqual(VOLUMES);
+  backup = backups[0]?.id ?? '';
+  expect(saved.lines).toContain(`Backup ${backup} is complete.`);
+  await writeRows('later');
+});
+
+step('refuses a viewer and another team', async () => {
+  const { items } = await web.value('sam', { ask: 'planRestore', volume: 'shop', backup });
+  const requests = [
+    { ask: 'listBackups', volume: 'shop' },
+    { ask: 'backUpVolume', volume: 'shop' },
+    { ask: 'planRestore', volume: 'shop', backup },
+    { ask: 'restoreBackup', volume: 'shop', backup, items },
+  ] as const;
+  for (const request of requests) {
+    expect((await web.request('vic', request)).error?.code, request.ask).toBe('NOT_ALLOWED');
+    expect((await web.request('bob', request)).error?.code, request.ask).toBe('NOT_FOUND');
+  }
+  expect(await web.value('bob', { ask: 'volumeOperation', volume: 'shop:data' })).toEqual({});
+  const direct = await web.askScheduler('bob', '/mesoctl/v1/volumes/backup-reads/shop:data', { agentId: 'any' });
+  expect(direct.status).toBe(404);
+  // The teams share the repository.
+  const foreign = await web.request('bob', { ask: 'planRestore', volume: 'blog', backup });
+  expect(foreign.error?.message).toContain('has no complete backup');
+});
+
+step('treats hostile names as text', async () => {
+  const { error } = await web.request('sam', { ask: 'planRestore', volume: 'shop', backup: HOSTILE });
+  expect(error).toMatchObject({ code: 'NOT_FOUND', message: expect.stringContaining(HOSTILE) });
+  expect((await web.request('sam', { ask: 'listBackups', volume: HOSTILE })).error?.code).toBe('NOT_FOUND');
+  const path = '/mesoctl/v1/volumes/backup-reads/shop:data';
+  expect((await web.askScheduler('sam', path, { agentId: 'any', snapshotId: HOSTILE })).status).toBe(422);
+});
+
+step('refuses volumes in use, and a plan that has changed', async () => {
+  const { items, ...plan } = await web.value('sam', { ask: 'planRestore', volume: 'shop', backup });
+  expect(plan).toMatchObject({
+    mustStop: [{ kind: 'project', name: 'shop' }],
+    needsAgent: false,
+    command: `mesoctl volume restore shop ${backup} --replace`,
+  });
+  const request = { ask: 'restoreBackup', volume: 'shop', backup, items } as const;
+  expect((await web.request('sam', request)).error?.message).toContain('is in use');
+  expect((await web.request('sam', { ...request, items: items.slice(1) })).error?.message).toContain('has changed');
+  expect(await readRows()).toEqual(['later', 'later']);
+});
+
+step('changes nothing if restic fails during the first volume', async () => {
+  await run('sam', 'project', 'stop', 'shop');
+  write('cut', '/data.tar\n/wal.tar\n');
+  expect(await restore({ volume: 'shop' })).toMatchObject({
+    state: 'failed',
+    error: expect.stringContaining('damaged'),
+  });
+  expect(await readRows()).toEqual(['later', 'later']);
+  expect((await volumesOf('shop')).filter(({ isUnrestored }) => isUnrestored)).toEqual([]);
+});
+
+step('marks the restore as unfinished if restic fails during the second volume', async () => {
+  write('cut', '/wal.tar\n');
+  const { lines, state } = await restore({ volume: 'shop' });
+  expect([state, lines.at(-1)]).toEqual(['failed', expect.stringContaining('The restore is unfinished')]);
+  expect((await volumesOf('shop')).flatMap(({ isUnrestored, name }) => (isUnrestored ? name : []))).toEqual(['wal']);
+});
+
+step('restores the rows, and counts no read as a backup', async () => {
+  rmSync(`${dir}/cut`);
+  expect(await restore({ volume: 'shop' })).toMatchObject({ state: 'succeeded' });
+  expect(await readRows()).toEqual(['saved', 'saved']);
+  await run('sam', 'project', 'start', 'shop');
+  expect(await run('sam', 'app', 'exec', 'shop/db', '--', 'cat', 'data/rows')).toBe('saved');
+  expect(JSON.parse(await run('sam', 'volume', 'backups', 'shop', '--json'))).toHaveLength(VOLUMES.length);
+  const { problems } = await askScheduler('problems');
+  expect(problems.filter(({ id }: { id: string }) => /^\/?shop/.test(id))).toEqual([]);
+});
+
+step('restores on another agent after the machine is lost', async () => {
+  const [{ agentId: lost = '' } = {}] = await volumesOf('shop');
+  await addAgent();
+  await run('ada', 'agent', 'gone', lost, '--confirm', lost);
+  await until('the volumes are lost', async () => (await volumesOf('shop')).length === 0, WAIT);
+  expect(await web.value('sam', { ask: 'planRestore', volume: 'shop', backup })).toMatchObject({ needsAgent: true });
+  const listed: { id: string }[] = JSON.parse(await run('ada', 'agent', 'list', '--json'));
+  const agent = listed.find(({ id }) => id !== lost)?.id ?? '';
+  expect(await restore({ volume: 'shop', agent })).toMatchObject({ state: 'succeeded' });
+  expect(await readRows()).toEqual(['saved', 'saved']);
+});
+
+step('leaves no job behind, and has run no restic in a master', async () => {
+  expect((await jobIds()).filter((id) => !/\.backup-/.test(id))).toEqual([]);
+  expect(existsSync(`${dir}/master-ran-restic`)).toBe(false);
+});
