@@ -12,7 +12,7 @@ const layers = {
   simulator: ['base', 'wire', 'offers'],
   runtime: ['base', 'security', 'net', 'wire', 'offers'],
   client: ['base', 'security', 'net', 'wire', 'offers'],
-  views: ['base', 'security', 'net', 'wire', 'offers', 'client', 'services'],
+  views: ['base', 'security', 'net', 'wire', 'offers', 'client', 'services', 'compose'],
   services: ['base', 'security', 'net', 'wire', 'offers', 'http', 'client'],
   daemon: ['base', 'security', 'net', 'wire', 'raft', 'offers', 'http', 'runtime', 'client', 'views', 'services'],
   compose: ['base', 'net', 'wire', 'runtime', 'services'],

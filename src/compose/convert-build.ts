@@ -70,7 +70,7 @@ export function convertBuild({ project, root, service }: ServiceContext): Json |
  * Returns the service whose `build` produces this service's image, if any. As in Compose, that can be another service
  * with the same image name.
  */
-function findBuildOwner(service: Service, { allServices, options }: Project): Service | undefined {
+export function findBuildOwner(service: Service, { allServices, options }: Project): Service | undefined {
   const imageOf = ({ keys }: Service) => {
     const override = keys[EXTENSION_KEY]?.image;
     return (typeof override === 'string' ? override : valueAt(override, ['name'])) ?? keys.image;

@@ -13,6 +13,7 @@ import { type ChangedRule, findChangedRules } from './changed-rules.js';
 import { convertProject } from './convert-project.js';
 import type { DeployRules } from './deploy-rules.js';
 import { type Diagnostic, Diagnostics } from './diagnostics.js';
+import { refuseLocalFiles } from './pasted-files.js';
 import { type Project, readProject } from './project.js';
 import { type EnvFileGroups, listEnvFiles, readVariables, type UserFiles } from './user-files.js';
 
@@ -119,9 +120,13 @@ export function convertCompose(
     ...{ name: flags.project, profiles: flags.profile, files, envFiles, hasEarlierRules },
     ...{ environment: toMap(environment), directory: resolve(directory), isPiped, prefersBuild: flags.build },
   };
-  const report = new Diagnostics();
+  const report = files.isPasted ? Diagnostics.forPastedText() : new Diagnostics();
   const project = readProject(sources, options, report);
-  const { allServices, composeName, name, services } = project;
+  if (files.isPasted) {
+    refuseLocalFiles(project, report);
+    throwErrors(project, report, file);
+  }
+  const { composeName, name, services } = project;
   const { document, readValues, sourceOf, ...mounts } = convertProject(project, flags.role, report);
   const secrets = readValues();
   // By the earlier rules, the services are validated as separate apps and jobs, which share no volumes.
@@ -130,30 +135,14 @@ export function convertCompose(
     for (const { at, why } of errors) report.at(...sourceOf(at)).fail(why);
     for (const { at, why } of warnings) report.at(...sourceOf(at)).warn(why);
   }
-  const inactive = allServices.filter(({ key }) => !services.some((service) => service.key === key));
-  const isRelevant = ({ at, origin }: Diagnostic) =>
-    (origin !== undefined && project.activeOrigins.has(origin)) ||
-    !inactive.some((service) => at[0] === 'services' && at[1] === service.name);
-  const ofLevel = (level: Diagnostic['level']) => report.all.filter((one) => one.level === level && isRelevant(one));
-  const [errors, warnings] = [ofLevel('error'), ofLevel('warning')];
-  if (errors.length > 0) {
-    // Also prints the interpolation warnings for values that have errors, because an unset variable is often the cause.
-    const causes = warnings.filter(
-      ({ at, origin }) =>
-        origin && at.length > 2 && errors.some((error) => at.every((step, i) => step === error.at[i])),
-    );
-    const lines = [
-      ...format(errors, project).keys(),
-      ...[...format(causes, project).keys()].map((line) => `warning: ${line}`),
-    ];
-    throw new MesoError('BAD_INPUT', lines.join('\n'), { details: { file } });
-  }
+  throwErrors(project, report, file);
+  const ofLevel = (level: Diagnostic['level']) => findRelevant(project, report, level);
   const notes = Array.from(format(ofLevel('note'), project), ([message, [section, own]]) => ({
     service: services.find((service) => section === 'services' && service.name === own)?.key,
     message,
   }));
   return {
-    ...{ name, composeName, directory, secrets, notes, warnings: [...format(warnings, project).keys()] },
+    ...{ name, composeName, directory, secrets, notes, warnings: [...format(ofLevel('warning'), project).keys()] },
     source: { value: document, locate: (at, why) => locate({ at: sourceOf(at), why }, project) },
     earlierDocument: () =>
       convertProject({ ...project, options: { ...options, hasEarlierRules: true } }, flags.role, new Diagnostics())
@@ -166,9 +155,36 @@ export function convertCompose(
         { published: ports.flatMap(({ target }) => target), hasExpose: expose !== undefined },
       ]),
     ),
-    inactiveServices: inactive.map(({ key }) => key),
+    inactiveServices: findInactive(project).map(({ key }) => key),
     variables: project.variables,
   };
+}
+
+function findInactive({ allServices, services }: Project) {
+  return allServices.filter(({ key }) => !services.some((service) => service.key === key));
+}
+
+/** Returns the diagnostics of a level, without those that concern only services of inactive profiles. */
+function findRelevant(project: Project, report: Diagnostics, level: Diagnostic['level']): readonly Diagnostic[] {
+  const inactive = findInactive(project);
+  const isRelevant = ({ at, origin }: Diagnostic) =>
+    (origin !== undefined && project.activeOrigins.has(origin)) ||
+    !inactive.some((service) => at[0] === 'services' && at[1] === service.name);
+  return report.all.filter((one) => one.level === level && isRelevant(one));
+}
+
+function throwErrors(project: Project, report: Diagnostics, file: string | undefined): void {
+  const errors = findRelevant(project, report, 'error');
+  if (errors.length === 0) return;
+  // Also prints the interpolation warnings for values that have errors, because an unset variable is often the cause.
+  const causes = findRelevant(project, report, 'warning').filter(
+    ({ at, origin }) => origin && at.length > 2 && errors.some((error) => at.every((step, i) => step === error.at[i])),
+  );
+  const lines = [
+    ...format(errors, project).keys(),
+    ...[...format(causes, project).keys()].map((line) => `warning: ${line}`),
+  ];
+  throw new MesoError('BAD_INPUT', lines.join('\n'), { details: { file } });
 }
 
 /** Returns the env files that the user names, or else the `.env` of each directory. */

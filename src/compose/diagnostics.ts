@@ -6,6 +6,8 @@ import type { Origin } from './yaml-values.js';
 
 /** Limit on the total size of a project's interpolated values: twice the maximum size of a scheduler request. */
 const MAX_TOTAL_MIB = 32;
+/** The limit for pasted text, whose conversion blocks the thread that serves all browsers. */
+const MAX_PASTED_MIB = 2;
 
 export interface Diagnostic extends FieldError {
   /** The severity. `note` marks a harmless difference from Docker's behavior. */
@@ -14,13 +16,19 @@ export interface Diagnostic extends FieldError {
   readonly origin?: Origin | undefined;
 }
 
+const budgetOf = (maxMib: number) => ({ maxMib, chars: maxMib * 2 ** 20 });
+
 export class Diagnostics {
   constructor(
     readonly path: FieldPath = [],
     readonly all: Diagnostic[] = [],
-    private readonly budget = { chars: MAX_TOTAL_MIB * 2 ** 20 },
+    private readonly budget = budgetOf(MAX_TOTAL_MIB),
     private readonly origin?: Origin,
   ) {}
+
+  static forPastedText(): Diagnostics {
+    return new Diagnostics([], [], budgetOf(MAX_PASTED_MIB));
+  }
 
   /** Returns a collector that shares this one's diagnostics, with `path` appended to the current path. */
   at(...path: FieldPath): Diagnostics {
@@ -37,7 +45,7 @@ export class Diagnostics {
   readonly note = (why: string) => this.#add('note', why);
 
   /**
-   * Adds the value's length to the project's total, and returns the value. Beyond MAX_TOTAL_MIB, reports one error and
+   * Adds the value's length to the project's total, and returns the value. Beyond the limit, reports one error and
    * returns empty strings. This bounds the growth from nested variables.
    */
   readonly limit = (value: string): string => {
@@ -45,7 +53,7 @@ export class Diagnostics {
     this.budget.chars -= value.length;
     if (this.budget.chars >= 0) return value;
     // The error has no path, because errors at the path of a disabled service are dropped.
-    const why = `the project's values exceed ${MAX_TOTAL_MIB} MiB in total after interpolation: shorten its variables, or use them less often`;
+    const why = `the project's values exceed ${this.budget.maxMib} MiB in total after interpolation: shorten its variables, or use them less often`;
     this.all.push({ level: 'error', at: [], why });
     return '';
   };

@@ -8,7 +8,7 @@ import type { FieldPath } from '../services/spec/spec-errors.js';
 import { EXTENDS, INCLUDE } from './compose-schema.js';
 import { type Diagnostics, readValue } from './diagnostics.js';
 import { resolveLocal } from './local-paths.js';
-import { listEnvFiles, readVariables, type UserFiles } from './user-files.js';
+import { DEPLOY_LOCALLY, listEnvFiles, readVariables, type UserFiles } from './user-files.js';
 import { interpolate } from './variables.js';
 import { type FileContext, type Located, type Origin, plainValueOf, readNode, withoutTags } from './yaml-values.js';
 
@@ -64,6 +64,8 @@ export class FileMerger {
   }
 
   #open(path: string, { fail }: Diagnostics): Source | undefined {
+    if (this.#files.isPasted)
+      return fail(`the web UI cannot read another file: copy its services into this one, or ${DEPLOY_LOCALLY}`);
     const file = relative('.', path);
     if (--this.#filesLeft < 0) return fail(`a project can read at most ${MAX_FILES} files: include each one only once`);
     const text = this.#files.readText(path);

@@ -6,7 +6,12 @@ import type { Diagnostics } from './diagnostics.js';
 import { resolveLocal } from './local-paths.js';
 import { type DotenvContext, type Interpolation, parseDotenv } from './variables.js';
 
+/** Completes a message about a key that pasted text cannot have. */
+export const DEPLOY_LOCALLY = 'run "mesoctl project deploy" on the machine that has the files';
+
 export interface UserFiles {
+  /** True for text that was pasted into the web UI, whose only file is its `.env`. */
+  readonly isPasted?: boolean;
   homeDirectory(): string;
   exists(path: string): boolean;
   /**

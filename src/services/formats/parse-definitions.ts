@@ -21,6 +21,10 @@ export interface DefinitionSource {
   readonly searchedFrom?: string;
 }
 
+export function isProjectSource({ documents }: DefinitionSource): boolean {
+  return documents.some(({ document }) => document.get('kind') === 'project');
+}
+
 /** A document for `plan` and `apply`, together with the text or the flags from which it came. */
 export interface SourceDocument {
   readonly value: Readonly<Record<string, unknown>>;
@@ -46,7 +50,7 @@ export interface Inliner {
 }
 
 /** Leaves `from` in place, so that validation rejects it. */
-const NO_LOCAL_FILES: Inliner = { errors: [], inline: (value) => value, writtenPath: (at) => at };
+export const NO_LOCAL_FILES: Inliner = { errors: [], inline: (value) => value, writtenPath: (at) => at };
 
 /** Parses the app and job definitions in a YAML file. Throws BAD_INPUT if any is invalid. */
 export function parseDefinitions(...args: Parameters<typeof parseDefinitionFile>): readonly LocatedDefinition[] {

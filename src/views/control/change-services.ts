@@ -49,17 +49,19 @@ export async function changeJob(
   }
 }
 
+/** Resolves to the scheduler's warnings once it has accepted the change. */
 export async function changeProject(
   client: ServicesClient | undefined,
   { change, project: name }: { readonly project: string; readonly change: ProjectChange },
   signal: AbortSignal,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { from, ...action } = change;
-  await requireServices(client)
+  const { warnings = [] } = await requireServices(client)
     .native.act({ kind: 'project', name, ...action, if_version: String(from) }, signal)
     .catch((error) => {
       throw withConflictAdvice(error, 'version-mismatch', ['cancel, and review the latest release']);
     });
+  return warnings.map(({ message }) => `Warning: ${message}`);
 }
 
 export function requireServices(services: ServicesClient | undefined): ServicesClient {

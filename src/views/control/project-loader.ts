@@ -3,17 +3,17 @@
  * request.
  */
 
-import { stringify } from '../../base/text/yaml.js';
 import type { ProjectResource } from '../../services/api/projects.js';
+import type { AppReport } from '../../services/api/reports.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
-import { withImageCheckKey } from '../../services/formats/native/image-check.js';
 import { historySection, projectDetails, projectVolumeSection } from '../fields/details/project.js';
 import { taskRowKey } from '../fields/rows.js';
 import { runRow } from '../fields/services/app-rows.js';
 import { appStatusLabel } from '../fields/services/headlines.js';
 import { MAX_FOLLOWED_TASKS, selectLogTasks } from '../fields/services/log-tasks.js';
-import { causeOf, toListedProject } from '../fields/services/project-rows.js';
-import type { AppLogTask, ProjectDetail } from '../fields/services/service-rows.js';
+import { chosenRoleOf, printProjectDefinition } from '../fields/services/project-definition.js';
+import { causeOf, type ProjectService, toListedProject } from '../fields/services/project-rows.js';
+import type { ProjectDetail, ProjectUrl } from '../fields/services/service-rows.js';
 import { deepEqualIgnoringUndefined } from '../model/same-value.js';
 import type { ViewClock } from './ui-commands.js';
 
@@ -46,6 +46,7 @@ async function fetchDetail(
 ): Promise<ProjectDetail> {
   const releases = (await services.native.releases(project.name, signal)) ?? [];
   const { frameworkId, volumes } = await services.volumes(signal);
+  const apps = await fetchApps(services, project, signal);
   const [row, details, cause] = [toListedProject(project), projectDetails(project), causeOf(project)];
   const { advice: remedy = '', message: summary, try: commands } = cause;
   return {
@@ -57,17 +58,43 @@ async function fetchDetail(
     explanation: cause.state === 'ok' ? null : { summary, remedy, commands, reasons: [] },
     details: {
       ...details,
+      fields: details.fields.filter(({ label }) => label !== 'Role' || chosenRoleOf(project.role) !== undefined),
       status: `${appStatusLabel(row)}, release ${row.release}`,
       severity: row.severity,
       sections: [...details.sections, projectVolumeSection(project, volumes)],
     },
-    definition: stringify(withImageCheckKey(project.definition), { lineWidth: 0 }).split('\n').slice(0, -1),
+    definition: printProjectDefinition(project).split('\n').slice(0, -1),
     history: historySection(releases),
     restorable: releases.flatMap(({ number, state }) =>
       state === 'succeeded' && number < project.release.number ? number : [],
     ),
-    logTasks: frameworkId === undefined ? [] : await fetchLogTasks(services, project, frameworkId, signal),
+    services: project.services.map(({ name }) => name),
+    urls: project.services.flatMap((service) => listUrls(service, apps.get(service.name))),
+    logTasks: frameworkId === undefined ? [] : await fetchLogTasks(services, { project, apps, frameworkId }, signal),
   };
+}
+
+/** Fetches the reports of the apps that have routes or whose logs are shown, by the names of their services. */
+async function fetchApps(services: ProjectSource, project: ProjectResource, signal: AbortSignal) {
+  const apps = new Map<string, AppReport | undefined>();
+  for (const [index, { id, kind, name, routes }] of project.services.entries())
+    if (kind === 'app' && (index < MAX_FOLLOWED_TASKS || routes.length > 0))
+      apps.set(name, await services.app(`/${id}`, signal));
+  return apps;
+}
+
+function listUrls({ name: service, routes }: ProjectService, app: AppReport | undefined): readonly ProjectUrl[] {
+  if (app?.routes === undefined) return routes.map((url) => ({ service, url, problem: '' }));
+  return app.routes.flatMap(({ key, problems: [first], urls }) => {
+    const problem = first === undefined ? '' : `${first.message} ${first.remedy}`;
+    return (urls.length > 0 ? urls : [key]).map((url) => ({ service, url, problem }));
+  });
+}
+
+interface LogSources {
+  readonly project: ProjectResource;
+  readonly apps: ReadonlyMap<string, AppReport | undefined>;
+  readonly frameworkId: string;
 }
 
 /**
@@ -76,20 +103,19 @@ async function fetchDetail(
  */
 async function fetchLogTasks(
   services: ProjectSource,
-  project: ProjectResource,
-  frameworkId: string,
+  { apps, frameworkId, project }: LogSources,
   signal: AbortSignal,
-): Promise<readonly AppLogTask[]> {
-  const ranked: (readonly [rank: number, AppLogTask])[] = [];
+): Promise<ProjectDetail['logTasks']> {
+  const ranked: (readonly [rank: number, ProjectDetail['logTasks'][number]])[] = [];
   for (const { id, kind, name } of project.services.slice(0, MAX_FOLLOWED_TASKS)) {
     if (kind === 'job') {
       const run = (await services.job(id.replace('/', '.'), signal))?.runs[0];
       const row = run && runRow(run, frameworkId);
-      if (row?.task) ranked.push([0, { key: row.task, label: name, isLive: row.severity !== 'bad' }]);
+      if (row?.task) ranked.push([0, { key: row.task, service: name, label: name, isLive: row.severity !== 'bad' }]);
     } else {
-      const app = await services.app(`/${id}`, signal);
+      const app = apps.get(name);
       for (const [rank, task] of app ? selectLogTasks(app, frameworkId).entries() : [])
-        ranked.push([rank, { ...task, label: `${name} ${task.label}` }]);
+        ranked.push([rank, { ...task, service: name, label: `${name} ${task.label}` }]);
     }
   }
   const tasks = ranked
@@ -99,7 +125,7 @@ async function fetchLogTasks(
   // Add the task that the verdict names if it is missing, for example because a rollback removed its service.
   const { name, task } = causeOf(project).subject;
   const key = task && taskRowKey(frameworkId, task);
-  if (key && !tasks.some((one) => one.key === key))
-    tasks.unshift({ key, label: name.slice(project.name.length + 1), isLive: false });
+  const service = name.slice(project.name.length + 1);
+  if (key && !tasks.some((one) => one.key === key)) tasks.unshift({ key, service, label: service, isLive: false });
   return tasks.slice(0, MAX_FOLLOWED_TASKS);
 }

@@ -1,7 +1,7 @@
 /** The role and the secret versions that `project deploy` chooses before it sends a project. */
 import { expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { pendingSecretsOf, planSecrets, setSecrets } from '../../../src/cli/workloads/project/project-secrets.js';
+import { pendingSecretsOf, planSecrets, setSecrets } from '../../../src/views/operations/projects/project-secrets.js';
 
 interface Scenario {
   readonly role?: string;

@@ -1,8 +1,8 @@
 /** The owners, modes and writability of mounted files, from the Compose file to the plan of a release. */
 import { describe, expect, test } from 'vitest';
-import { withReadOnlyFiles } from '../../../src/cli/workloads/project/read-project.js';
 import { valueAt } from '../../../src/services/formats/native/draft-builder.js';
 import { buildFileModeLabels, buildFileVolumes } from '../../../src/services/spec/secrets/secret-volumes.js';
+import { withReadOnlyFiles } from '../../../src/views/operations/projects/local-project.js';
 import { appOf, changesOf, ProjectCluster } from '../services/plan/project-cluster.js';
 import { convertFile, errorsOf, writeProject } from './compose-directory.js';
 

@@ -7,8 +7,8 @@ import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { parseYamlDocuments } from '../../../src/base/text/yaml-text.js';
 import { diskFiles } from '../../../src/cli/shared/files/disk-files.js';
-import { withStoredVolumeNames } from '../../../src/cli/workloads/project/volume-names.js';
 import { convertCompose } from '../../../src/compose/convert-compose.js';
+import { withStoredVolumeNames } from '../../../src/views/operations/projects/volume-names.js';
 import { writeProject } from './compose-directory.js';
 
 const system = vi.hoisted(() => ({ isWindows: false }));

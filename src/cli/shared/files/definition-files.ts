@@ -27,10 +27,6 @@ export async function readDefinitionSources(paths: readonly string[]): Promise<r
   return sources;
 }
 
-export function isProjectSource({ documents }: DefinitionSource): boolean {
-  return documents.some(({ document }) => document.get('kind') === 'project');
-}
-
 export function isComposeSource({ documents }: DefinitionSource): boolean {
   return documents.some(
     ({ document }) =>

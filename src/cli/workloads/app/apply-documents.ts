@@ -1,6 +1,5 @@
 /** Sends documents to the scheduler to plan or apply, prints the changes that it reports, and waits for them. */
 
-import { subjectName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { DeployRules } from '../../../compose/deploy-rules.js';
 import type {
@@ -14,8 +13,8 @@ import type { AppReport } from '../../../services/api/reports.js';
 import type { SourceDocument } from '../../../services/formats/parse-definitions.js';
 import { absoluteId } from '../../../services/spec/app-id.js';
 import { formatWarning } from '../../../services/spec/warnings.js';
+import { describeChanges, describeFieldWarnings, type PlanLine } from '../../../views/fields/services/plan-lines.js';
 import { submitDocuments } from '../../../views/operations/submit-documents.js';
-import { replaceControlChars } from '../../../views/text/width.js';
 import { InterruptSignalListener } from '../../shared/input/interrupts.js';
 import { type ServicesSession, type ServicesSessionFlags, send } from '../../shared/sessions/services-session.js';
 import { waitForChanges } from '../../shared/waiting/wait-for-changes.js';
@@ -60,10 +59,13 @@ export function applyDocuments(
   );
 }
 
+export function printPlanLines(lines: readonly PlanLine[], console: ServicesSession['console']): void {
+  for (const { text } of lines) console.printMessage(text);
+}
+
 /** Prints the warnings about specific fields. The session's `onWarning` prints those without a field path. */
-export function printWarnings({ warnings = [] }: Pick<ChangeResponse, 'warnings'>, { console }: ServicesSession): void {
-  for (const { message, path } of warnings)
-    if (path !== undefined) console.printMessage(`warning: ${replaceControlChars(message)}`);
+export function printWarnings(response: Pick<ChangeResponse, 'warnings'>, { console }: ServicesSession): void {
+  printPlanLines(describeFieldWarnings(response), console);
 }
 
 export function printChanges(
@@ -71,12 +73,7 @@ export function printChanges(
   { console }: ServicesSession,
   { showsSummary = true, showsDiff = false } = {},
 ): void {
-  for (const { files = [], kind, name: id, summary, warnings } of changes) {
-    const name = console.isTerminal ? subjectName(kind, id) : id;
-    if (showsSummary) console.printMessage(`${name}: ${summary}`);
-    for (const warning of warnings) console.printMessage(`${name}: warning: ${replaceControlChars(warning)}`);
-    if (showsDiff) for (const line of files.flatMap(({ diff }) => diff)) console.printMessage(line);
-  }
+  printPlanLines(describeChanges(changes, { keepsIds: !console.isTerminal, showsSummary, showsDiff }), console);
 }
 
 /** Calls `apply`, waits for the apps unless `detach` is set, and returns the exit status. */

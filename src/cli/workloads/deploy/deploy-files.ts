@@ -3,12 +3,8 @@
 import { invalidFlagError } from '../../../base/flags/bad-flag.js';
 import { readDeployRules } from '../../../compose/deploy-rules.js';
 import type { ApplyResponse, PlanResponse } from '../../../services/api/changes.js';
-import {
-  definitionsOf,
-  isComposeSource,
-  isProjectSource,
-  readDefinitionSources,
-} from '../../shared/files/definition-files.js';
+import { isProjectSource } from '../../../services/formats/parse-definitions.js';
+import { definitionsOf, isComposeSource, readDefinitionSources } from '../../shared/files/definition-files.js';
 import { withServicesSession } from '../../shared/sessions/services-session.js';
 import type { Change } from '../app/app-json.js';
 import {

@@ -17,14 +17,16 @@ import { isDeepEqual } from '../../../services/spec/configuration.js';
 import { servicePortsOf } from '../../../services/spec/network/service-ports.js';
 import { DEFAULT_RESIDENT_ROLE } from '../../../services/spec/rules/resident-rules.js';
 import { isSpecErrors } from '../../../services/spec/spec-errors.js';
+import { describeNotes } from '../../../views/operations/projects/local-project.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import { definitionsOf, isComposeSource, readDefinitionSources } from '../../shared/files/definition-files.js';
 import { openConsole } from '../../shared/output/console.js';
 import { formatJsonOrYaml } from '../../shared/output/output-format.js';
 import { type ServicesSessionFlags, withServicesSession } from '../../shared/sessions/services-session.js';
+import { printPlanLines } from '../app/apply-documents.js';
 import { withDigests } from '../project/fallback/deploy-in-stages.js';
 import { inspectCluster, splitServices } from '../project/fallback/inspect-cluster.js';
-import { printNotes, readProject, withEarlierRules } from '../project/read-project.js';
+import { readProject, withEarlierRules } from '../project/read-project.js';
 
 interface ConvertFlags extends ComposeFlags, ServicesSessionFlags {
   readonly offline: boolean;
@@ -88,7 +90,7 @@ async function convertCompose(
   const services =
     found?.services ??
     (await splitServices(source)).map((one) => ({ ...one, source: { ...source, value: one.document } }));
-  printNotes(project, undefined, openConsole(flags));
+  printPlanLines(describeNotes(project), openConsole(flags));
   const role = found?.role ?? flags.role ?? DEFAULT_RESIDENT_ROLE;
   for (const secret of found?.secrets.changes.map(({ request }) => request.name) ??
     [...project.secrets.keys()].map((key) => `${name}/${key}`))

@@ -17,6 +17,7 @@ import {
 import { valueAt } from '../../../services/formats/native/draft-builder.js';
 import { scalarTextOf } from '../../../services/formats/native/parse-document.js';
 import type { SourceDocument } from '../../../services/formats/parse-definitions.js';
+import { fetchDefaultRole } from '../../../views/operations/projects/project-secrets.js';
 import { formatClusterImageName } from '../../../wire/cluster-images.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 import { withAbsolutePaths } from '../image/build-arguments.js';
@@ -24,7 +25,6 @@ import { type Builder, type BuilderFlags, withBuilder } from '../image/builder.j
 import { listPlatforms } from '../image/call-agents.js';
 import { describeLocalImage, pushLocalImage } from '../image/local-image.js';
 import { warnOfOmittedRoles } from '../image/push-image.js';
-import { fetchDefaultRole } from './project-secrets.js';
 
 export interface BuildFlags extends BuilderFlags {
   /** If false, nothing is built and the currently deployed images are reused. */

@@ -1,23 +1,27 @@
 /** Implements `project promote`, `abort`, `restart`, `stop`, `start`, `rollback` and `delete`. */
 
-import { getErrorMessage, MesoError } from '../../../base/error.js';
-import { subjectName, workloadName } from '../../../base/text/format.js';
+import { getErrorMessage } from '../../../base/error.js';
+import { workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { ActionRequest } from '../../../services/api/changes.js';
 import type { ProjectDocument } from '../../../services/formats/native/document-schema.js';
 import { isRunFinished } from '../../../services/records/jobs.js';
-import { sharedVolumeIn } from '../../../services/records/reservations.js';
-import { callSecretsApi } from '../../../views/operations/secrets.js';
+import {
+  applyProjectDeletion,
+  describeRemains,
+  listDeletedItems,
+  planProjectDeletion,
+} from '../../../views/operations/projects/deletion.js';
+import { planRollback, type RollbackRequest } from '../../../views/operations/projects/rollback.js';
+import { fetchProject } from '../../../views/operations/projects/session.js';
 import { confirm, confirmByName } from '../../shared/input/confirm.js';
 import { withChangeSession } from '../../shared/sessions/change-session.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 import { waitForDeletions } from '../../shared/waiting/wait-for-changes.js';
 import { printTaskWarnings } from '../../shared/waiting/wait-reports.js';
-import { printWarnings } from '../app/apply-documents.js';
+import { printPlanLines, printWarnings } from '../app/apply-documents.js';
 import type { AppDeleteFlags, RolloutControlFlags } from '../app/change-apps.js';
 import { warnOfHiddenFiles } from './hidden-files.js';
-import { printPlan } from './print-plan.js';
-import { fetchProject } from './show-project.js';
 import { awaitRelease } from './wait-for-release.js';
 
 /** Sends a project action, waits for the resulting release, and returns the exit status. */
@@ -58,27 +62,11 @@ export function actOnProject(
 }
 
 /** Prints and returns the plan of a rollback, or throws its refusal. A scheduler before 0.4.0 has no such plan. */
-async function showRollbackPlan(
-  request: Extract<ActionRequest, { kind: 'project'; action: 'rollback' }>,
-  isDryRun: boolean,
-  session: ServicesSession,
-) {
-  const { console, services } = session;
-  const { features } = await send(session, (signal) => services.native.info(signal));
-  if (!features.includes('rollback-plans')) {
-    if (isDryRun || request.keep_secrets)
-      throw new MesoError('REFUSED', '--dry-run and --keep-secrets need the scheduler of 0.4.0: upgrade the masters');
-    console.printMessage('warning: the scheduler is too old to show a plan. A rollback also restores secret versions.');
-    return undefined;
-  }
-  const { plan } = await send(session, (signal) => services.native.act({ ...request, dry_run: true }, signal));
-  if (plan === undefined) return undefined;
-  printPlan(plan, session, isDryRun, 'Not in the restored release');
-  await warnOfHiddenFiles(plan, (await fetchProject(plan.name, session)).definition as ProjectDocument, session);
-  if (plan.secrets !== undefined && !request.keep_secrets)
-    console.printMessage(
-      `warning: the restored secret versions may have been revoked. ${isDryRun ? 'To keep the current ones, add' : 'If so, deploy the current ones again, and roll back with'} --keep-secrets.`,
-    );
+async function showRollbackPlan(request: RollbackRequest, isDryRun: boolean, session: ServicesSession) {
+  const { lines, plan } = await planRollback(request, { isDryRun, keepsIds: !session.console.isTerminal }, session);
+  printPlanLines(lines, session.console);
+  if (plan !== undefined)
+    await warnOfHiddenFiles(plan, (await fetchProject(plan.name, session)).definition as ProjectDocument, session);
   return plan;
 }
 
@@ -107,16 +95,9 @@ export function deleteProject(name: string, flags: AppDeleteFlags & { readonly v
   return withChangeSession(flags, async (change) => {
     const { session } = change;
     const { cluster, console } = session;
-    const { definition, role, services } = await fetchProject(name, session);
-    // Lists the stored volumes, which include those that are no longer in the project's definition.
-    const all = (await send(session, (signal) => session.services.volumes(signal))).volumes.filter(
-      (one) => one.role === role && one.appId.split(/[/:]/, 2)[1] === name && one.appId !== `/${name}`,
-    );
-    const stored = all.filter(({ state }) => state !== 'orphaned');
-    const volumes = [...new Set(stored.map((one) => sharedVolumeIn(one) ?? `${one.appId.slice(1)}:${one.name}`))];
-    const secrets = Object.keys(definition.secrets ?? {}).map((key) => `${name}/${key}`);
-    const data = [...volumes.map((one) => `volume ${one}`), ...secrets.map((one) => `secret ${one}`)];
-    const items = services.map(({ id, kind }) => `${kind} ${subjectName(kind, id)}`).concat(flags.volumes ? data : []);
+    const deletion = await planProjectDeletion(name, session);
+    const { data, services } = listDeletedItems(deletion);
+    const items = flags.volumes ? [...services, ...data] : services;
     const options = { yes: flags.yes, confirm: flags.confirm, noInput: flags['no-input'] };
     const question = {
       text: `Delete the project ${name}${flags.volumes ? ' with all its data' : ''}?`,
@@ -126,27 +107,13 @@ export function deleteProject(name: string, flags: AppDeleteFlags & { readonly v
     };
     if (!(await (flags.volumes ? confirmByName(question, options, console) : confirm(question, options, cluster))))
       return 1;
-    await send(session, (signal) =>
-      session.services.native.delete({ kind: 'project', name, volumes: flags.volumes }, signal),
-    );
-    for (const secret of flags.volumes ? secrets : [])
-      await callSecretsApi(cluster, (options) => cluster.client.deleteSecret({ name: secret }, options)).catch(
-        (error) => console.printMessage(`warning: the secret ${secret} was not deleted: ${getErrorMessage(error)}`),
-      );
-    const apps = flags.detach ? [] : services.filter(({ kind }) => kind === 'app').map(({ id }) => ({ name: id }));
+    for (const warning of await applyProjectDeletion(deletion, flags.volumes, session)) console.printMessage(warning);
+    const awaited = flags.detach ? [] : deletion.project.services;
+    const apps = awaited.filter(({ kind }) => kind === 'app').map(({ id }) => ({ name: id }));
     const status = await waitForDeletions(change, apps, () => undefined);
     if (status !== 0) return status;
     console.printMessage(`${name} is ${flags.detach ? 'being ' : ''}deleted.`);
-    if (stored.length < all.length)
-      console.printMessage(
-        `warning: ${name} has orphaned volumes, which stay. A new deployment waits until you import or delete them. See: mesoctl volume list --orphaned`,
-      );
-    if (!flags.volumes && data.length > 0)
-      console.printMessage(
-        `Kept for its next deployment: ${data.join(', ')}. To remove one, use "mesoctl volume delete" or "mesoctl secret delete".`,
-      );
-    if (!flags.volumes && volumes.length === 0 && secrets.length > 0)
-      console.printMessage('Secrets do not reserve the name: any role can now use it for a project.');
+    for (const message of describeRemains(deletion, flags.volumes)) console.printMessage(message);
     if (flags.json) await console.print(`${JSON.stringify({ name })}\n`);
     return 0;
   });

@@ -12,6 +12,7 @@ import {
   listTasksWithLogs,
 } from '../../../views/fields/services/log-tasks.js';
 import type { ProjectService } from '../../../views/fields/services/project-rows.js';
+import { fetchProject } from '../../../views/operations/projects/session.js';
 import { type LogFlags, type LogWatch, printLogs } from '../../shared/logs/log-reader.js';
 import { appTaskSearch, jobTaskSearch, removedTaskSearches } from '../../shared/logs/task-history.js';
 import {
@@ -20,7 +21,6 @@ import {
   send,
   withServicesSession,
 } from '../../shared/sessions/services-session.js';
-import { fetchProject } from './show-project.js';
 
 /** Prints the logs of the named services, or of all. Returns the exit status. */
 export function showProjectLogs(

@@ -1,36 +1,19 @@
 /** Reads a project from Compose files or from a project file. It contacts no cluster. */
 
-import { resolve } from 'node:path';
-import { assert } from '../../../base/assert.js';
-import { MesoError } from '../../../base/error.js';
-import { invalidFlagError } from '../../../base/flags/bad-flag.js';
-import { mapValues } from '../../../base/map-values.js';
-import { isRejection, reject } from '../../../base/rejection.js';
 import { sh } from '../../../base/text/shell-word.js';
-import {
-  type ComposeConversion,
-  type ComposeFlags,
-  convertCompose,
-  findComposeFiles,
-} from '../../../compose/convert-compose.js';
-import type { ProjectChangeResponse } from '../../../services/api/changes.js';
-import type { AppDocument, ProjectDocument } from '../../../services/formats/native/document-schema.js';
-import { withoutFileAccess } from '../../../services/formats/native/file-access.js';
+import { type ComposeFlags, findComposeFiles } from '../../../compose/convert-compose.js';
 import { withImageCheckKey } from '../../../services/formats/native/image-check.js';
-import { type DefinitionSource, parseDefinitionFile } from '../../../services/formats/parse-definitions.js';
-import { COMPOSE_PROJECT_LABEL } from '../../../services/spec/project-spec.js';
-import { hasOwner } from '../../../wire/file-modes.js';
-import { isProjectSource, readDefinitionSources } from '../../shared/files/definition-files.js';
+import type { DefinitionSource } from '../../../services/formats/parse-definitions.js';
+import { describeNotes, type LocalProject, parseProject } from '../../../views/operations/projects/local-project.js';
+import { readDefinitionSources } from '../../shared/files/definition-files.js';
 import { diskFiles } from '../../shared/files/disk-files.js';
-import { type Console, openConsole } from '../../shared/output/console.js';
+import { openConsole } from '../../shared/output/console.js';
 import { formatJsonOrYaml } from '../../shared/output/output-format.js';
+import { printPlanLines } from '../app/apply-documents.js';
 
 export interface ProjectFileFlags extends ComposeFlags {
   readonly file?: readonly string[] | undefined;
 }
-
-/** A project read from local files. `composeName` is set only if they are Compose files. */
-export type LocalProject = Omit<ComposeConversion, 'composeName'> & { readonly composeName?: string };
 
 export async function readProjectSources(
   flags: ProjectFileFlags,
@@ -41,42 +24,9 @@ export async function readProjectSources(
   return sources.map((source) => ({ ...source, searchedFrom }));
 }
 
-/** Parses a project file, or converts Compose files. Throws BAD_INPUT with all errors and their lines. */
+/** Reads a project with this machine's files and variables. */
 export function readProject(sources: readonly DefinitionSource[], flags: ComposeFlags): LocalProject {
-  const native = sources.find(isProjectSource);
-  if (native === undefined) return convertCompose(diskFiles, sources, flags, process.env);
-  const flag = (['project', 'profile', 'env-file', 'role'] as const).find((name) => flags[name]);
-  if (flag !== undefined) throw invalidFlagError(`--${flag}`, 'applies only to a Compose file: remove the flag');
-  if (sources.flatMap(({ documents }) => documents).length > 1)
-    throw new MesoError(
-      'BAD_INPUT',
-      `${native.file}: a project cannot be combined with other files or documents: deploy them separately`,
-    );
-  const [source] = parseDefinitionFile(native.documents, native.file, undefined, () =>
-    diskFiles.createInliner(native.directory),
-  ).projects;
-  assert(source !== undefined, 'the file has a project');
-  const { name, secrets: declared = {} } = source.value as ProjectDocument;
-  const secrets = new Map<string, Uint8Array>();
-  const errors: string[] = [];
-  for (const [key, { env, from }] of Object.entries(declared)) {
-    const value =
-      from === undefined ? env && readVariable(env) : diskFiles.readSecret(resolve(native.directory, String(from)));
-    if (isRejection(value))
-      errors.push(source.locate(['secrets', key], `cannot read ${from ?? 'the variable'}: ${value.message}`));
-    else if (value) secrets.set(key, value);
-  }
-  if (errors.length > 0) throw new MesoError('BAD_INPUT', errors.join('\n'));
-  return {
-    name,
-    source,
-    secrets,
-    inactiveServices: [],
-    warnings: [],
-    notes: [],
-    ports: new Map(),
-    directory: native.directory,
-  };
+  return parseProject(diskFiles, sources, flags, process.env);
 }
 
 /**
@@ -92,91 +42,6 @@ export function withEarlierRules(project: LocalProject): LocalProject {
   return { ...project, warnings, source: { ...source, value: earlierDocument?.() ?? source.value } };
 }
 
-/** Returns the project for a scheduler before 0.4.0, which would reject the owners and writability of files. */
-export function withReadOnlyFiles(project: LocalProject): LocalProject {
-  const { source } = project;
-  const services = source.value.services as Readonly<Record<string, AppDocument>>;
-  const earlier = mapValues(services, withoutFileAccess);
-  const warnings = Object.entries(services).flatMap(([name, { files = {} }]) =>
-    earlier[name] !== services[name] && Object.values(files).some((file) => file.writable || hasOwner(file))
-      ? `the files of ${name} are read-only and belong to the container's user until the masters run 0.4.0 or later`
-      : [],
-  );
-  return {
-    ...project,
-    warnings: [...project.warnings, ...warnings],
-    source: { ...source, value: { ...source.value, services: earlier } },
-  };
-}
-
-/**
- * Reads a secret from an environment variable. The error omits `name`, which is the secret itself if a template has
- * expanded `env: $NAME`.
- */
-function readVariable(name: string) {
-  const value = process.env[name];
-  return value === undefined ? reject('invalid', 'it is not set: export it') : new TextEncoder().encode(value);
-}
-
-/** Keys that change in routine deployments. A change to only these does not print a service's notes again. */
-const ROUTINE_KEYS = ['args', 'env', 'files', 'image', 'instances', 'labels'];
-
-/**
- * Prints all warnings, and the notes about services that `plan` creates or reconfigures. Without a plan, prints all
- * notes.
- */
-export function printNotes(
-  { notes, warnings }: LocalProject,
-  plan: Pick<ProjectChangeResponse, 'services'> | undefined,
-  console: Console,
-): void {
-  for (const warning of warnings) console.printMessage(`warning: ${warning}`);
-  const isChanged = (name: string | undefined) =>
-    plan?.services.some((one) =>
-      one.change === 'create'
-        ? one.name === (name ?? one.name)
-        : one.name === name && one.keys.some((key) => !ROUTINE_KEYS.includes(key)),
-    ) ?? true;
-  for (const { message, service } of notes) if (isChanged(service)) console.printMessage(`note: ${message}`);
-}
-
-/**
- * Throws if the deployed workloads belong to another Compose project with the same normalized name. Otherwise `my_shop`
- * and `my-shop` would share apps, volumes and secrets.
- */
-export function requireSameProject(
-  { composeName, name }: LocalProject,
-  deployed: readonly { readonly labels?: Readonly<Record<string, string>> | undefined }[],
-): void {
-  const owner = deployed
-    .map(({ labels }) => labels?.[COMPOSE_PROJECT_LABEL])
-    .find((one) => one !== undefined && one !== composeName);
-  if (owner !== undefined && composeName !== undefined)
-    throw new MesoError(
-      'REFUSED',
-      `the project ${composeName} needs the group /${name}, which belongs to the project ${owner}. Choose another name with --project, or update that project with --project ${owner}`,
-    );
-}
-
-/**
- * If `sent` rejects with an error that has no field paths, such as a conflict, prefixes each line of the message that
- * mentions a service with that service's source position.
- */
-export function withServiceLines<Response>({ name, source }: LocalProject, sent: Promise<Response>): Promise<Response> {
-  return sent.catch((error) => {
-    if (!(error instanceof MesoError) || error.details.fields !== undefined) throw error;
-    const keys = Object.keys(source.value.services as object);
-    const names = new Map(
-      keys.flatMap((key) => [`/${name}/${key}`, `${name}/${key}`, `${name}.${key}`].map((id) => [id, key] as const)),
-    );
-    const lines = error.message.split('\n').map((why) => {
-      const [key] = why.match(/[\w./-]*\w/g)?.flatMap((word) => names.get(word) ?? []) ?? [];
-      return key === undefined ? why : source.locate(['services', key], why);
-    });
-    throw new MesoError(error.code, lines.join('\n'), error);
-  });
-}
-
 /** Implements `project convert`. */
 export async function printProjectDocument(
   flags: ProjectFileFlags & Parameters<typeof openConsole>[0] & { readonly json: boolean },
@@ -184,7 +49,7 @@ export async function printProjectDocument(
   const project = readProject(await readProjectSources(flags), flags);
   const { name, secrets, source } = project;
   const console = openConsole(flags);
-  printNotes(project, undefined, console);
+  printPlanLines(describeNotes(project), console);
   for (const key of 'secrets' in source.value ? [] : secrets.keys())
     console.printMessage(`The project needs a secret: ${sh`mesoctl secret set ${`${name}/${key}`} --file FILE`}`);
   await console.print(await formatJsonOrYaml(flags.json ? 'json' : 'yaml', withImageCheckKey(source.value)));

@@ -1,6 +1,6 @@
 /** Implements `project list`, `show` and `history`, and `why project`. */
 
-import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { getErrorMessage } from '../../../base/error.js';
 import { withJobName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { toSymptom } from '../../../services/api/messages/symptom.js';
@@ -12,6 +12,7 @@ import { concernsProject, explainLeaderWarnings } from '../../../views/explain/l
 import { projectDetails } from '../../../views/fields/details/project.js';
 import { projectRow, releaseRow } from '../../../views/fields/services/project-rows.js';
 import { PROJECT_COLUMNS, RELEASE_COLUMNS } from '../../../views/fields/services/service-fields.js';
+import { fetchProject, throwProjectNotFound } from '../../../views/operations/projects/session.js';
 import { printList, type ServicesListFlags } from '../../shared/list/print-services-list.js';
 import { printExplanation } from '../../shared/logs/print-explanation.js';
 import { formatDetails } from '../../shared/output/format-details.js';
@@ -41,14 +42,6 @@ const DATA_PROBLEMS: readonly ServiceProblem['code'][] = [
   'backup-stale',
 ];
 
-export async function fetchProject(name: string, session: ServicesSession): Promise<ProjectResource> {
-  return (await send(session, (signal) => session.services.native.project({ name }, signal))) ?? notFound(name);
-}
-
-function notFound(name: string): never {
-  throw new MesoError('NOT_FOUND', `project "${name}" not found`, { suggestions: ['mesoctl project list'] });
-}
-
 export function listProjects(flags: ServicesListFlags): Promise<void> {
   const fetchRows = async (session: ServicesSession) =>
     (await send(session, (signal) => session.services.native.projects(signal)))
@@ -62,9 +55,9 @@ export function listProjects(flags: ServicesListFlags): Promise<void> {
 
 export function listReleases(name: string, flags: ServicesListFlags): Promise<void> {
   const fetchRows = async (session: ServicesSession) =>
-    ((await send(session, (signal) => session.services.native.releases(name, signal))) ?? notFound(name)).map(
-      (record) => ({ ...releaseRow(record, !session.console.isTerminal), record }),
-    );
+    (
+      (await send(session, (signal) => session.services.native.releases(name, signal))) ?? throwProjectNotFound(name)
+    ).map((record) => ({ ...releaseRow(record, !session.console.isTerminal), record }));
   return printList<Awaited<ReturnType<typeof fetchRows>>[number]>(
     { columns: RELEASE_COLUMNS, fetchRows, ...ROW_PARTS },
     flags,

@@ -1,6 +1,7 @@
 /** Confirmation prompts and success messages for project, app and job changes, shared by the web UI and `top`. Pure. */
 
 import { formatCount, formatCountWithNoun, workloadName } from '../../../base/text/format.js';
+import { shellCommand } from '../../../base/text/shell-word.js';
 import type { AppChange, AppRow, AppVersion, JobChange, ProjectChange, RolloutControlAction } from './service-rows.js';
 
 /** Maximum instance count that a user can enter when scaling an app. */
@@ -159,9 +160,26 @@ export function projectChangePrompt(
       return prompt('Promote', 'promoting', release, STEPS.promote.description);
     case 'abort':
       return prompt('Abort', 'aborting', release, 'Ends the release, and rolls it back where possible.');
+    case 'restart':
+      return prompt(
+        'Restart',
+        'restarting',
+        project,
+        'Replaces the tasks of all services in the order of their needs, as a new release. Images stay at their pinned digests.',
+      );
     case 'stop':
       return prompt('Stop', 'stopping', project, 'Stops all instances and schedules. The data stays.');
     case 'start':
       return prompt('Start', 'starting', project, 'Starts the services and resumes the schedules.');
   }
+}
+
+export function projectChangeCommand(project: string, change: ProjectChange): string {
+  const words = ['mesoctl', 'project', change.action, project];
+  if (change.action === 'rollback') {
+    words.push(String(change.release));
+    if (change.keep_secrets) words.push('--keep-secrets');
+    if (change.accept_data_risk) words.push('--accept-data-risk');
+  } else if ('force' in change && change.force) words.push('--force');
+  return shellCommand(words);
 }

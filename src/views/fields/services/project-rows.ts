@@ -81,6 +81,7 @@ function changesOf({ release, rollback_to, services, stopped }: ProjectSummary):
     if (isActive && services.some(({ verdict }) => verdict.code === 'awaiting-promotion'))
       changes.push({ action: 'promote', from });
     if (isActive) changes.push({ action: 'abort', from });
+    if (!stopped) changes.push({ action: 'restart', from, force: isActive });
   }
   return [...changes, { action: stopped ? 'start' : 'stop', from, force: isActive }];
 }

@@ -107,7 +107,18 @@ export interface ProjectDetail extends WorkloadDetail {
   readonly history: DetailSection;
   /** The releases that a rollback can restore, newest first. */
   readonly restorable: readonly number[];
-  readonly logTasks: readonly AppLogTask[];
+  /** The names of the services, in the order of the rows of the section `Services`. */
+  readonly services: readonly string[];
+  readonly urls: readonly ProjectUrl[];
+  readonly logTasks: readonly (AppLogTask & { readonly service: string })[];
+}
+
+export interface ProjectUrl {
+  readonly service: string;
+  /** The address at which an ingress serves a route, or else the route itself. */
+  readonly url: string;
+  /** Why the route is not served properly, and the remedy. Empty if it is. */
+  readonly problem: string;
 }
 
 export interface AppRow extends WithTraffic {
@@ -298,9 +309,16 @@ export type AppChange =
  */
 export type ProjectChange = { readonly from: number } & (
   | { readonly action: 'promote' | 'abort' }
-  | { readonly action: 'stop' | 'start'; readonly force: boolean }
-  | { readonly action: 'rollback'; readonly release: number; readonly accept_data_risk: boolean }
+  | { readonly action: 'restart' | 'stop' | 'start'; readonly force: boolean }
+  | {
+      readonly action: 'rollback';
+      readonly release: number;
+      readonly accept_data_risk: boolean;
+      readonly keep_secrets?: true | undefined;
+    }
 );
+
+export type ProjectRollback = Extract<ProjectChange, { readonly action: 'rollback' }>;
 
 export type JobChange =
   | { readonly action: 'run' | 'suspend' | 'resume' | 'delete' }

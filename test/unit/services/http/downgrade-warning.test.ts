@@ -1,6 +1,6 @@
 /** The first deployment that 0.3.0 could not read says so. */
 import { expect, it } from 'vitest';
-import { withReadOnlyFiles } from '../../../../src/cli/workloads/project/read-project.js';
+import { withReadOnlyFiles } from '../../../../src/views/operations/projects/local-project.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { convertFile, writeProject } from '../../compose/compose-directory.js';
 import { startNativePort } from './native-fixture.js';

@@ -22,6 +22,17 @@ import type { AppSpec } from '../../../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../../../services/spec/app-traits.js';
 import { routesOf } from '../../../../services/spec/network/routes.js';
 import { isSpecErrors } from '../../../../services/spec/spec-errors.js';
+import {
+  describeNotes,
+  type LocalProject,
+  withServiceLines,
+} from '../../../../views/operations/projects/local-project.js';
+import {
+  describeSecretPlan,
+  pendingSecretsOf,
+  type SecretPlan,
+  setSecrets,
+} from '../../../../views/operations/projects/project-secrets.js';
 import { confirm } from '../../../shared/input/confirm.js';
 import { type ServicesSession, send } from '../../../shared/sessions/services-session.js';
 import {
@@ -31,12 +42,12 @@ import {
   applyOptionsOf,
   planDocuments,
   printChanges,
+  printPlanLines,
 } from '../../app/apply-documents.js';
 import { type AppDeleteFlags, describeDeletion } from '../../app/change-apps.js';
 import { setForeignSetting } from '../../app/foreign-settings.js';
 import { followNewRun } from '../../job/run-job.js';
-import { pendingSecretsOf, printSecretPlan, type SecretPlan, setSecrets } from '../project-secrets.js';
-import { type LocalProject, printNotes, withEarlierRules, withServiceLines } from '../read-project.js';
+import { withEarlierRules } from '../read-project.js';
 import { inspectCluster, type SplitService } from './inspect-cluster.js';
 
 interface ComposeDeployFlags extends AppDeployFlags, AppDeleteFlags {
@@ -94,7 +105,7 @@ export async function deployInStages(project: LocalProject, session: ServicesSes
   const earlier = withEarlierRules(project);
   const plan = await planProject(earlier, session, flags);
   const summary = summarize(project, plan, flags);
-  printNotes(earlier, flags['dry-run'] ? undefined : summary, session.console);
+  printPlanLines(describeNotes(earlier, flags['dry-run'] ? undefined : summary), session.console);
   printProjectPlan(plan, session, flags);
   if (flags['dry-run']) return { status: 0, plan: summary };
   if (flags.prune && !(await confirmPrune(plan.removed, session, flags))) return { status: 1, plan: summary };
@@ -296,7 +307,7 @@ async function planStages(
 
 function printProjectPlan(plan: ProjectPlan, session: ServicesSession, flags: ComposeDeployFlags): void {
   const { console } = session;
-  printSecretPlan(plan.secrets, session);
+  printPlanLines(describeSecretPlan(plan.secrets), session.console);
   const showsDiff = flags['dry-run'];
   printChanges(
     plan.changes.filter(({ kind }) => kind === 'app'),

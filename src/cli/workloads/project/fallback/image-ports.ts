@@ -6,6 +6,7 @@ import type { splitProject } from '../../../../services/api/documents.js';
 import type { AppReport } from '../../../../services/api/reports.js';
 import type { AppDocument } from '../../../../services/formats/native/document-schema.js';
 import { IMAGE_PORTS_LABEL } from '../../../../services/formats/native/image-ports.js';
+import type { LocalProject } from '../../../../views/operations/projects/local-project.js';
 import { callSecretsApi, unwrapSecretName } from '../../../../views/operations/secrets.js';
 import type { Call, Image } from '../../../../wire/gen/mesoctl-agent.js';
 import type { Agent } from '../../../../wire/gen/mesoctl-api.js';
@@ -13,7 +14,6 @@ import { NON_DESTRUCTIVE } from '../../../shared/sessions/deleted-names.js';
 import type { ServicesSession } from '../../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../../shared/sessions/session.js';
 import { callAgents, findAgents } from '../../image/call-agents.js';
-import type { LocalProject } from '../read-project.js';
 
 /** The number of agents that are tried for one image. */
 const MAX_AGENTS = 3;

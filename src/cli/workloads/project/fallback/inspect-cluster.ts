@@ -5,11 +5,11 @@ import { splitProject } from '../../../../services/api/documents.js';
 import type { SourceDocument } from '../../../../services/formats/parse-definitions.js';
 import { parentGroupId, toIdSegment } from '../../../../services/spec/app-id.js';
 import { COMPOSE_PROJECT_LABEL } from '../../../../services/spec/project-spec.js';
+import { type LocalProject, requireSameProject } from '../../../../views/operations/projects/local-project.js';
+import { planSecrets } from '../../../../views/operations/projects/project-secrets.js';
+import { withStoredVolumeNames } from '../../../../views/operations/projects/volume-names.js';
 import { locateError } from '../../../../views/operations/submit-documents.js';
 import { type ServicesSession, send } from '../../../shared/sessions/services-session.js';
-import { planSecrets } from '../project-secrets.js';
-import { type LocalProject, requireSameProject } from '../read-project.js';
-import { withStoredVolumeNames } from '../volume-names.js';
 import { findImagePorts } from './image-ports.js';
 
 export type SplitService = Awaited<ReturnType<typeof splitProject>>[number];

@@ -5,8 +5,8 @@ import { merge } from '../../../compose/overrides.js';
 import type { AppDocument, ProjectDocument } from '../../../services/formats/native/document-schema.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
 import { keyOfDockerVolume } from '../../../services/spec/shared-volumes.js';
-import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
-import type { LocalProject } from './read-project.js';
+import type { LocalProject } from './local-project.js';
+import { callScheduler, type ProjectSession } from './session.js';
 
 /**
  * Calls a volume by its key if the project has no volume of its name, and either an app has a volume of that key or
@@ -15,14 +15,14 @@ import type { LocalProject } from './read-project.js';
  */
 export async function withStoredVolumeNames(
   project: LocalProject,
-  session: ServicesSession,
+  session: ProjectSession,
   { hasEarlierRules }: DeployRules = {},
 ): Promise<LocalProject> {
   const { formerVolumeNames = new Map<string, readonly string[]>(), source, volumeKeys = [] } = project;
   const { backup, services, volumes = {} } = source.value as ProjectDocument;
   const candidates = [...volumeKeys];
   if (candidates.length + formerVolumeNames.size === 0) return project;
-  const [apps, report] = await send(session, (signal) =>
+  const [apps, report] = await callScheduler(session, (signal) =>
     Promise.all([session.services.apps(signal), session.services.volumes(signal)]),
   );
   const stored = [

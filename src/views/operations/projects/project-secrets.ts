@@ -3,11 +3,12 @@ import { MesoError } from '../../../base/error.js';
 import { isWriteConflict } from '../../../client/conditional-write.js';
 import type { SourceDocument } from '../../../services/formats/parse-definitions.js';
 import { DEFAULT_RESIDENT_ROLE } from '../../../services/spec/rules/resident-rules.js';
-import { describeSetResult, UNSEALED_WARNING } from '../../../views/fields/details/secret.js';
-import { callSecretsApi } from '../../../views/operations/secrets.js';
 import type { SetSecret, SetSecretResult } from '../../../wire/gen/mesoctl-secrets.js';
-import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
-import type { LocalProject } from './read-project.js';
+import { describeSetResult, UNSEALED_WARNING } from '../../fields/details/secret.js';
+import { changeLine, type PlanLine } from '../../fields/services/plan-lines.js';
+import { callSecretsApi } from '../secrets.js';
+import type { LocalProject } from './local-project.js';
+import { callScheduler, type ProjectSession } from './session.js';
 
 interface SecretChange {
   readonly request: SetSecret;
@@ -28,7 +29,7 @@ export interface SecretPlan {
 export async function planSecrets(
   { name: project, secrets: values, source }: LocalProject,
   currentRole: string | undefined,
-  session: ServicesSession,
+  session: ProjectSession,
 ): Promise<SecretPlan> {
   const { cluster } = session;
   const role =
@@ -57,9 +58,9 @@ export async function planSecrets(
 /**
  * Returns the role that the top-level `group` enforces, if any, and otherwise the default role of the caller's account.
  */
-export async function fetchDefaultRole(group: string, session: ServicesSession): Promise<string | undefined> {
+export async function fetchDefaultRole(group: string, session: ProjectSession): Promise<string | undefined> {
   const { services } = session;
-  const [defaults, groups] = await send(session, (signal) =>
+  const [defaults, groups] = await callScheduler(session, (signal) =>
     Promise.all([services.accountDefaults(signal), services.groups(signal)]),
   );
   const enforcesRole = groups.some(({ enforceRole, id }) => enforceRole && id === `/${group}`);
@@ -74,13 +75,16 @@ export function pendingSecretsOf({ changes }: SecretPlan) {
   }));
 }
 
-export function printSecretPlan({ changes }: SecretPlan, { console }: ServicesSession): void {
-  if (changes.some(({ expected }) => expected.unsealed)) console.printMessage(UNSEALED_WARNING);
-  for (const { expected, request } of changes)
-    console.printMessage(`secret ${request.name}: ${describeSetResult(request, expected)}`);
+export function describeSecretPlan({ changes }: SecretPlan): readonly PlanLine[] {
+  const lines = changes.map(({ expected, request }) =>
+    changeLine(`secret ${request.name}: ${describeSetResult(request, expected)}`),
+  );
+  return changes.some(({ expected }) => expected.unsealed)
+    ? [{ kind: 'warning', text: UNSEALED_WARNING }, ...lines]
+    : lines;
 }
 
-export async function setSecrets({ changes }: SecretPlan, { cluster }: ServicesSession): Promise<void> {
+export async function setSecrets({ changes }: SecretPlan, { cluster }: ProjectSession): Promise<void> {
   for (const { expected, request } of changes) {
     const guarded = { ...request, if_version: expected.previous?.version ?? 0 };
     const result = await callSecretsApi(cluster, (options) => cluster.client.setSecret(guarded, options)).catch(
