@@ -100,7 +100,8 @@ export function readProject(
     .replace(/[^\w-]/g, '')
     .replace(/^[_-]+/, '');
   const name = toIdSegment(composeName);
-  if (name === '') report.at('name').fail('the project name needs a letter from a-z or a digit: set it with --project');
+  const remedy = files.isPasted ? 'enter one under "Project name"' : 'set it with --project';
+  if (name === '') report.at('name').fail(`the project name needs a letter from a-z or a digit: ${remedy}`);
   variables.set('COMPOSE_PROJECT_NAME', composeName);
   const root = new FileMerger(files, report).merge(sources, context);
   if (root === undefined)

@@ -7,6 +7,7 @@ import { BUILD_REFUSAL, createPastedFiles, PASTED_DIRECTORY } from '../../../com
 import { listEnvFiles, readVariables, type UserFiles } from '../../../compose/user-files.js';
 import { findBuilds } from '../../../services/formats/native/builds.js';
 import { isProjectSource, pairsOf } from '../../../services/formats/parse-definitions.js';
+import { toIdSegment } from '../../../services/spec/app-id.js';
 import { type LocalProject, parseProject } from '../../operations/projects/local-project.js';
 import type { ProjectInput } from '../../web/projects-protocol.js';
 import { parseWithinLimits } from './definition-input.js';
@@ -56,7 +57,7 @@ export function readPastedProject(
   );
   if (builds.length > 0) throw new MesoError('BAD_INPUT', builds.join('\n'));
   if (project.composeName !== undefined) return { ...project, changedRules: [] };
-  return withChosenRole(project, { name, role });
+  return withChosenRole(project, { name: name && toIdSegment(name), role });
 }
 
 /** A project document has its own name, and may have a role. The form's fields must not contradict them. */
