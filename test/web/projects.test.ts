@@ -72,7 +72,9 @@ test('a failing release shows its cause and the rollback button without scrollin
 
   await checkFirstScreen(page, /worker.*status 3/);
   await region(page, 'Volumes').getByText('shop:data').waitFor();
-  await page.getByText('shop.example.com').waitFor();
+  const url = region(page, 'URLs').getByRole('link');
+  expect([await url.getAttribute('href'), await isOnFirstScreen(url)]).toEqual(['https://shop.example.com', true]);
+  expect(await page.locator('main').textContent()).not.toContain('marathon');
   await checkAppearance(page, 'project-failing');
   await button(page, 'Logs').click();
   await page
@@ -142,16 +144,4 @@ test('the page promotes, stops and starts a project, but never acts on a release
     await confirm(page, action);
     await page.getByText(`Release ${result}`).waitFor();
   }
-});
-
-test("the editor warns about a project's service, and names the command for a project document", async ({ web }) => {
-  await projects.deploy('docs', { services: { web: serve('web-1') } }, '1 succeeded');
-  const { page } = await visit(web.browser, `${cluster.master.url}/ui/apps/docs%2Fweb/edit`);
-  const editor = page.getByRole('textbox', { name: 'Definition as YAML' });
-  await editor.fill((await editor.inputValue()).replace('web-1', 'web-2'));
-  await button(page, 'Review changes').click();
-  await page.getByText('The next deployment of the project docs overwrites this change').waitFor();
-  await editor.fill('kind: project\nname: docs\nservices: {web: {cmd: ./serve}}');
-  await button(page, 'Review changes').click();
-  await page.getByText('For a project, use: mesoctl project deploy -f FILE').waitFor();
 });

@@ -85,7 +85,10 @@ test('no rollback is offered during an automatic one, because it would go back t
   const { summary } = deployed();
   const actionsIn = (state: 'applying' | 'rolling-back') =>
     toListedProject({ ...summary, release: { ...summary.release, state } }).changes.map(({ action }) => action);
-  expect([actionsIn('applying'), actionsIn('rolling-back')]).toEqual([['rollback', 'abort', 'stop'], ['stop']]);
+  expect([actionsIn('applying'), actionsIn('rolling-back')]).toEqual([
+    ['rollback', 'abort', 'restart', 'stop'],
+    ['stop'],
+  ]);
 });
 
 test("a project's apps stay together at the position of the worst, without the other apps of its group", () => {
@@ -126,7 +129,18 @@ const [PENDING, FAILED] = [
 const CANARY = { verdict: { code: 'awaiting-promotion' } };
 
 test.each([
-  [{}, { state: 'running', severity: 'normal', note: '', changes: [{ action: 'stop', force: false }] }],
+  [
+    {},
+    {
+      state: 'running',
+      severity: 'normal',
+      note: '',
+      changes: [
+        { action: 'restart', force: false },
+        { action: 'stop', force: false },
+      ],
+    },
+  ],
   [
     { stopped: true, verdict: { state: 'ok', code: 'stopped' } },
     { state: 'stopped', changes: [{ action: 'start' }] },
@@ -147,9 +161,12 @@ test.each([
   [{ service: { verdict: FAILED } }, { state: 'failing', severity: 'bad' }],
   [{ service: { verdict: FAILED, kind: 'job' } }, { state: 'running' }],
   [{ service: { ready: 0 }, release: { state: 'applying' } }, { state: 'deploying' }],
-  [{ service: CANARY }, { changes: [{ action: 'stop' }] }],
-  [{ service: CANARY, release: { state: 'applying' } }, { changes: [{ action: 'promote' }, {}, { force: true }] }],
-  [{ rollback_to: 1 }, { changes: [{ action: 'rollback', from: 2, release: 1, accept_data_risk: false }, {}] }],
+  [{ service: CANARY }, { changes: [{ action: 'restart' }, { action: 'stop' }] }],
+  [
+    { service: CANARY, release: { state: 'applying' } },
+    { changes: [{ action: 'promote' }, {}, { force: true }, { force: true }] },
+  ],
+  [{ rollback_to: 1 }, { changes: [{ action: 'rollback', from: 2, release: 1, accept_data_risk: false }, {}, {}] }],
 ])('a project with %j is listed with %j', (scenario, expected) => {
   const { release, service, ...fields } = scenario as { release?: object; service?: object };
   const verdict = { state: 'ok' };
