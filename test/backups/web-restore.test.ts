@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, expect, vi } from 'vitest';
 import type { VolumesReport } from '../../src/services/api/reports.js';
 import type { BackupRequest, VolumeOperation } from '../../src/views/web/backups-protocol.js';
+import { BACKUP_PLAN_VARIABLE, BACKUP_READ_VARIABLE } from '../../src/wire/backup-task.js';
+import type { AgentVolume } from '../../src/wire/volume-transfer.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import type { Daemon } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
@@ -21,6 +23,13 @@ const step = createSteps();
 const web = new SecuredWeb();
 const commands = new CommandHost();
 const dir = mkdtempSync(`${tmpdir()}/mesoctl-web-restore-`);
+/** Ends a dump with an error if the file `cut` lists its archive, and does not end it while `hold` does. */
+const AGENT_RESTIC = `#!/bin/sh
+/usr/bin/restic "$@" || exit
+[ "$2" = dump ] || exit 0
+while grep -qsx -- "$5" ${dir}/hold; do sleep 1; done
+if grep -qsx -- "$5" ${dir}/cut; then echo 'the pack is damaged' >&2; exit 1; fi
+`;
 const agents: Daemon[] = [];
 let s3: S3Server;
 let backup: string;
@@ -43,7 +52,6 @@ function write(name: string, text: string): string {
   return `${dir}/${name}`;
 }
 
-/** Starts an agent whose restic fails at the end of the dumps that the file `cut` lists. */
 async function addAgent(): Promise<void> {
   const launcher = ['env', `PATH=${dir}:${process.env.PATH}`];
   const resources = 'cpus:8;mem:4096;disk:1024;ports:[31000-32000]';
@@ -72,8 +80,11 @@ const volumesOf = async (project: string) =>
   ((await askScheduler('volumes')) as VolumesReport).volumes.filter(
     ({ appId, state }) => appId.startsWith(`/${project}:`) && state !== 'lost',
   );
-const jobIds = async (): Promise<string[]> =>
-  (await askScheduler('jobs')).jobs.map(({ spec }: { spec: { id: string } }) => spec.id);
+const agentIdOf = async (project: string) => (await volumesOf(project))[0]?.agentId ?? '';
+const readJobIds = async (): Promise<string[]> =>
+  (await askScheduler('jobs')).jobs
+    .map(({ spec }: { spec: { id: string } }) => spec.id)
+    .filter((id: string) => !id.includes('.backup-'));
 
 async function filesOf(project: string): Promise<string[]> {
   return (await volumesOf(project)).flatMap(({ id, role }) =>
@@ -113,10 +124,7 @@ async function restore(choice: { volume: string; agent?: string }): Promise<Volu
 
 beforeAll(async () => {
   chmodSync(dir, 0o755);
-  write(
-    'restic',
-    `#!/bin/sh\n/usr/bin/restic "$@" || exit\n[ "$2" = dump ] && grep -qsx -- "$5" ${dir}/cut || exit 0\necho 'the pack is damaged' >&2; exit 1\n`,
-  );
+  write('restic', AGENT_RESTIC);
   chmodSync(`${dir}/restic`, 0o755);
   s3 = await startS3Server();
   // The masters find only a restic that leaves a mark.
@@ -150,6 +158,7 @@ step('reports a missing repository, and creates it with the first backup', async
   expect(backups.map(({ volume }) => volume).sort()).toEqual(VOLUMES);
   backup = backups[0]?.id ?? '';
   expect(saved.lines).toContain(`Backup ${backup} is complete.`);
+  expect(await readJobIds()).toEqual([]);
   await writeRows('later');
 });
 
@@ -171,6 +180,13 @@ step('refuses a viewer and another team', async () => {
   // The teams share the repository.
   const foreign = await web.request('bob', { ask: 'planRestore', volume: 'blog', backup });
   expect(foreign.error?.message).toContain('has no complete backup');
+});
+
+step('refuses a job of its own that reads backups', async () => {
+  const env = { [BACKUP_PLAN_VARIABLE]: '{"volumes":[]}', [BACKUP_READ_VARIABLE]: '{}' };
+  const document = { kind: 'job', name: 'blog-own', cmd: 'true', env };
+  const { status, text } = await web.askScheduler('bob', '/mesoctl/v2/runs', { document });
+  expect([status, text]).toEqual([409, expect.stringContaining('only the scheduler')]);
 });
 
 step('treats hostile names as text', async () => {
@@ -212,8 +228,32 @@ step('marks the restore as unfinished if restic fails during the second volume',
   expect((await volumesOf('shop')).flatMap(({ isUnrestored, name }) => (isUnrestored ? name : []))).toEqual(['wal']);
 });
 
-step('restores the rows, and counts no read as a backup', async () => {
+step('keeps the marks if the master dies during a restore', async () => {
   rmSync(`${dir}/cut`);
+  write('hold', '/wal.tar\n');
+  const { items } = await web.value('sam', { ask: 'planRestore', volume: 'shop', backup });
+  await web.value('sam', { ask: 'restoreBackup', volume: 'shop', backup, items });
+  const [agent] = agents as [Daemon];
+  const authorization = `Bearer ${await web.cluster.ticket({ principal: 'root', level: 'admin' }, await agentIdOf('shop'))}`;
+  const wal = (await volumesOf('shop')).find(({ name }) => name === 'wal');
+  const isImporting = async () => {
+    const { volumes } = JSON.parse((await web.cluster.ask(agent, '/volumes', { authorization })).text);
+    return volumes.some(({ id, used_by }: AgentVolume) => id === wal?.id && used_by !== undefined);
+  };
+  await until('the second import runs', isImporting, WAIT);
+  await web.cluster.master.kill();
+  await until('the agent has abandoned the import', async () => !(await isImporting()), WAIT);
+  rmSync(`${dir}/hold`);
+  await web.cluster.master.restart();
+  const volumes = await until('the scheduler is back', () => volumesOf('shop').catch(() => undefined), WAIT);
+  expect(volumes.flatMap(({ isUnrestored, name }) => (isUnrestored ? name : []))).toEqual(['wal']);
+  expect((await readRows()).sort()).toEqual(['later', 'saved']);
+  const isActive = async () =>
+    JSON.parse(await run('ada', 'agent', 'list', '--json'))[0]?.state.toLowerCase() === 'active';
+  await until('the agent is back', isActive, WAIT);
+});
+
+step('restores the rows, and counts no read as a backup', async () => {
   expect(await restore({ volume: 'shop' })).toMatchObject({ state: 'succeeded' });
   expect(await readRows()).toEqual(['saved', 'saved']);
   await run('sam', 'project', 'start', 'shop');
@@ -224,9 +264,9 @@ step('restores the rows, and counts no read as a backup', async () => {
 });
 
 step('restores on another agent after the machine is lost', async () => {
-  const [{ agentId: lost = '' } = {}] = await volumesOf('shop');
+  const [{ agentId: lost = '', host = '' } = {}] = await volumesOf('shop');
   await addAgent();
-  await run('ada', 'agent', 'gone', lost, '--confirm', lost);
+  await run('ada', 'agent', 'gone', lost, '--confirm', host);
   await until('the volumes are lost', async () => (await volumesOf('shop')).length === 0, WAIT);
   expect(await web.value('sam', { ask: 'planRestore', volume: 'shop', backup })).toMatchObject({ needsAgent: true });
   const listed: { id: string }[] = JSON.parse(await run('ada', 'agent', 'list', '--json'));
@@ -236,6 +276,7 @@ step('restores on another agent after the machine is lost', async () => {
 });
 
 step('leaves no job behind, and has run no restic in a master', async () => {
-  expect((await jobIds()).filter((id) => !/\.backup-/.test(id))).toEqual([]);
+  // The job of the master that died has to reach the end of its lease.
+  await until('only backup jobs are left', async () => (await readJobIds()).length === 0, WAIT);
   expect(existsSync(`${dir}/master-ran-restic`)).toBe(false);
 });
