@@ -7,6 +7,7 @@ import {
   irreversibleFlags,
   parseDurationFlag,
 } from '../../cli/shared/args/client-flags.js';
+import { DEFAULT_DRAIN_DEADLINE } from '../../views/operations/agents/agent-request.js';
 
 export default class AgentDrain extends BaseCommand {
   static override summary = 'Drain an agent: move its apps to other agents, then kill its remaining tasks.';
@@ -26,7 +27,7 @@ export default class AgentDrain extends BaseCommand {
   static override args = agentArgs;
   static override flags = {
     deadline: Flags.string({
-      summary: 'how long to wait for apps to move and job runs to finish (10mins)',
+      summary: `how long to wait for apps to move and job runs to finish (${DEFAULT_DRAIN_DEADLINE})`,
       helpValue: 'DURATION',
       exclusive: ['now'],
     }),
@@ -48,7 +49,7 @@ export default class AgentDrain extends BaseCommand {
     const { confirm, yes, json } = flags;
     const grace = flags['max-grace'];
     const maxGraceMs = grace === undefined ? undefined : parseDurationFlag('--max-grace', grace);
-    const deadlineMs = parseDurationFlag('--deadline', flags.deadline ?? '10mins');
+    const deadlineMs = parseDurationFlag('--deadline', flags.deadline ?? DEFAULT_DRAIN_DEADLINE);
     const change = { kind: 'drain', maxGraceMs, markGone: flags['mark-gone'] } as const;
     const common = { noInput: flags['no-input'], dryRun: flags['dry-run'] };
     const options = { reference: args.agent, confirm, yes, json, ...common };

@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import {
-  type AgentStateChange,
   type ChangeAgentOptions,
   changeAgentState,
 } from '../../../src/cli/cluster/agent/change-agent.js';
+import type { AgentStateChange } from '../../../src/views/operations/agents/agent-change.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { agentOf, FakeCluster, type FakeClusterState, frameworkOf, PREFIX, taskOf } from './support/fake-cluster.js';
 import { FakeConsole, type FakeConsoleOptions } from './support/fake-console.js';

@@ -16,7 +16,7 @@ import {
 } from '../../../views/operations/reservations.js';
 import { confirm } from '../../shared/input/confirm.js';
 import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
-import { sendChange } from '../../shared/sessions/send-change.js';
+import { sendChange } from '../../../views/operations/send-change.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../../shared/sessions/session.js';
 
 interface Row extends ForeignReservation {

@@ -14,7 +14,7 @@ import {
   resolveReference,
   TASK_REFERENCE_KIND,
 } from '../../shared/sessions/resolve-reference.js';
-import { sendChange } from '../../shared/sessions/send-change.js';
+import { sendChange } from '../../../views/operations/send-change.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 
 export interface TeardownOptions extends ConfirmOptions {

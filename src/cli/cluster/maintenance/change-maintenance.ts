@@ -19,7 +19,7 @@ import type * as master from '../../../wire/gen/master.js';
 import type { Expected } from '../../../wire/gen/mesoctl-api.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
 import { fetchClusterDisplayName } from '../../shared/sessions/cluster-name.js';
-import { sendChange } from '../../shared/sessions/send-change.js';
+import { sendChange } from '../../../views/operations/send-change.js';
 import type { ClusterSession } from '../../shared/sessions/session.js';
 import { findMachines, readMaintenance } from './maintenance-snapshot.js';
 import { formatWindowTime } from './show-maintenance.js';

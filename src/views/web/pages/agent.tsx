@@ -16,7 +16,8 @@ import { Page } from '../shell/page.js';
 import { Link } from '../shell/router.js';
 import { LiveTable, useLiveTable } from '../table/live-table.js';
 import { TASK_COLUMN_JSON_KEYS, TASK_COLUMNS } from '../table/task-columns.js';
-import { AgentActions } from './agent/agent-actions.js';
+import { AgentActions } from './agent/agent-buttons.js';
+import { DrainPanel, useDrainProgress } from './agent/drain-panel.js';
 
 /** An agent's fields, in the format of `mesoctl agent show --json`. */
 interface AgentRecord {
@@ -30,10 +31,9 @@ interface AgentRecord {
 
 export default function Agent({ params: { agent: id = '' } }: PageProps) {
   const entity = useEntity('agents', id);
-  const cluster = useSubscription({ part: 'cluster' });
   if (entity === undefined) return <LoadingSkeleton lines={12} />;
   if (entity.row === null) return <NoAgent id={id} />;
-  return <KnownAgent entity={entity} row={entity.row} cluster={cluster?.name ?? ''} />;
+  return <KnownAgent entity={entity} row={entity.row} />;
 }
 
 function NoAgent({ id }: { readonly id: string }) {
@@ -50,28 +50,29 @@ function NoAgent({ id }: { readonly id: string }) {
 interface KnownAgentProps {
   readonly entity: EntityPayload;
   readonly row: TableRow;
-  readonly cluster: string;
 }
 
-function KnownAgent({ entity, row, cluster }: KnownAgentProps) {
+function KnownAgent({ entity, row }: KnownAgentProps) {
   const record = row.facts as unknown as AgentRecord;
-  const { id, tasks } = record;
+  const { id } = record;
   const isGone = entity.state === 'gone';
   const details = useSubscription({ part: 'details', table: 'agents', key: id });
   const [resources, ...sections] = details?.sections ?? [];
   const name = record.hostname === null ? id : String(row.cells.host);
+  const progress = useDrainProgress(id, isGone ? undefined : record.state);
   return (
     <Page
-      {...headOf(record, name, isGone)}
+      {...headOf(record, name, { isGone, isWaiting: progress?.drain?.state === 'waiting' })}
       severity={isGone ? 'unknown' : row.severity}
       crumbs={<Link to="/agents">Agents</Link>}
       command={shellCommand(['mesoctl', 'agent', 'show', name])}
       actions={
-        isGone ? undefined : <AgentActions id={id} name={name} state={record.state} tasks={tasks} cluster={cluster} />
+        isGone ? undefined : <AgentActions agentId={id} state={record.state} />
       }
     >
       <div className="cols">
         <div className="w8">
+          {progress && <DrainPanel progress={progress} state={record.state} />}
           <DetailPanel section={resources} />
           <Tabs tabs={{ Tasks: () => <AgentTasks id={id} name={name} />, Log: () => <DaemonLog agent={id} /> }} />
         </div>
@@ -104,8 +105,13 @@ const MEANINGS: Readonly<Record<string, string>> = {
   DEACTIVATED: "The agent's resources are not offered. Its tasks keep running.",
 };
 
-function headOf({ state, full, since, tasks }: AgentRecord, name: string, isGone: boolean) {
+function headOf({ state, full, since, tasks }: AgentRecord, name: string, { isGone, isWaiting }: { readonly isGone: boolean; readonly isWaiting: boolean }) {
   if (isGone) return { title: `${name} has left the cluster`, lead: 'Showing its last known state.' };
+  if (isWaiting && state === 'DEACTIVATED')
+    return {
+      title: `${name} is being drained`,
+      lead: 'The agent is deactivated while its apps move. Its remaining tasks are killed afterwards.',
+    };
   const phrase = STATE_PHRASES[state];
   const left = state === 'DRAINING' ? `: ${formatCountWithNoun(tasks, 'task')} left` : '';
   const meaning = full === null ? MEANINGS[state] : `The agent accepts no tasks until resources are freed: ${full}.`;

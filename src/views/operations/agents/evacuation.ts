@@ -1,6 +1,6 @@
 /**
  * The first part of `agent drain`: deactivates the agent, has the services scheduler move its instances, and waits.
- * Every step is idempotent, so the command survives failovers and can be run again after an interrupt.
+ * Every step is idempotent, so a drain survives failovers and can be run again after an interrupt.
  */
 import { MesoError } from '../../../base/error.js';
 import { pause } from '../../../base/system/pause.js';
@@ -9,13 +9,10 @@ import { sh } from '../../../base/text/shell-word.js';
 import type { EvacuatedTask } from '../../../services/api/reports.js';
 import type { ServicesClient } from '../../../services/api/services-client.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
-import { InterruptSignalListener } from '../../shared/input/interrupts.js';
-import { Progress } from '../../shared/output/progress.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
-import { AGENT_REFERENCE_KIND, resolveReference } from '../../shared/sessions/resolve-reference.js';
-import { sendChange } from '../../shared/sessions/send-change.js';
-import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
-import { describeAwaited, describeObstacles, describePlan } from './evacuation-text.js';
+import { withinTimeout } from '../../../client/within-timeout.js';
+import { sendChange } from '../send-change.js';
+import { type AgentSession, fetchAgent, type Notice, type NoticeListener, note, warning } from './agent-session.js';
+import { describeObstacles, describePlan } from './evacuation-text.js';
 
 type Scheduler = Pick<ServicesClient, 'evacuate' | 'evacuation'>;
 
@@ -32,8 +29,24 @@ export interface EvacuationOutcome {
   /** The agent's latest state. */
   readonly agent: Agent;
   readonly isDeadlineExpired: boolean;
-  /** The number of the signal that interrupted the wait. The agent must not be drained then. */
-  readonly interruptedBy?: number | undefined;
+  /** Whether the monitor has interrupted the wait. The agent must not be drained then. */
+  readonly isInterrupted?: boolean | undefined;
+}
+
+export interface EvacuationMonitor {
+  /** Called when the agent is deactivated and the wait begins. Returns a signal that interrupts the wait. */
+  readonly onWait: (deadlineMs: number) => AbortSignal;
+  /** Receives the tasks that delay the drain, after each query. */
+  readonly onProgress: (awaited: readonly EvacuatedTask[]) => void;
+  /** Receives each distinct notice once. */
+  readonly onNotice: NoticeListener;
+  readonly onWaitEnd?: (() => void) | undefined;
+}
+
+export class DrainCancelledError extends MesoError {
+  constructor(name: string) {
+    super('REFUSED', `the drain of ${name} is cancelled: the agent was reactivated`);
+  }
 }
 
 const POLL_MS = 500;
@@ -46,75 +59,70 @@ const MAX_WITHDRAWAL_MS = 60_000;
 const NOTHING_TO_MOVE: ReadonlySet<Agent['state']> = new Set(['DRAINING', 'DRAINED', 'UNREACHABLE']);
 
 /**
- * Prints what is going to move, and changes nothing. Returns undefined if the agent has no apps or jobs. It does the
- * same with a warning if they cannot be moved, because a drain must also work without a scheduler.
+ * Reports what is going to move, and changes nothing. Returns undefined if the agent has no apps or jobs. If they cannot
+ * be moved, it reports a warning and returns `failed`, because a drain must also work without a scheduler.
  */
 export async function planEvacuation(
   agent: Agent,
   options: EvacuationOptions,
-  session: ClusterSession,
-): Promise<Evacuation | undefined> {
+  onNotice: NoticeListener,
+  session: AgentSession,
+): Promise<Evacuation | 'failed' | undefined> {
   if (agent.usage?.tasks === 0 || NOTHING_TO_MOVE.has(agent.state)) return undefined;
   try {
     return await withinTimeout(session.timeoutMs, 'the built-in scheduler', async (signal) => {
       const scheduler = await options.findScheduler();
       const { tasks = [] } = (await scheduler?.evacuation(agent.agent_id.value, signal)) ?? {};
       if (scheduler === undefined || tasks.length === 0) return undefined;
-      for (const line of describePlan(tasks, options.deadlineMs)) session.console.printMessage(line);
+      for (const line of describePlan(tasks, options.deadlineMs)) onNotice(note(line));
       return new Evacuation(agent, tasks, scheduler, options, session);
     });
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
-    warnNotMoved(error, session);
-    return undefined;
+    onNotice(notMovedWarning(error));
+    return 'failed';
   }
 }
 
-function warnNotMoved({ message }: MesoError, { console }: ClusterSession): void {
-  console.printMessage(`mesoctl: warning: cannot move apps first, so the drain kills their instances: ${message}`);
+function notMovedWarning({ message }: MesoError): Notice {
+  return warning(`cannot move apps first, so the drain kills their instances: ${message}`);
 }
 
-class Evacuation {
-  readonly #printed = new Set<string>();
-  #progress: Progress | undefined;
+export class Evacuation {
+  readonly #reported = new Set<string>();
+  #monitor: EvacuationMonitor | undefined;
 
   constructor(
     private agent: Agent,
     private tasks: readonly EvacuatedTask[],
     private readonly scheduler: Scheduler,
     private readonly options: EvacuationOptions,
-    private readonly session: ClusterSession,
+    private readonly session: AgentSession,
   ) {}
 
   get movesApps(): boolean {
     return this.tasks.some(({ state }) => state === 'movable' || state === 'moving');
   }
 
-  /** Resolves when the agent can be drained. Rejects with REFUSED if it is reactivated meanwhile. */
-  async run(): Promise<EvacuationOutcome> {
+  /** Resolves when the agent can be drained. Rejects with `DrainCancelledError` if it is reactivated meanwhile. */
+  async run(monitor: EvacuationMonitor): Promise<EvacuationOutcome> {
+    this.#monitor = monitor;
     if (!(await this.#deactivate())) return { agent: this.agent, isDeadlineExpired: false };
-    const interrupts = new InterruptSignalListener(1);
-    const signal = interrupts.stage(0);
-    this.#progress = new Progress(this.session.console, `${this.#name}: moving apps`, this.session.nowMs);
+    const signal = monitor.onWait(this.options.deadlineMs);
     try {
       const hasMoved = await this.#move(signal);
       if (!hasMoved)
-        this.#print([
-          `mesoctl: warning: --deadline ${formatElapsedMs(this.options.deadlineMs)} has expired; draining anyway`,
-          ...describeObstacles(this.#awaited),
+        this.#report([
+          warning(`--deadline ${formatElapsedMs(this.options.deadlineMs)} has expired; draining anyway`),
+          ...describeObstacles(this.#awaited).map(note),
         ]);
       await this.#withdraw(signal);
       return { agent: this.agent, isDeadlineExpired: !hasMoved };
     } catch (error) {
-      if (interrupts.first === undefined) throw error;
-      this.#print([
-        `${this.#name} is deactivated, but not drained. Moves that have begun continue.`,
-        `Repeat the command to finish, or cancel with: ${sh`mesoctl agent reactivate ${this.#id}`}`,
-      ]);
-      return { agent: this.agent, isDeadlineExpired: false, interruptedBy: interrupts.first.signal };
+      if (!signal.aborted) throw error;
+      return { agent: this.agent, isDeadlineExpired: false, isInterrupted: true };
     } finally {
-      this.#progress.end();
-      interrupts.close();
+      monitor.onWaitEnd?.();
     }
   }
 
@@ -142,7 +150,7 @@ class Evacuation {
       return true;
     } catch (error) {
       if (!(error instanceof MesoError) || error.code !== 'NOT_ALLOWED') throw error;
-      warnNotMoved(error, this.session);
+      this.#report([notMovedWarning(error)]);
       return false;
     }
   }
@@ -156,7 +164,7 @@ class Evacuation {
       await this.#readTasks(signal);
       if (nowMs() >= explainAt) {
         explainAt = nowMs() + EXPLAIN_INTERVAL_MS;
-        this.#print(describeObstacles(this.#awaited));
+        this.#report(describeObstacles(this.#awaited).map(note));
       }
       return this.#awaited.length === 0;
     });
@@ -175,8 +183,7 @@ class Evacuation {
 
   async #readTasks(signal: AbortSignal): Promise<void> {
     this.tasks = (await this.scheduler.evacuation(this.#id, signal)).tasks;
-    if (this.#awaited.length > 0)
-      this.#progress?.update(`${this.#name}: waiting for ${describeAwaited(this.#awaited)}`);
+    this.#monitor?.onProgress(this.#awaited);
   }
 
   /** Repeats `step` until it returns true, also after errors. Returns false after `limitMs`. */
@@ -185,12 +192,10 @@ class Evacuation {
     interrupt: AbortSignal,
     step: (signal: AbortSignal) => Promise<boolean>,
   ): Promise<boolean> {
-    const { client, nowMs, timeoutMs } = this.session;
+    const { nowMs, timeoutMs } = this.session;
     const attempt = async (timeout: AbortSignal): Promise<boolean> => {
       const signal = AbortSignal.any([timeout, interrupt]);
-      this.agent =
-        (await resolveReference(client, AGENT_REFERENCE_KIND, this.#id, { ...NON_DESTRUCTIVE, signal })).agent ??
-        this.agent;
+      this.agent = await fetchAgent(this.session, this.#id, signal);
       return this.agent.state === 'ACTIVE' || NOTHING_TO_MOVE.has(this.agent.state) || step(signal);
     };
     for (const endAt = nowMs() + limitMs; ; ) {
@@ -199,7 +204,7 @@ class Evacuation {
       );
       interrupt.throwIfAborted();
       if (isDone && this.agent.state === 'ACTIVE')
-        throw new MesoError('REFUSED', `the drain of ${this.#name} is cancelled: the agent was reactivated`);
+        throw new DrainCancelledError(this.#name);
       if (isDone || nowMs() >= endAt) return isDone;
       await pause(this.options.pollMs ?? POLL_MS, interrupt);
       interrupt.throwIfAborted();
@@ -211,16 +216,16 @@ class Evacuation {
     if (!(error instanceof MesoError) || ['NOT_FOUND', 'NOT_ALLOWED', 'NOT_AUTHENTICATED'].includes(error.code))
       throw error;
     // The scheduler responds with 409 until it has seen the deactivation.
-    if (error.details.status !== 409) this.#print([`mesoctl: warning: retrying after an error: ${error.message}`]);
+    if (error.details.status !== 409) this.#report([warning(`retrying after an error: ${error.message}`)]);
     return false;
   }
 
-  /** Prints the lines that have not been printed before. */
-  #print(lines: readonly string[]): void {
-    for (const line of lines) {
-      if (this.#printed.has(line)) continue;
-      this.#printed.add(line);
-      this.#progress?.printAbove(line);
+  /** Reports the notices that have not been reported before. */
+  #report(notices: readonly Notice[]): void {
+    for (const notice of notices) {
+      if (this.#reported.has(notice.text)) continue;
+      this.#reported.add(notice.text);
+      this.#monitor?.onNotice(notice);
     }
   }
 }

@@ -4,11 +4,12 @@ import { MesoError } from '../../../base/error.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { ServicesClient } from '../../../services/api/services-client.js';
-import { toVolumeRows } from '../../../views/fields/services/volume-rows.js';
-import { replaceControlChars } from '../../../views/text/width.js';
+import { toVolumeRows } from '../../fields/services/volume-rows.js';
+import { replaceControlChars } from '../../text/width.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../../wire/task-state.js';
-import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
+import { withinTimeout } from '../../../client/within-timeout.js';
+import { type AgentSession, type NoticeListener, warning } from './agent-session.js';
 
 /**
  * Matches the framework name that Singularity's documentation and image use. Its enum includes every reason that
@@ -17,10 +18,10 @@ import { type ClusterSession, withinTimeout } from '../../shared/sessions/sessio
 const AFFECTED_NAME = /singularity/i;
 
 /**
- * Prints one warning for each framework with tasks on the agent that cannot parse REASON_AGENT_DRAINING. A failed
+ * Reports one warning for each framework with tasks on the agent that cannot parse REASON_AGENT_DRAINING. A failed
  * lookup does not prevent the drain.
  */
-export async function warnAboutDrain(agent: api.Agent, session: ClusterSession): Promise<void> {
+export async function warnAboutDrain(agent: api.Agent, onNotice: NoticeListener, session: AgentSession): Promise<void> {
   if ((agent.usage?.tasks ?? 0) === 0) return;
   try {
     const frameworks = await readMatching(session, 'FRAMEWORKS', ({ frameworks: all = [] }) =>
@@ -32,11 +33,11 @@ export async function warnAboutDrain(agent: api.Agent, session: ClusterSession):
     );
     for (const { framework_id, name = '' } of frameworks) {
       const { length } = tasks.filter((task) => task.framework_id.value === framework_id.value);
-      if (length > 0) session.console.printMessage(warningText(name, length));
+      if (length > 0) onNotice(warning(warningText(name, length)));
     }
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
-    session.console.printMessage(`mesoctl: warning: cannot check which frameworks the drain affects: ${error.message}`);
+    onNotice(warning(`cannot check which frameworks the drain affects: ${error.message}`));
   }
 }
 
@@ -44,7 +45,8 @@ export async function warnAboutDrain(agent: api.Agent, session: ClusterSession):
 export async function warnAboutVolumes(
   { agent_id: { value: id } }: api.Agent,
   findScheduler: (() => Promise<Pick<ServicesClient, 'volumes'> | undefined>) | undefined,
-  { console, timeoutMs }: ClusterSession,
+  onNotice: NoticeListener,
+  { timeoutMs }: AgentSession,
 ): Promise<void> {
   try {
     const report = await withinTimeout(timeoutMs, 'the built-in scheduler', async (signal) =>
@@ -54,14 +56,14 @@ export async function warnAboutVolumes(
       agentId === id ? reference : [],
     );
     if (names.length > 0)
-      console.printMessage(
-        `mesoctl: warning: these volumes are lost with the agent, unless its disk returns: ${names.join(', ')}. A project's service waits until you restore or delete its volume. Other apps start on empty ones.`,
-      );
+      onNotice(warning(
+        `these volumes are lost with the agent, unless its disk returns: ${names.join(', ')}. A project's service waits until you restore or delete its volume. Other apps start on empty ones.`,
+      ));
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
-    console.printMessage(
-      `mesoctl: warning: cannot check the agent for volumes: ${error.message}. See: ${sh`mesoctl volume list --agent ${id}`}`,
-    );
+    onNotice(warning(
+      `cannot check the agent for volumes: ${error.message}. See: ${sh`mesoctl volume list --agent ${id}`}`,
+    ));
   }
 }
 
@@ -71,7 +73,7 @@ function isRunning({ place, state }: api.Task): boolean {
 
 function warningText(name: string, tasks: number): string {
   return (
-    `mesoctl: warning: framework '${replaceControlChars(name)}' has ${formatCountWithNoun(tasks, 'task')} on this agent. ` +
+    `framework '${replaceControlChars(name)}' has ${formatCountWithNoun(tasks, 'task')} on this agent. ` +
     'Singularity cannot parse REASON_AGENT_DRAINING and goes into a crash loop when a drain kills its tasks. ' +
     'Decommission the agent in Singularity first, and drain it when those tasks are gone.'
   );
@@ -79,7 +81,7 @@ function warningText(name: string, tasks: number): string {
 
 /** Reads one snapshot and keeps only what `select` returns, because a cluster may have a million tasks. */
 function readMatching<Item>(
-  { client, timeoutMs }: ClusterSession,
+  { client, timeoutMs }: AgentSession,
   kind: api.Kind,
   select: (snapshot: NonNullable<api.Event['snapshot']>) => readonly Item[],
 ): Promise<readonly Item[]> {

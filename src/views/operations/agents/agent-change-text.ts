@@ -1,0 +1,63 @@
+/** Describes the consequences and the outcome of a change of an agent's state. Pure. */
+import { formatCountWithNoun } from '../../../base/text/format.js';
+import type { Agent } from '../../../wire/gen/mesoctl-api.js';
+import { type AgentChangePlan, isIrreversible } from './agent-change.js';
+
+/** Returns what the user must confirm. Empty if the change destroys nothing. */
+export function describeConsequences({ agent, change, movesApps }: AgentChangePlan): readonly string[] {
+  const tasks = agent.usage?.tasks ?? 0;
+  const ofTasks =
+    tasks === 0 ? [] : [`${formatCountWithNoun(tasks, 'task')} will be ${movesApps ? 'moved or ' : ''}killed`];
+  if (!isIrreversible(change)) return change.kind === 'drain' ? ofTasks : [];
+  return [
+    ...ofTasks,
+    'the agent can never re-register under this ID; apps outside projects replace its persistent volumes with empty ones',
+  ];
+}
+
+const EFFECTS = {
+  drain: 'The agent accepts no new tasks until it is reactivated.',
+  deactivate: "The agent's resources will no longer be offered. Its tasks keep running.",
+  reactivate: "The agent's resources will be offered again. This cancels a drain that still waits for apps or jobs.",
+};
+
+/** Returns the plan as sentences for a dialog. `notes` are the lines that planning has reported. */
+export function describeSteps(plan: AgentChangePlan, notes: readonly string[]): readonly string[] {
+  const { kind } = plan.change;
+  return [
+    ...describeConsequences(plan).map((text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`),
+    ...notes.map((text) => (text.endsWith('.') ? text : `${text}.`)),
+    ...(kind === 'gone' ? [] : [EFFECTS[kind]]),
+  ];
+}
+
+/** `agent` is the latest state of the plan's agent. */
+export function describeOutcome(
+  agent: Agent,
+  { change, movesApps }: AgentChangePlan,
+  { dryRun, name }: { readonly dryRun: boolean; readonly name: string },
+): string {
+  const tasks = agent.usage?.tasks ?? 0;
+  const runOn = tasks === 0 ? '' : `; ${formatCountWithNoun(tasks, 'task')} still running`;
+  switch (change.kind) {
+    case 'drain': {
+      const after = change.markGone ? '; it will then be marked gone' : '';
+      if (dryRun)
+        return `would drain ${name}, ${movesApps ? 'move or ' : ''}kill ${formatCountWithNoun(tasks, 'task')}${change.markGone ? ' and mark it gone' : ''}`;
+      return tasks === 0
+        ? `Draining ${name}: no tasks left${after}`
+        : `Draining ${name}: ${formatCountWithNoun(tasks, 'task')} left${after}`;
+    }
+    case 'deactivate':
+      return dryRun
+        ? `would deactivate ${name}${runOn}`
+        : `Deactivated ${name}: its resources are no longer offered${runOn}`;
+    case 'reactivate':
+      return dryRun ? `would reactivate ${name}` : `Reactivated ${name}: its resources are offered again`;
+    case 'gone': {
+      // The usage of an unreachable agent does not count its tasks.
+      const lost = agent.state === 'UNREACHABLE' ? 'its unreachable tasks' : formatCountWithNoun(tasks, 'task');
+      return `${dryRun ? 'would mark' : 'Marked'} ${name} gone, with ${lost}`;
+    }
+  }
+}
