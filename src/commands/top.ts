@@ -7,10 +7,10 @@ import { clusterFlags } from '../cli/shared/args/client-flags.js';
 export default class Top extends BaseCommand {
   static override summary = 'Monitor and manage the cluster in a live terminal dashboard.';
   static override description = [
-    'Keys: 1 to 8 screens, Enter open, / filter, s sort, l log, w why, e shell in a task, x kill, a app or job',
-    'actions, ? help, q quit. Kills and actions require confirmation. If the connection drops, top reports it and',
-    'keeps the last data while reconnecting. If stdin or stdout is not a terminal, or CI is set, prints one plain',
-    'snapshot, like --once.',
+    'Keys: 1 to 8 screens, Enter open, / filter, s sort, l log, w why, e shell in a task, x kill, a actions of an',
+    'app, job or agent, : go to, ? help, q quit. Kills and actions require confirmation. If the connection drops,',
+    'top reports it and keeps the last data while reconnecting. If stdin or stdout is not a terminal, or CI is set,',
+    'prints one plain snapshot, like --once.',
   ].join('\n');
   static override examples = [
     'mesoctl top                            open the live dashboard',

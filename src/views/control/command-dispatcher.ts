@@ -13,6 +13,8 @@ import type { ExplainClient } from '../explain/explanation.js';
 import type { TableName } from '../fields/rows.js';
 import type { AppLogTask } from '../fields/services/service-rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
+import type { BackgroundDrain } from '../operations/agents/agent-changer.js';
+import { AgentsDispatcher, type AgentsDispatcherOptions } from './agents-dispatcher.js';
 import { followAppLog } from './app-log.js';
 import { fetchAppUsage } from './app-usage.js';
 import { explainEntity } from './explain-entity.js';
@@ -31,7 +33,7 @@ import type {
 } from './ui-commands.js';
 
 export interface CommandDispatcherOptions {
-  readonly client: ExplainClient & Pick<OperatorClient, 'killTask' | 'teardown'>;
+  readonly client: ExplainClient & AgentsDispatcherOptions['client'] & Pick<OperatorClient, 'killTask' | 'teardown'>;
   readonly model: ClusterModel;
   readonly connect: (agent: AgentEndpoint) => AgentClient;
   readonly connectServices: ServicesDispatcherOptions['connect'];
@@ -48,11 +50,14 @@ export interface CommandDispatcherOptions {
 }
 
 const SAMPLE_MS = 1_000;
+const SEARCH_DEBOUNCE_MS = 50;
 const APP_USAGE_INTERVAL_MS = 5_000;
 
 export class CommandDispatcher {
   readonly #options: CommandDispatcherOptions;
   readonly #services: ServicesDispatcher;
+  readonly #agents: AgentsDispatcher;
+  #search = new AbortController();
   #log = new AbortController();
   #detail = new AbortController();
   #appUsage = new AbortController();
@@ -61,6 +66,7 @@ export class CommandDispatcher {
   constructor(options: CommandDispatcherOptions) {
     this.#options = options;
     const { clock, onResult, connectServices, signal, ui } = options;
+    this.#agents = new AgentsDispatcher(options);
     this.#services = new ServicesDispatcher({
       connect: connectServices,
       client: options.client,
@@ -72,6 +78,11 @@ export class CommandDispatcher {
       },
       signal,
     });
+  }
+
+  /** The drains that stop if `top` exits. */
+  get waitingDrains(): readonly BackgroundDrain[] {
+    return this.#agents.waitingDrains;
   }
 
   dispatch(command: IoCommand): void {
@@ -95,6 +106,15 @@ export class CommandDispatcher {
       case 'change-project':
         // With a title, a failure is shown in a panel. A warning about data loss would not fit in the status bar.
         void this.#runAction(() => this.#services.change(command), `The change of ${command.project} failed`);
+        return;
+      case 'preview-agent-change':
+        void this.#agents.preview(command.request);
+        return;
+      case 'change-agent':
+        void this.#runAction(() => this.#agents.change(command.request), 'The change of the agent failed');
+        return;
+      case 'search-workloads':
+        void this.#searchWorkloads(command.text);
         return;
       case 'follow-services':
         this.#services.follow(command.topic);
@@ -188,6 +208,18 @@ export class CommandDispatcher {
     const name = `${taskId}-${time}.log`;
     await this.#options.save(name, `${lines.join('\n')}\n`);
     return `${formatCount(lines.length)} lines saved to ${name}`;
+  }
+
+  async #searchWorkloads(text: string): Promise<void> {
+    const { clock, onResult, ui } = this.#options;
+    this.#search.abort();
+    this.#search = new AbortController();
+    const signal = AbortSignal.any([this.#options.signal, this.#search.signal]);
+    await clock.pause(SEARCH_DEBOUNCE_MS, signal);
+    const result = signal.aborted ? undefined : await this.#services.search(text, signal);
+    if (result === undefined || signal.aborted) return;
+    ui.onWorkloadsFound(result);
+    onResult();
   }
 
   async #fetchWhy({ table, key }: { readonly table: TableName; readonly key: string }): Promise<void> {

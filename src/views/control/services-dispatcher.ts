@@ -2,13 +2,15 @@
  * Executes the app and job commands of `top`. Follows at most one topic, and none unless a screen shows apps or jobs.
  */
 
+import { withinTimeout } from '../../client/within-timeout.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
 import type { ExplainClient } from '../explain/explanation.js';
 import { appChangeAcceptedText, jobChangePrompt, projectChangePrompt } from '../fields/services/change-prompts.js';
 import { changeApp, changeJob, changeProject } from './change-services.js';
+import { failureText } from './failure-text.js';
 import { ServicesFeed } from './services-feed.js';
 import type { ServicesTopic, ServicesUpdate } from './services-updates.js';
-import type { ServicesChange, ViewClock } from './ui-commands.js';
+import type { ServicesChange, ViewClock, WorkloadMatch, WorkloadSearchResult } from './ui-commands.js';
 
 export interface ServicesDispatcherOptions {
   /** Connects to the services scheduler. Resolves to undefined if the cluster has none. */
@@ -18,6 +20,9 @@ export interface ServicesDispatcherOptions {
   readonly onUpdate: (update: ServicesUpdate) => void;
   readonly signal: AbortSignal;
 }
+
+/** Short, because the go-to prompt waits for the search before it opens anything. */
+const SEARCH_TIMEOUT_MS = 3_000;
 
 export class ServicesDispatcher {
   readonly #options: ServicesDispatcherOptions;
@@ -42,6 +47,25 @@ export class ServicesDispatcher {
   stop(): void {
     this.#followed?.controller.abort();
     this.#followed = undefined;
+  }
+
+  /** Never rejects: a failure is part of the result. */
+  async search(text: string, signal: AbortSignal): Promise<WorkloadSearchResult> {
+    try {
+      const found = await withinTimeout(SEARCH_TIMEOUT_MS, 'the built-in scheduler', async (deadline) => {
+        const limited = AbortSignal.any([signal, deadline]);
+        return (await this.#options.connect(limited))?.searchNames(text, limited);
+      });
+      const { apps = [], jobs = [], projects = [] } = found ?? {};
+      const matches: readonly WorkloadMatch[] = [
+        ...projects.map(({ item, name, rank }) => ({ kind: 'project', id: item, name, rank }) as const),
+        ...apps.map(({ item: { id, state }, name, rank }) => ({ kind: 'app', id, name, rank, state }) as const),
+        ...jobs.map(({ item, name, rank }) => ({ kind: 'job', id: item, name, rank }) as const),
+      ];
+      return { text, matches };
+    } catch (error) {
+      return { text, matches: [], failure: failureText(error) };
+    }
   }
 
   /** Sends a change to the scheduler. Resolves to a status message and the scheduler's warnings once it is accepted. */

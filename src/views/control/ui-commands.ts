@@ -2,7 +2,9 @@
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
 import type { TableName } from '../fields/rows.js';
 import type { AppChange, AppUsage, JobChange, ProjectChange } from '../fields/services/service-rows.js';
-import type { ServicesTopic, ServicesUpdate } from './services-updates.js';
+import type { BackgroundDrain, ConfirmedAgentChange } from '../operations/agents/agent-changer.js';
+import type { AgentChangePreview, AgentChangeRequest } from '../operations/agents/agent-request.js';
+import type { ServicesTopic, ServicesUpdate, WorkloadRef } from './services-updates.js';
 
 /** The clock that is injected into views. */
 export interface ViewClock {
@@ -36,6 +38,12 @@ export type IoCommand =
   | { readonly kind: 'teardown-framework'; readonly frameworkId: string }
   | OpenShellCommand
   | ServicesChange
+  /** Fetches the plan of a change of an agent. The result goes to `onAgentPreview`. */
+  | { readonly kind: 'preview-agent-change'; readonly request: AgentChangeRequest }
+  /** The result goes to `onActionDone`, and the progress of a drain to `onDrain`. */
+  | { readonly kind: 'change-agent'; readonly request: ConfirmedAgentChange }
+  /** Searches projects, apps and jobs by name, replacing the previous search. The result goes to `onWorkloadsFound`. */
+  | { readonly kind: 'search-workloads'; readonly text: string }
   /** Subscribes to an app or job topic, replacing the previous subscription. Updates go to `onServices`. */
   | { readonly kind: 'follow-services'; readonly topic: ServicesTopic }
   | { readonly kind: 'stop-services' }
@@ -62,6 +70,24 @@ export interface CommandResultListener {
   onActionDone(outcome: { readonly ok: boolean; readonly text: string; readonly title?: string | undefined }): void;
   onDetail(table: TableName, key: string, detail: EntityDetailState): void;
   onWhy(table: TableName, key: string, lines: readonly string[]): void;
+  /** Receives the plan, or the reason why the change cannot be made. */
+  onAgentPreview(request: AgentChangeRequest, preview: AgentChangePreview | string): void;
+  onDrain(drain: BackgroundDrain): void;
+  onWorkloadsFound(result: WorkloadSearchResult): void;
+}
+
+export interface WorkloadSearchResult {
+  readonly text: string;
+  readonly matches: readonly WorkloadMatch[];
+  /** Why the scheduler could not be searched. */
+  readonly failure?: string | undefined;
+}
+
+export interface WorkloadMatch extends WorkloadRef {
+  readonly name: string;
+  /** Match quality, where 0 is the best. */
+  readonly rank: number;
+  readonly state?: string | undefined;
 }
 
 export interface LogState {

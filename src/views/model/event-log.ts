@@ -16,12 +16,22 @@ export class EventLog {
   readonly #main: EventRow[] = [];
   readonly #routine: EventRow[] = [];
   #sequence = 0;
+  #omitted = 0;
   #merged: readonly EventRow[] | undefined;
   /** Number of routine lines, including dropped ones, in the current and the previous rate window. */
   #arrived = { window: 0, now: 0, before: 0 };
 
   /** Counts a routine line and returns whether to keep it. Call once per line, before the cost of formatting it. */
-  readonly wantsRoutine: RoutineEventFilter = (time) => this.#isReadable(time);
+  readonly wantsRoutine: RoutineEventFilter = (time) => {
+    const isReadable = this.#isReadable(time);
+    if (!isReadable) this.#omitted++;
+    return isReadable;
+  };
+
+  /** Number of routine lines that `wantsRoutine` has refused. */
+  get omitted(): number {
+    return this.#omitted;
+  }
 
   /** Appends a main line, or a routine line that `wantsRoutine` accepted. Ignores detail lines. */
   add(line: EventLine): void {

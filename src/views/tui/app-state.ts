@@ -1,4 +1,5 @@
 /** The state that all screens share, and its reducer: navigation, the open overlay and the status message. Pure. */
+import type { BackgroundDrain } from '../operations/agents/agent-changer.js';
 import type { Destination, OverlayRequest, ScreenEffect } from './effects.js';
 import type { ScreenName } from './ui.js';
 
@@ -23,13 +24,15 @@ export interface AppState {
   readonly nextRouteId: number;
   readonly overlay?: OverlayRequest | undefined;
   readonly toast?: { readonly text: string; readonly isBad?: boolean; readonly untilMs: number } | undefined;
+  /** The latest drain that this `top` has started for each agent. */
+  readonly drains: Readonly<Record<string, BackgroundDrain>>;
   readonly isPaused: boolean;
   readonly hasMouse: boolean;
 }
 
 export function initialState(tab: ScreenName): AppState {
   const route = createRoute(0, { kind: 'go', screen: tab });
-  return { tab, visitedTabs: { [tab]: route }, stack: [route], nextRouteId: 1, isPaused: false, hasMouse: false };
+  return { tab, visitedTabs: { [tab]: route }, stack: [route], nextRouteId: 1, drains: {}, isPaused: false, hasMouse: false };
 }
 
 export function currentRoute({ stack }: AppState): Route {
@@ -55,6 +58,8 @@ export function reduce(
       return { ...state, toast: { ...effect, untilMs: nowMs + TOAST_MS } };
     case 'clear-toast':
       return { ...state, toast: undefined };
+    case 'drain-progress':
+      return { ...state, drains: { ...state.drains, [effect.drain.agentId]: effect.drain } };
     case 'toggle':
       return { ...state, [effect.setting]: !state[effect.setting] };
     case 'close-overlay':

@@ -2,7 +2,7 @@
 
 import { useReducer } from 'react';
 import { currentRoute, initialState, reduce } from './app-state.js';
-import type { Destination, KeyResult } from './effects.js';
+import { type Destination, type KeyResult, toast } from './effects.js';
 import { type AppProps, TopContext, useLastDefined, useResults, useTop } from './hooks/use-top.js';
 import { EntityScreen } from './screens/entity-screen.js';
 import { EventsScreen } from './screens/events-screen.js';
@@ -49,6 +49,11 @@ function CurrentScreen({ to }: { readonly to: Destination }) {
   useResults({
     onActionDone: ({ ok, text, title }) =>
       apply(title ? { kind: 'show', title, lines: [text] } : { kind: 'toast', text, isBad: !ok }),
+    onDrain(drain) {
+      apply({ kind: 'drain-progress', drain });
+      if (drain.end?.state === 'accepted') apply(toast(drain.end.outcome));
+      if (drain.end?.state === 'cancelled') apply(toast(`The drain of ${drain.name} is cancelled.`));
+    },
   });
 
   if (to.kind === 'open-problems') return <ProblemsScreen />;

@@ -56,5 +56,8 @@ export function createUi(options: UiOptions): Ui {
     onActionDone: (outcome) => publish((listener) => listener.onActionDone?.(outcome)),
     onDetail: (...result) => publish((listener) => listener.onDetail?.(...result)),
     onWhy: (...result) => publish((listener) => listener.onWhy?.(...result)),
+    onAgentPreview: (...result) => publish((listener) => listener.onAgentPreview?.(...result)),
+    onDrain: (drain) => publish((listener) => listener.onDrain?.(drain)),
+    onWorkloadsFound: (result) => publish((listener) => listener.onWorkloadsFound?.(result)),
   };
 }

@@ -3,6 +3,8 @@ import type { WorkloadRef } from '../control/services-updates.js';
 import type { Field } from '../fields/field.js';
 import { isServicesTable, type TableName, type ViewLink } from '../fields/rows.js';
 import type { ClusterModel, SortOrder } from '../model/cluster-model.js';
+import type { BackgroundDrain } from '../operations/agents/agent-changer.js';
+import type { AgentChangeRequest } from '../operations/agents/agent-request.js';
 import type { ScreenName, UiCommand } from './ui.js';
 
 /** The top-level screens, in the order of their number keys, starting at 1. */
@@ -64,6 +66,8 @@ export type OverlayRequest =
   | { readonly kind: 'actions'; readonly title: string; readonly actions: readonly MenuAction[] }
   | { readonly kind: 'input'; readonly input: InputPrompt }
   | { readonly kind: 'confirm'; readonly question: ConfirmationPrompt }
+  /** Fetches the plan of a change of an agent, and then asks for confirmation. */
+  | { readonly kind: 'confirm-agent'; readonly request: AgentChangeRequest }
   | { readonly kind: 'sort'; readonly list: Sortable }
   | { readonly kind: 'filter'; readonly target: Filterable };
 
@@ -78,6 +82,7 @@ export type ScreenEffect =
   /** Shows a temporary message in the status line. */
   | { readonly kind: 'toast'; readonly text: string; readonly isBad?: boolean }
   | { readonly kind: 'clear-toast' }
+  | { readonly kind: 'drain-progress'; readonly drain: BackgroundDrain }
   | { readonly kind: 'toggle'; readonly setting: 'isPaused' | 'hasMouse' };
 
 // biome-ignore lint/suspicious/noConfusingVoidType: a handler that only sets local state returns nothing

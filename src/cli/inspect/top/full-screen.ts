@@ -1,6 +1,9 @@
 /** Runs full-screen `mesoctl top`. It takes over the terminal first, so that no key is lost while Ink loads. */
 import { systemClock } from '../../../base/system/clock.js';
 import { pause } from '../../../base/system/pause.js';
+import { sh } from '../../../base/text/shell-word.js';
+import type { BackgroundDrain } from '../../../views/operations/agents/agent-changer.js';
+import { replaceControlChars } from '../../../views/text/width.js';
 import type { CommandDispatcher } from '../../../views/control/command-dispatcher.js';
 import { problemCountText } from '../../../views/fields/health/problems.js';
 import type { ClusterModel } from '../../../views/model/cluster-model.js';
@@ -52,7 +55,12 @@ class Session {
     this.#screen = screen;
     const handlers = screen.start();
     this.#load(terminal, screen).catch((error: unknown) => terminal.fail(error));
-    return { ...handlers, lastLine: () => closingLine(this.#model, this.#settings.mastersText) };
+    const lastLine = () =>
+      [
+        closingLine(this.#model, this.#settings.mastersText),
+        ...(this.#dispatcher?.waitingDrains ?? []).flatMap(interruptedDrainLines),
+      ].join('\n');
+    return { ...handlers, lastLine };
   }
 
   close(): void {
@@ -85,6 +93,14 @@ class Session {
 
 function unixMs(): number {
   return systemClock.now().unixMs;
+}
+
+function interruptedDrainLines({ agentId, name }: BackgroundDrain): readonly string[] {
+  return [
+    `${replaceControlChars(name)} is deactivated, but not drained. Moves that have begun continue.`,
+    sh`Finish with: mesoctl agent drain ${agentId}`,
+    sh`Cancel with: mesoctl agent reactivate ${agentId}`,
+  ];
 }
 
 /** Returns the summary that is printed on exit, such as `prod: 2 problems`. */

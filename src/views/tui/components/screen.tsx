@@ -7,6 +7,9 @@ import { useGlobalKeys } from '../hooks/use-global-keys.js';
 import { bind, type Keymap, useKeys } from '../hooks/use-keys.js';
 import { useTop } from '../hooks/use-top.js';
 import { Overlay } from '../overlays/overlay.js';
+import { severityGlyph } from '../../fields/health/glyphs.js';
+import { drainLines } from './drain-lines.js';
+import { Label } from './label.js';
 import { Footer, ToastOr } from './footer.js';
 import { ClusterHeader, DetailHeader, OneLineSummary, PageTabs } from './header.js';
 import { Fill, FRAME_LINES, Stack } from './layout.js';
@@ -38,7 +41,8 @@ export interface ScreenProps {
 }
 
 export function Screen({ header, keys, hints, help, status, subject, command, children }: ScreenProps) {
-  const { columns, rows, state } = useTop();
+  const { columns, model, rows, state, unixMs } = useTop();
+  const drains = drainLines(Object.values(state.drains), model, unixMs());
   const isTiny = columns < MIN_COLUMNS || rows < MIN_ROWS;
   const statusLine = <ToastOr>{status}</ToastOr>;
   useKeys({ ...useGlobalKeys(subject, command), ...keys }, state.overlay === undefined);
@@ -50,7 +54,12 @@ export function Screen({ header, keys, hints, help, status, subject, command, ch
         {header ?? <ClusterHeader />}
         {/* An overlay covers the bottom of the body. The body keeps its height, so that lists do not scroll. */}
         <Fill>
-          <Stack height={Math.max(0, rows - FRAME_LINES)}>{children}</Stack>
+          <Stack height={Math.max(0, rows - FRAME_LINES - drains.length)}>{children}</Stack>
+          {drains.map(({ severity, text }, index) => (
+            <Stack key={index} height={1}>
+              <Label tone={severity}>{`${severityGlyph(severity)} ${text}`}</Label>
+            </Stack>
+          ))}
         </Fill>
         <Box flexDirection="column" justifyContent="flex-end" overflow="hidden">
           {state.overlay === undefined ? (

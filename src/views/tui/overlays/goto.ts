@@ -1,10 +1,13 @@
 /**
- * Resolves input of the `:` (go to) prompt to a screen or an entity: `:tasks`, `:task web.1`, `:agent 17`, `:web.1`.
- * `:app shop` opens the apps screen with a filter, because apps are not loaded until that screen is shown. Candidates
- * are ranked by how well their short ID, name or host matches. A tie is never resolved by guessing.
+ * Resolves input of the `:` (go to) prompt to a screen or an entity: `:tasks`, `:task web.1`, `:agent 17`, `:shop`.
+ * Projects, apps and jobs are not in the model, so the caller searches for them. `:app shop` opens the apps screen with
+ * a filter. Candidates are ranked by how well their short ID, name or host matches. Projects, apps and jobs are listed
+ * first and win a tie with other entities. No other tie is resolved by guessing.
  */
 
 import { formatCount, shortId } from '../../../base/text/format.js';
+import { MAX_SEARCH_CHARS } from '../../../base/text/name-search.js';
+import type { WorkloadMatch } from '../../control/ui-commands.js';
 import { ownerOrFrameworkName } from '../../fields/entities/task-owner.js';
 import type { RowByTable, TableName } from '../../fields/rows.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
@@ -23,6 +26,8 @@ export interface GotoChoice {
 }
 
 const MAX_CHOICES = 8;
+/** Leaves some of the choices to other entities, one of which may match better. */
+const MAX_WORKLOAD_CHOICES = 5;
 /** Maximum number of matching rows that are ranked. */
 const MAX_RANKED_ROWS = 200;
 /** Minimum query length for sorting matches by ID. Shorter queries match too many rows for that to help. */
@@ -30,36 +35,69 @@ const MIN_SORTED_QUERY_LENGTH = 3;
 /** The order in which tables are searched if the input names no entity type. */
 const TABLES: readonly TableName[] = ['tasks', 'agents', 'frameworks', 'roles', 'offers'];
 
-/** Returns the candidates for the input, best first, with at most eight entities. */
-export function gotoChoices(model: ClusterModel, text: string): readonly GotoChoice[] {
-  const [first = '', ...others] = text.trimStart().split(/\s+/);
-  const table = tableOf(first);
-  if (table !== undefined && /\s/.test(text.trimStart()))
-    return entityChoices(model, table, others.join(' '), `${CLI_NOUNS[table]} `);
-  const [, noun, filter] = /^\s*(app|job)s?\s+(\S.*)$/.exec(text) ?? [];
-  if (filter !== undefined) {
-    const screen = noun === 'app' ? 'apps' : 'jobs';
-    return [{ text, note: `matching ${screen}`, target: { kind: 'go', screen, filter }, rank: 0 }];
-  }
-  const screens = screensLike(first);
-  if (screens.length > 0 || first === '') return screens;
-  return TABLES.flatMap((name) => entityChoices(model, name, text.trim(), ''))
-    .sort((a, b) => a.rank - b.rank)
-    .slice(0, MAX_CHOICES);
+const WORKLOAD_INPUT = /^\s*(app|job|project)s?\s+(\S.*)$/;
+
+/** Returns the text for which projects, apps and jobs must be searched. Empty if the input cannot name one. */
+export function workloadQuery(text: string): string {
+  if (namedTable(text) !== undefined) return '';
+  return (WORKLOAD_INPUT.exec(text)?.[2] ?? text).trim().slice(0, MAX_SEARCH_CHARS);
 }
 
-/** Resolves the input to a single candidate. Returns an error message if there is none or it is ambiguous. */
-export function resolveGotoChoice(model: ClusterModel, text: string): GotoChoice | string {
-  const choices = gotoChoices(model, text);
-  const [best, second] = choices;
-  if (best === undefined)
+/** Returns the candidates for the input, with at most eight entities. `workloads` match its `workloadQuery`. */
+export function gotoChoices(
+  model: ClusterModel,
+  text: string,
+  workloads: readonly WorkloadMatch[],
+): readonly GotoChoice[] {
+  const [first = '', ...others] = text.trimStart().split(/\s+/);
+  const table = namedTable(text);
+  if (table !== undefined) return entityChoices(model, table, others.join(' '), `${CLI_NOUNS[table]} `);
+  const [, noun, filter] = WORKLOAD_INPUT.exec(text) ?? [];
+  if (filter !== undefined) {
+    const named = workloadChoices(workloads.filter(({ kind }) => kind === noun));
+    if (noun === 'project') return named;
+    const screen = noun === 'app' ? 'apps' : 'jobs';
+    return [{ text, note: `matching ${screen}`, target: { kind: 'go', screen, filter }, rank: 0 }, ...named];
+  }
+  const screens = screensLike(first);
+  if (first === '') return screens;
+  const found = workloadChoices(workloads);
+  if (screens.length > 0) return [...screens, ...found];
+  const entities = TABLES.flatMap((name) => entityChoices(model, name, text.trim(), ''));
+  return [...found, ...entities.sort((a, b) => a.rank - b.rank)].slice(0, MAX_CHOICES);
+}
+
+/** Picks the single best of the choices for `text`. Returns an error message if there is none or it is ambiguous. */
+export function resolveGotoChoice(choices: readonly GotoChoice[], text: string): GotoChoice | string {
+  const [first] = choices;
+  if (first === undefined)
     return text.trim() === ''
       ? 'Enter a screen name or a target, such as: task web.1'
       : `No matches for "${text.trim()}".`;
-  const isClear = second === undefined || best.rank < second.rank || best.target.kind === 'go';
-  if (isClear) return best;
-  const equal = choices.filter(({ rank }) => rank === best.rank).length;
-  return `${equal === MAX_CHOICES ? 'Many' : formatCount(equal)} matches. Press Tab to select one.`;
+  if (first.target.kind === 'go') return first;
+  const bestRank = Math.min(...choices.map(({ rank }) => rank));
+  const best = choices.filter(({ rank }) => rank === bestRank);
+  const workloads = best.filter(({ target }) => target.kind === 'open-service');
+  const [only, ...tied] = workloads.length > 0 ? workloads : best;
+  if (only !== undefined && tied.length === 0) return only;
+  return `${best.length === MAX_CHOICES ? 'Many' : formatCount(best.length)} matches. Press Tab to select one.`;
+}
+
+/** Returns the table of an input such as `task web`. */
+function namedTable(text: string): TableName | undefined {
+  return tableOf(/^\s*(\S+)\s/.exec(text)?.[1] ?? '');
+}
+
+function workloadChoices(workloads: readonly WorkloadMatch[]): readonly GotoChoice[] {
+  return workloads
+    .toSorted((a, b) => a.rank - b.rank)
+    .slice(0, MAX_WORKLOAD_CHOICES)
+    .map(({ id, kind, name, rank, state = '' }) => ({
+      text: replaceControlChars(name),
+      note: replaceControlChars(`${kind} ${state}`),
+      target: { kind: 'open-service', topic: { kind, id } },
+      rank,
+    }));
 }
 
 function tableOf(word: string): TableName | undefined {

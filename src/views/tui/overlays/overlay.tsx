@@ -3,6 +3,7 @@ import type { ReactNode } from 'react';
 import { diffItems } from '../components/details.js';
 import type { KeyHint, OverlayRequest } from '../effects.js';
 import type { Keymap } from '../hooks/use-keys.js';
+import { AgentDialog } from './agent-dialog.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { ActionMenu, SortMenu } from './menus.js';
 import { HelpPanel, IdsPanel, Panel, TextPanel, WhyPanel } from './panels.js';
@@ -34,6 +35,8 @@ export function Overlay({ request, screenKeys, help, status }: OverlayProps) {
       return <SortMenu list={request.list} status={status} />;
     case 'confirm':
       return <ConfirmDialog {...request.question} status={status} />;
+    case 'confirm-agent':
+      return <AgentDialog request={request.request} status={status} />;
     case 'input':
       return <ValuePrompt {...request.input} />;
     case 'filter':

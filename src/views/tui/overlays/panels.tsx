@@ -22,7 +22,7 @@ const GLOBAL_KEYS: readonly KeyHint[] = [
   { key: 'Enter', label: 'open' },
   { key: 'Esc h', label: 'back (Esc first clears marks and filter)' },
   { key: '/', label: 'filter: words, state=RUNNING, cpu>2, age<5m, !not' },
-  { key: ':', label: 'go to a screen or item, such as jobs, task web.1, agent 17' },
+  { key: ':', label: 'go to a screen, project, app or job, or: task web.1, agent 17' },
   { key: 'w', label: 'explain why the item is waiting, starved or failed' },
   { key: 'i', label: 'show full IDs' },
   { key: 'y', label: 'copy the equivalent CLI command' },

@@ -1,13 +1,14 @@
 /** Prompts in the status line: for a filter (`/`), for a destination (`:`) and for the value of an action. */
-import { type PropsWithChildren, useMemo, useState } from 'react';
+import { type PropsWithChildren, useEffect, useMemo, useState } from 'react';
+import type { WorkloadSearchResult } from '../../control/ui-commands.js';
 import { displayWidth } from '../../text/width.js';
 import { Footer } from '../components/footer.js';
 import { Label } from '../components/label.js';
-import { Cell, Rule, SelectableRow } from '../components/layout.js';
-import { CLOSE_OVERLAY, type Filterable, type InputPrompt, type KeyHint } from '../effects.js';
+import { Cell, Paragraph, Rule, SelectableRow } from '../components/layout.js';
+import { CLOSE_OVERLAY, type Filterable, type InputPrompt, type KeyHint, type KeyResult } from '../effects.js';
 import { bind, type Keymap, useKeys } from '../hooks/use-keys.js';
-import { useTop } from '../hooks/use-top.js';
-import { gotoChoices, resolveGotoChoice } from './goto.js';
+import { useResults, useTop } from '../hooks/use-top.js';
+import { type GotoChoice, gotoChoices, resolveGotoChoice, workloadQuery } from './goto.js';
 import { useLineInput } from './line-input.js';
 
 const CANCEL: KeyHint = { key: 'Esc', label: 'cancel' };
@@ -72,23 +73,48 @@ export function ValuePrompt({ label, read }: InputPrompt) {
   );
 }
 
-/** Lists the best matches for the input. Tab cycles through them and copies the selected one into the input. */
+/**
+ * Lists the best matches for the input. Tab cycles through them and copies the selected one into the input. Enter waits
+ * for the search of projects, apps and jobs, so that its outcome does not depend on how fast the user types.
+ */
 export function GotoPrompt() {
-  const { model } = useTop();
+  const { apply, model, onCommand } = useTop();
   const [query, setQuery] = useState('');
-  const [index, setIndex] = useState(-1);
+  const [selected, setSelected] = useState<GotoChoice>();
   const [error, setError] = useState('');
-  const choices = useMemo(() => gotoChoices(model, query), [model, query]);
+  const [found, setFound] = useState<WorkloadSearchResult>();
+  const [isSubmitted, setSubmitted] = useState(false);
+  const wanted = workloadQuery(query);
+  const current = found?.text === wanted ? found : undefined;
+  const choices = useMemo(() => gotoChoices(model, query, current?.matches ?? []), [model, query, current]);
+  const index = choices.findIndex(({ note, text }) => text === selected?.text && note === selected.note);
   const input = useLineInput('', (text) => {
     setQuery(text);
-    setIndex(-1);
+    setSelected(undefined);
     setError('');
+    setSubmitted(false);
   });
+  useEffect(() => {
+    if (wanted !== '') onCommand({ kind: 'search-workloads', text: wanted });
+  }, [onCommand, wanted]);
+  useResults({
+    onWorkloadsFound(result) {
+      if (result.text !== wanted) return;
+      setFound(result);
+      setSubmitted(false);
+      if (isSubmitted) apply(open(resolveGotoChoice(gotoChoices(model, query, result.matches), query)));
+    },
+  });
+
+  function open(choice: GotoChoice | string): KeyResult {
+    return typeof choice === 'string' ? setError(choice) : [CLOSE_OVERLAY, choice.target];
+  }
 
   function select(next: number): void {
     const choice = choices.at(next % choices.length);
     if (choice === undefined) return;
-    setIndex(choices.indexOf(choice));
+    setSelected(choice);
+    setSubmitted(false);
     input.setText(choice.text);
   }
 
@@ -96,8 +122,9 @@ export function GotoPrompt() {
     ...bind(['tab', 'down'], () => select(index + 1)),
     ...bind(['shift-tab', 'up'], () => select(Math.max(0, index) - 1)),
     enter: () => {
-      const choice = choices[index] ?? resolveGotoChoice(model, input.text);
-      return typeof choice === 'string' ? setError(choice) : [CLOSE_OVERLAY, choice.target];
+      const isSearching = wanted !== '' && current === undefined && choices[0]?.target.kind !== 'go';
+      if (selected === undefined && isSearching) return setSubmitted(true);
+      return open(selected ?? resolveGotoChoice(choices, query));
     },
     escape: () => CLOSE_OVERLAY,
     other: input.onKey,
@@ -113,6 +140,9 @@ export function GotoPrompt() {
           <Cell>{note}</Cell>
         </SelectableRow>
       ))}
+      {current?.failure !== undefined && (
+        <Paragraph severity="unknown">Cannot search projects, apps and jobs: {current.failure}</Paragraph>
+      )}
       <Prompt label="go to: " error={error} hints={hints}>
         {input.view}
       </Prompt>

@@ -13,11 +13,12 @@ import { detailItems, FieldSummary, Headline, sectionRows } from '../components/
 import { Paragraph, Stack } from '../components/layout.js';
 import { DetailScreen, NEXT_PAGE_HINT, usePage } from '../components/screen.js';
 import { useTop } from '../hooks/use-top.js';
+import { agentActionMenu } from '../overlays/agent-dialog.js';
 import { confirmTeardown } from '../overlays/confirmations.js';
 import { ListView } from '../tables/list-view.js';
 import { eventItems, MissingEntityPage, type PageProps, ScrollPage, SummaryAbove, useEntity } from './detail-pages.js';
 import { useEntityList } from './list-screen.js';
-import { entityName, TABLE_SPECS } from './table-specs.js';
+import { AGENT_ACTIONS_HELP, AGENT_ACTIONS_HINT, entityName, TABLE_SPECS } from './table-specs.js';
 
 type EntityTable = Exclude<TableName, 'tasks'>;
 
@@ -36,6 +37,9 @@ export function EntityScreen({ table, rowKey }: { readonly table: EntityTable; r
   const top = useTop();
   const page = usePage(PAGES[table]);
   const { row, isGone, found, refresh, screen: base } = useEntity(table, rowKey);
+  // On the Offers page, `a` sorts the list.
+  const agent = row && 'agent' in row && !isGone && page !== 'Offers' ? row : undefined;
+  const actionHints = agent && top.changesDisabledReason() === undefined ? [AGENT_ACTIONS_HINT] : [];
   const screen: PageProps = {
     ...base,
     path: [table, entityName(table, rowKey, row)],
@@ -44,9 +48,10 @@ export function EntityScreen({ table, rowKey }: { readonly table: EntityTable; r
       r: refresh,
       t: () => ({ kind: 'page', page: 'Tasks' }),
       ...(row && 'framework' in row && { x: () => confirmTeardown(row, isGone, top) }),
+      ...(agent && { a: () => agentActionMenu(agent, top) }),
     },
-    hints: [{ key: 'y', label: 'copy command' }],
-    help: [],
+    hints: [...actionHints, { key: 'y', label: 'copy command' }],
+    help: agent ? [AGENT_ACTIONS_HELP] : [],
   };
   if (row === undefined) return <MissingEntityPage {...screen} />;
   if (page === 'Events') return <ScrollPage key={page} {...screen} items={eventItems(top.model.events, rowKey)} />;
@@ -89,8 +94,8 @@ function RelatedListPage({ table, scope, summary, ...screen }: RelatedListProps)
     <DetailScreen
       {...screen}
       keys={{ ...screen.keys, ...listScreen.keys }}
-      hints={[NEXT_PAGE_HINT, ...listScreen.hints.filter(({ key }) => LIST_HINT_KEYS.includes(key))]}
-      help={listScreen.help}
+      hints={[NEXT_PAGE_HINT, ...screen.hints.filter((hint) => hint === AGENT_ACTIONS_HINT), ...listScreen.hints.filter(({ key }) => LIST_HINT_KEYS.includes(key))]}
+      help={[...screen.help, ...listScreen.help]}
       status={screen.status ?? listScreen.status}
       subject={target.subject}
       command={target.command}

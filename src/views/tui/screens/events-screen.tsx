@@ -54,6 +54,11 @@ export function EventsScreen() {
         <SplitRow right={`${page.items.length} shown`}>
           <Label>Events {formatCount(events.length)}, newest first</Label>
         </SplitRow>
+        {model.omittedEvents > 0 && (
+          <Label>
+            {formatCount(model.omittedEvents)} routine events omitted, such as task starts. See all: mesoctl events
+          </Label>
+        )}
       </Stack>
       <Fill ref={ref}>
         {page.items.length > 0 ? (

@@ -8,6 +8,7 @@ import { Screen } from '../components/screen.js';
 import { type KeyResult, type ScreenContext, toast } from '../effects.js';
 import { bind, type Keymap } from '../hooks/use-keys.js';
 import { useRetained, useTop } from '../hooks/use-top.js';
+import { agentActionMenu } from '../overlays/agent-dialog.js';
 import { confirmKillTasks, confirmTeardown } from '../overlays/confirmations.js';
 import { type List, ListStatus, ListView, REVERSE_SORT_HINT, useList } from '../tables/list-view.js';
 import { PROBLEMS_FIRST, RowList } from '../tables/row-list.js';
@@ -17,8 +18,8 @@ import { TABLE_SPECS } from './table-specs.js';
 import { openShellEffects } from './task-shell.js';
 
 const LIVE_FIRST = { ...PROBLEMS_FIRST, label: 'live first', reversed: 'finished first' };
-/** Keys whose hints are hidden while changes are disabled. */
-const CHANGE_KEYS = ['x', 'e'];
+/** The hints that are hidden while changes are disabled. */
+const CHANGE_LABELS = ['kill', 'shell', 'actions'];
 
 export function ListScreen<Name extends TableName>({ table }: { readonly table: Name }) {
   const { model, rows } = useTop();
@@ -70,8 +71,8 @@ export function useEntityList<Name extends TableName>(table: Name, scope?: strin
     isLoading: model.cluster.info === undefined || model.connection.kind === 'syncing',
     screen: {
       keys: { ...list.keys, ...rowKeys(table, list, top) },
-      hints: hints.filter(({ key }) => top.changesDisabledReason() === undefined || !CHANGE_KEYS.includes(key)),
-      help: [...hints, REVERSE_SORT_HINT, ...moreHelp],
+      hints: hints.filter(({ label }) => top.changesDisabledReason() === undefined || !CHANGE_LABELS.includes(label)),
+      help: [...hints.filter(({ key }) => !moreHelp.some((more) => more.key === key)), REVERSE_SORT_HINT, ...moreHelp],
       status: <ListStatus list={list} />,
       subject,
       command: subject === undefined ? formatListCommand(table) : formatShowCommand(table, subject.key),
@@ -92,7 +93,7 @@ function rowKeys<Name extends TableName>(
   const enter = open('Details');
   if ('offer' in row) return { enter, f: sortBy('framework'), a: sortBy('agent') };
   if ('role' in row) return { enter, t: open('Tasks') };
-  if ('agent' in row) return { enter, t: open('Tasks'), o: open('Offers') };
+  if ('agent' in row) return { enter, t: open('Tasks'), o: open('Offers'), a: () => agentActionMenu(row, context) };
   if ('framework' in row)
     return { enter, t: open('Tasks'), o: open('Offers'), x: () => confirmTeardown(row, selected.isGone, context) };
   const { marks } = rows;

@@ -19,7 +19,7 @@ export interface TableSpec<Name extends TableName> {
   /** Message for an empty table, with a suggested next step. */
   readonly empty: string;
   readonly hints: readonly KeyHint[];
-  /** Keys that appear only in the help panel. */
+  /** Keys that appear only in the help panel, or have a longer description there. */
   readonly moreHelp?: readonly KeyHint[];
   /** Returns the part of the summary line that follows the title and the row count. */
   readonly summary: (model: ClusterModel, views: SummaryLineInputs<RowByTable[Name]>) => readonly Count[];
@@ -30,11 +30,14 @@ export interface TableSpec<Name extends TableName> {
 const OPEN: KeyHint = { key: 'Enter', label: 'open' };
 const WHY: KeyHint = { key: 'w', label: 'why' };
 const TASKS: KeyHint = { key: 't', label: 'tasks' };
+export const AGENT_ACTIONS_HINT: KeyHint = { key: 'a', label: 'actions' };
+export const AGENT_ACTIONS_HELP: KeyHint = { key: 'a', label: 'drain or reactivate the agent (with confirmation)' };
 
 const AGENT_SPEC: TableSpec<'agents'> = {
   title: 'Agents',
   empty: 'No agent has registered. On each machine: mesoctl agent start --master HOST:5050',
-  hints: [FILTER_HINT, SORT_HINT, OPEN, TASKS, { key: 'o', label: 'offers' }],
+  hints: [FILTER_HINT, SORT_HINT, OPEN, TASKS, { key: 'o', label: 'offers' }, AGENT_ACTIONS_HINT],
+  moreHelp: [AGENT_ACTIONS_HELP],
   summary: (model) => agentStateCounts(model.totals),
   nameOf: ({ agent, displayName }) => displayName ?? agent.hostname ?? shortId(agent.agent_id.value),
 };

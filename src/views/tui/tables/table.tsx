@@ -13,6 +13,8 @@ import type { ListViewport } from './list-cursor.js';
 
 /** Width of the left margin, which holds the severity glyph and the selection marker. */
 const GUTTER_WIDTH = 2;
+/** A host's short name is not truncated up to this width. Less important columns are dropped instead. */
+const MAX_RESERVED_HOST_WIDTH = 16;
 const GAP = ' '.repeat(COLUMN_GAP);
 
 interface TableProps<R> {
@@ -32,6 +34,7 @@ export function Table<R extends { readonly severity: Severity }>({
 }: TableProps<R>) {
   const { columns: width, now, theme } = useTop();
   const [natural] = useState(() => new Map<string, number>());
+  const [hostWidths] = useState(() => new Map<string, number>());
   const context = { now, shortId, asTree, unicode: theme.unicode };
   const rows = page.items.map((item) => ({
     ...item,
@@ -39,8 +42,14 @@ export function Table<R extends { readonly severity: Severity }>({
   }));
   for (const { texts } of rows)
     for (const [key, text] of texts) natural.set(key, Math.max(natural.get(key) ?? 0, displayWidth(text)));
+  for (const { key } of columns.filter(({ isMachine }) => isMachine))
+    for (const { texts } of rows) {
+      const needed = Math.min(MAX_RESERVED_HOST_WIDTH, displayWidth(shortHostName(texts.get(key) ?? '')));
+      hostWidths.set(key, Math.max(hostWidths.get(key) ?? 0, needed));
+    }
   const available = Math.max(1, width - GUTTER_WIDTH);
-  const used = columns.filter(({ isOptional, key }) => !isOptional || natural.get(key));
+  const used = columns.filter(({ isOptional, key }) => !isOptional || natural.get(key))
+.map((column) => ({ ...column, width: Math.max(column.width, hostWidths.get(column.key) ?? 0) }));
   const layout = fitColumns(used, { natural, available, withWide: width >= WIDE_MIN_COLUMNS });
 
   return (
@@ -106,8 +115,13 @@ function TableRow({ layout, texts, severity, isSelected, isMarked, isGone }: Tab
   );
 }
 
+/** Omits the address of `oak@10.0.0.1` and the domain of `oak.example.com`. An IP address stays whole. */
+function shortHostName(name: string): string {
+  return /^[\d.]+$|^[^@]*:/.test(name) ? name : name.replace(/(?<=.)[@.].*/, '');
+}
+
 function padCell(whole: string, { column, width }: FittedColumn<never>): string {
-  const text = column.isMachine && displayWidth(whole) > width ? whole.replace(/@.*/, '') : whole;
+  const text = column.isMachine && displayWidth(whole) > width ? shortHostName(whole) : whole;
   const cut = column.isProse ? truncateEnd(text, width) : truncateMiddle(text, width);
   return column.align === 'right' ? padStartTo(cut, width) : padEndTo(cut, width);
 }

@@ -25,7 +25,7 @@ import type { UiCommand } from '../../ui.js';
 
 const STEP_KEYS: Readonly<Record<RolloutControlAction, string>> = { promote: 'g', pause: 'p', resume: 'u', abort: 'a' };
 
-const PROJECT_KEYS = { ...STEP_KEYS, rollback: 'b', stop: 'p', start: 'u' };
+const PROJECT_KEYS = { ...STEP_KEYS, rollback: 'b', restart: 'r', stop: 'p', start: 'u' };
 
 export function projectActions(
   { changes, key: project }: ListedProject,
