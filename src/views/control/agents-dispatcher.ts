@@ -1,5 +1,6 @@
 /** Drains and reactivates agents for `top`. A drain waits in this process, so quitting leaves the agent deactivated. */
 import { withinTimeout } from '../../client/within-timeout.js';
+import type { ClusterModel } from '../model/cluster-model.js';
 import {
   AgentChanger,
   type AgentChangerSession,
@@ -8,7 +9,6 @@ import {
   previewAgentChange,
 } from '../operations/agents/agent-changer.js';
 import type { AgentChangeRequest } from '../operations/agents/agent-request.js';
-import type { ClusterModel } from '../model/cluster-model.js';
 import { failureText } from './failure-text.js';
 import type { ServicesDispatcherOptions } from './services-dispatcher.js';
 import type { CommandResultListener, ViewClock } from './ui-commands.js';

@@ -115,6 +115,10 @@ class StreamModel implements ClusterModel {
     return this.#log.rows;
   }
 
+  get omittedEvents(): number {
+    return this.#log.omitted;
+  }
+
   get totals(): ClusterTotals {
     if (this.#totals?.version !== this.#version) {
       const { totals, tables } = this.#state;

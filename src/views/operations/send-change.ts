@@ -6,9 +6,9 @@
 import { isUnknownCall, MesoError } from '../../base/error.js';
 import { updateIfUnchanged } from '../../client/conditional-write.js';
 import { outcomeUnknownError } from '../../client/outcome-unknown.js';
+import { withinTimeout } from '../../client/within-timeout.js';
 import type * as master from '../../wire/gen/master.js';
 import type { Expected } from '../../wire/gen/mesoctl-api.js';
-import { withinTimeout } from '../../client/within-timeout.js';
 import type { MasterSession } from './session.js';
 
 export interface SendOptions {

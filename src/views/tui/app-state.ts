@@ -32,7 +32,15 @@ export interface AppState {
 
 export function initialState(tab: ScreenName): AppState {
   const route = createRoute(0, { kind: 'go', screen: tab });
-  return { tab, visitedTabs: { [tab]: route }, stack: [route], nextRouteId: 1, drains: {}, isPaused: false, hasMouse: false };
+  return {
+    tab,
+    visitedTabs: { [tab]: route },
+    stack: [route],
+    nextRouteId: 1,
+    drains: {},
+    isPaused: false,
+    hasMouse: false,
+  };
 }
 
 export function currentRoute({ stack }: AppState): Route {

@@ -1,10 +1,7 @@
 /** Tests the prompts, calls and output of `agent drain`, `deactivate`, `reactivate` and `gone`. */
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import {
-  type ChangeAgentOptions,
-  changeAgentState,
-} from '../../../src/cli/cluster/agent/change-agent.js';
+import { type ChangeAgentOptions, changeAgentState } from '../../../src/cli/cluster/agent/change-agent.js';
 import type { AgentStateChange } from '../../../src/views/operations/agents/agent-change.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { agentOf, FakeCluster, type FakeClusterState, frameworkOf, PREFIX, taskOf } from './support/fake-cluster.js';

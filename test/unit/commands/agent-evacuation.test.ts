@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { type ChangeAgentOptions, changeAgentState } from '../../../src/cli/cluster/agent/change-agent.js';
-import type { EvacuationOptions } from '../../../src/views/operations/agents/evacuation.js';
 import type { EvacuatedTask } from '../../../src/services/api/reports.js';
+import type { EvacuationOptions } from '../../../src/views/operations/agents/evacuation.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { agentOf, FakeCluster } from './support/fake-cluster.js';
 import { FakeConsole } from './support/fake-console.js';

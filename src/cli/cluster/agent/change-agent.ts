@@ -7,13 +7,20 @@
 import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { ServicesClient } from '../../../services/api/services-client.js';
+import {
+  type AgentChangePlan,
+  type AgentStateChange,
+  applyAgentChange,
+  checkAgentChange,
+  isIrreversible,
+  planAgentChange,
+} from '../../../views/operations/agents/agent-change.js';
+import { describeConsequences, describeOutcome } from '../../../views/operations/agents/agent-change-text.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
 import { confirm, confirmByName } from '../../shared/input/confirm.js';
 import { fetchClusterDisplayName } from '../../shared/sessions/cluster-name.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
-import { type AgentChangePlan, type AgentStateChange, applyAgentChange, checkAgentChange, isIrreversible, planAgentChange } from '../../../views/operations/agents/agent-change.js';
-import { describeConsequences, describeOutcome } from '../../../views/operations/agents/agent-change-text.js';
 import { DrainProgress } from './drain-progress.js';
 
 export interface ChangeAgentOptions {
@@ -79,12 +86,17 @@ export async function changeAgentState(
   return 0;
 }
 
-async function confirmChange(plan: AgentChangePlan, options: ChangeAgentOptions, session: ClusterSession): Promise<boolean> {
+async function confirmChange(
+  plan: AgentChangePlan,
+  options: ChangeAgentOptions,
+  session: ClusterSession,
+): Promise<boolean> {
   const { agent, change } = plan;
   const items = describeConsequences(plan);
   if (items.length === 0) return true;
   const cluster = await fetchClusterDisplayName(session);
-  if (!isIrreversible(change)) return confirm({ text: `Drain ${nameOf(agent)} on ${cluster}?`, items }, options, session);
+  if (!isIrreversible(change))
+    return confirm({ text: `Drain ${nameOf(agent)} on ${cluster}?`, items }, options, session);
   const text = `${change.kind === 'gone' ? 'Mark' : 'Drain and mark'} ${nameOf(agent)} on ${cluster} gone?`;
   const name = agent.hostname ?? agent.agent_id.value;
   if (options.yes && options.confirm === undefined)

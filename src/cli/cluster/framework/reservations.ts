@@ -14,9 +14,9 @@ import {
   portsOf,
   withFrameworks,
 } from '../../../views/operations/reservations.js';
+import { sendChange } from '../../../views/operations/send-change.js';
 import { confirm } from '../../shared/input/confirm.js';
 import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
-import { sendChange } from '../../../views/operations/send-change.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../../shared/sessions/session.js';
 
 interface Row extends ForeignReservation {

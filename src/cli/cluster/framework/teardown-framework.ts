@@ -4,6 +4,7 @@ import { MesoError } from '../../../base/error.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { outcomeUnknownError } from '../../../client/outcome-unknown.js';
+import { sendChange } from '../../../views/operations/send-change.js';
 import { describeFrameworkName } from '../../../wire/framework-names.js';
 import type { Framework, Response_Find } from '../../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../../wire/task-state.js';
@@ -14,7 +15,6 @@ import {
   resolveReference,
   TASK_REFERENCE_KIND,
 } from '../../shared/sessions/resolve-reference.js';
-import { sendChange } from '../../../views/operations/send-change.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 
 export interface TeardownOptions extends ConfirmOptions {

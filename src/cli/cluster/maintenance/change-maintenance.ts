@@ -15,11 +15,11 @@ import {
 import { withMachinesInWindow, withoutMachines } from '../../../views/fields/cluster/maintenance-schedule.js';
 import { toJsonTimestamp } from '../../../views/fields/json.js';
 import { editSchedule } from '../../../views/operations/cluster-settings.js';
+import { sendChange } from '../../../views/operations/send-change.js';
 import type * as master from '../../../wire/gen/master.js';
 import type { Expected } from '../../../wire/gen/mesoctl-api.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
 import { fetchClusterDisplayName } from '../../shared/sessions/cluster-name.js';
-import { sendChange } from '../../../views/operations/send-change.js';
 import type { ClusterSession } from '../../shared/sessions/session.js';
 import { findMachines, readMaintenance } from './maintenance-snapshot.js';
 import { formatWindowTime } from './show-maintenance.js';

@@ -2,11 +2,11 @@
 import { systemClock } from '../../../base/system/clock.js';
 import { pause } from '../../../base/system/pause.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { BackgroundDrain } from '../../../views/operations/agents/agent-changer.js';
-import { replaceControlChars } from '../../../views/text/width.js';
 import type { CommandDispatcher } from '../../../views/control/command-dispatcher.js';
 import { problemCountText } from '../../../views/fields/health/problems.js';
 import type { ClusterModel } from '../../../views/model/cluster-model.js';
+import type { BackgroundDrain } from '../../../views/operations/agents/agent-changer.js';
+import { replaceControlChars } from '../../../views/text/width.js';
 import {
   type Terminal,
   type TerminalExitReason,

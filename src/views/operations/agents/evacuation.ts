@@ -6,10 +6,10 @@ import { MesoError } from '../../../base/error.js';
 import { pause } from '../../../base/system/pause.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { withinTimeout } from '../../../client/within-timeout.js';
 import type { EvacuatedTask } from '../../../services/api/reports.js';
 import type { ServicesClient } from '../../../services/api/services-client.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
-import { withinTimeout } from '../../../client/within-timeout.js';
 import { sendChange } from '../send-change.js';
 import { type AgentSession, fetchAgent, type Notice, type NoticeListener, note, warning } from './agent-session.js';
 import { describeObstacles, describePlan } from './evacuation-text.js';
@@ -203,8 +203,7 @@ export class Evacuation {
         this.#tolerate(error),
       );
       interrupt.throwIfAborted();
-      if (isDone && this.agent.state === 'ACTIVE')
-        throw new DrainCancelledError(this.#name);
+      if (isDone && this.agent.state === 'ACTIVE') throw new DrainCancelledError(this.#name);
       if (isDone || nowMs() >= endAt) return isDone;
       await pause(this.options.pollMs ?? POLL_MS, interrupt);
       interrupt.throwIfAborted();

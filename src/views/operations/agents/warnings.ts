@@ -3,12 +3,12 @@
 import { MesoError } from '../../../base/error.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { withinTimeout } from '../../../client/within-timeout.js';
 import type { ServicesClient } from '../../../services/api/services-client.js';
-import { toVolumeRows } from '../../fields/services/volume-rows.js';
-import { replaceControlChars } from '../../text/width.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../../wire/task-state.js';
-import { withinTimeout } from '../../../client/within-timeout.js';
+import { toVolumeRows } from '../../fields/services/volume-rows.js';
+import { replaceControlChars } from '../../text/width.js';
 import { type AgentSession, type NoticeListener, warning } from './agent-session.js';
 
 /**
@@ -56,14 +56,16 @@ export async function warnAboutVolumes(
       agentId === id ? reference : [],
     );
     if (names.length > 0)
-      onNotice(warning(
-        `these volumes are lost with the agent, unless its disk returns: ${names.join(', ')}. A project's service waits until you restore or delete its volume. Other apps start on empty ones.`,
-      ));
+      onNotice(
+        warning(
+          `these volumes are lost with the agent, unless its disk returns: ${names.join(', ')}. A project's service waits until you restore or delete its volume. Other apps start on empty ones.`,
+        ),
+      );
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
-    onNotice(warning(
-      `cannot check the agent for volumes: ${error.message}. See: ${sh`mesoctl volume list --agent ${id}`}`,
-    ));
+    onNotice(
+      warning(`cannot check the agent for volumes: ${error.message}. See: ${sh`mesoctl volume list --agent ${id}`}`),
+    );
   }
 }
 

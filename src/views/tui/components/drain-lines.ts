@@ -14,7 +14,11 @@ interface DrainLine {
 }
 
 /** Returns one line for each drain, followed by as many of its warnings and obstacles as fit. */
-export function drainLines(drains: readonly BackgroundDrain[], model: ClusterModel, nowMs: number): readonly DrainLine[] {
+export function drainLines(
+  drains: readonly BackgroundDrain[],
+  model: ClusterModel,
+  nowMs: number,
+): readonly DrainLine[] {
   const shown = drains.flatMap((drain) => {
     const headline = headlineOf(drain, model, nowMs);
     return headline === undefined ? [] : [{ drain, headline }];

@@ -1,17 +1,17 @@
 /** The frame of every screen: header, body, the open overlay, status line and key hints. It fills the terminal. */
 import { Box } from 'ink';
 import type { ReactNode } from 'react';
+import { severityGlyph } from '../../fields/health/glyphs.js';
 import { currentRoute } from '../app-state.js';
 import type { EntityRef, KeyHint, ScreenEffect } from '../effects.js';
 import { useGlobalKeys } from '../hooks/use-global-keys.js';
 import { bind, type Keymap, useKeys } from '../hooks/use-keys.js';
 import { useTop } from '../hooks/use-top.js';
 import { Overlay } from '../overlays/overlay.js';
-import { severityGlyph } from '../../fields/health/glyphs.js';
 import { drainLines } from './drain-lines.js';
-import { Label } from './label.js';
 import { Footer, ToastOr } from './footer.js';
 import { ClusterHeader, DetailHeader, OneLineSummary, PageTabs } from './header.js';
+import { Label } from './label.js';
 import { Fill, FRAME_LINES, Stack } from './layout.js';
 
 /** Minimum terminal size for the full layout. Smaller terminals get a one-line summary. */

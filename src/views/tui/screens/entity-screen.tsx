@@ -94,7 +94,11 @@ function RelatedListPage({ table, scope, summary, ...screen }: RelatedListProps)
     <DetailScreen
       {...screen}
       keys={{ ...screen.keys, ...listScreen.keys }}
-      hints={[NEXT_PAGE_HINT, ...screen.hints.filter((hint) => hint === AGENT_ACTIONS_HINT), ...listScreen.hints.filter(({ key }) => LIST_HINT_KEYS.includes(key))]}
+      hints={[
+        NEXT_PAGE_HINT,
+        ...screen.hints.filter((hint) => hint === AGENT_ACTIONS_HINT),
+        ...listScreen.hints.filter(({ key }) => LIST_HINT_KEYS.includes(key)),
+      ]}
       help={[...screen.help, ...listScreen.help]}
       status={screen.status ?? listScreen.status}
       subject={target.subject}

@@ -48,8 +48,9 @@ export function Table<R extends { readonly severity: Severity }>({
       hostWidths.set(key, Math.max(hostWidths.get(key) ?? 0, needed));
     }
   const available = Math.max(1, width - GUTTER_WIDTH);
-  const used = columns.filter(({ isOptional, key }) => !isOptional || natural.get(key))
-.map((column) => ({ ...column, width: Math.max(column.width, hostWidths.get(column.key) ?? 0) }));
+  const used = columns
+    .filter(({ isOptional, key }) => !isOptional || natural.get(key))
+    .map((column) => ({ ...column, width: Math.max(column.width, hostWidths.get(column.key) ?? 0) }));
   const layout = fitColumns(used, { natural, available, withWide: width >= WIDE_MIN_COLUMNS });
 
   return (

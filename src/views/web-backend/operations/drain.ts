@@ -80,7 +80,12 @@ function toServedDrain(
   { model }: BrowserClientContext,
 ): ServedDrain | null {
   if (end === undefined)
-    return { state: 'waiting', awaited: describeAwaited(awaited), deadlineAt: model.masterTime(deadlineAtMs), warnings };
+    return {
+      state: 'waiting',
+      awaited: describeAwaited(awaited),
+      deadlineAt: model.masterTime(deadlineAtMs),
+      warnings,
+    };
   const endedAt = model.masterTime(end.atMs);
   if (end.state === 'failed') return { state: 'failed', endedAt, reason: failureText(end.error), warnings };
   return end.state === 'accepted' ? { state: 'accepted', endedAt, warnings } : null;

@@ -66,9 +66,7 @@ function KnownAgent({ entity, row }: KnownAgentProps) {
       severity={isGone ? 'unknown' : row.severity}
       crumbs={<Link to="/agents">Agents</Link>}
       command={shellCommand(['mesoctl', 'agent', 'show', name])}
-      actions={
-        isGone ? undefined : <AgentActions agentId={id} state={record.state} />
-      }
+      actions={isGone ? undefined : <AgentActions agentId={id} state={record.state} />}
     >
       <div className="cols">
         <div className="w8">
@@ -105,7 +103,11 @@ const MEANINGS: Readonly<Record<string, string>> = {
   DEACTIVATED: "The agent's resources are not offered. Its tasks keep running.",
 };
 
-function headOf({ state, full, since, tasks }: AgentRecord, name: string, { isGone, isWaiting }: { readonly isGone: boolean; readonly isWaiting: boolean }) {
+function headOf(
+  { state, full, since, tasks }: AgentRecord,
+  name: string,
+  { isGone, isWaiting }: { readonly isGone: boolean; readonly isWaiting: boolean },
+) {
   if (isGone) return { title: `${name} has left the cluster`, lead: 'Showing its last known state.' };
   if (isWaiting && state === 'DEACTIVATED')
     return {

@@ -15,6 +15,7 @@ import { AGENT_COLUMN, STATE_COLUMN } from '../table/common-columns.js';
 import { FilterBar, type FilterPreset } from '../table/filter-bar.js';
 import { LiveTable, RowCount, useLiveTable } from '../table/live-table.js';
 import { NoFilterMatches } from '../table/no-filter-matches.js';
+import { JoinMachineButton } from './access/join-machine.js';
 import { LiveAgentMap } from './agents/agents-map.js';
 import { countConnectedAgents } from './cluster-summary.js';
 
@@ -74,7 +75,16 @@ export default function Agents() {
   if (totals === undefined) return <LoadingSkeleton lines={12} />;
   const isMap = view === 'map';
   return (
-    <Page {...headOf(totals, names)} command="mesoctl agent list" actions={<Views isMap={isMap} />}>
+    <Page
+      {...headOf(totals, names)}
+      command="mesoctl agent list"
+      actions={
+        <>
+          {totals.agentCount > 0 && <JoinMachineButton />}
+          <Views isMap={isMap} />
+        </>
+      }
+    >
       {totals.agentCount === 0 ? <NoAgents /> : isMap ? <LiveAgentMap /> : <AgentTable totals={totals} />}
     </Page>
   );

@@ -18,7 +18,7 @@ interface AgentButtonProps {
 
 function ChangeButton({ agentId, kind }: AgentButtonProps & { readonly kind: AgentChangeKind }) {
   return (
-    <DialogButton name={NAMES[kind]} permission="machines">
+    <DialogButton name={NAMES[kind]} dialogId={kind} permission="machines">
       {(onClose) => <AgentDialog agentId={agentId} kind={kind} onClose={onClose} />}
     </DialogButton>
   );
