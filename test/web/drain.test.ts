@@ -162,6 +162,7 @@ test('Reactivate cancels a drain, and a restart of the master leaves an agent th
 
   await confirm(page, 'Drain');
   await page.getByText('Waiting for 1 instance to move.').waitFor();
+  await secured.cluster.master.kill();
   await secured.cluster.master.restart();
   await page.getByRole('heading', { level: 1, name: 'is deactivated' }).waitFor({ timeout: WAIT.deadlineMs });
   await page.getByText('this master is not running a drain').waitFor({ timeout: WAIT.deadlineMs });
