@@ -61,7 +61,7 @@ describe('the actions of an agent', () => {
     driver.ui.onDrain(drain);
     for (const screen of ['1', '5'])
       expect(driver.press(screen).text()).toContain(
-        '~ Draining node-61: waiting for 1 instance to move, 1m left\n  web has no ready replacement: too few cpus\n',
+        '~ Draining node-61: waiting for 1 instance to move, 60s left\n  web has no ready replacement: too few cpus\n',
       );
     driver.ui.onDrain({ ...drain, end: { atMs: NOW_MS, state: 'failed', error: new Error('no leader') } });
     expect(driver.text()).toContain('! The drain of node-61 failed: no leader');
@@ -116,7 +116,7 @@ describe('a busy cluster at 80 columns', () => {
       { type: 'SUBSCRIBED', time, subscribed: { info: infoOf(), heartbeat_interval_seconds: 1 } },
       { type: 'SNAPSHOT', time, snapshot: { agents: [{ agent_id, hostname, state: 'ACTIVE' }] } },
       { type: 'SNAPSHOT_END', time },
-      ...Array.from({ length: 100 }, (_, index) => ({ type: 'TASK_ADDED', time, task: taskOf(index) }) as const),
+      { type: 'TASKS_UPDATED', time, tasks_updated: Array.from({ length: 100 }, (_, index) => taskOf(index)) },
     ];
     for (const event of events) model.apply(event, NOW_MS);
     return model;

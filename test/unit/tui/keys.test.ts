@@ -94,13 +94,20 @@ describe('navigation', () => {
     ['3 enter escape 3 j enter', 'prod > frameworks > svc-9'],
     ['3 enter enter', 'prod > jobs > job.'],
     [': a g e n t space 1 7 enter', 'prod > agents > node-17'],
-    [': S 1 7 enter', 'prod > agents > node-17'],
     [': t a s k space e t l . 4 4 enter', 'prod > spark > etl.44'],
-    [': e t l . 4 4 enter', 'prod > spark > etl.44'],
     [': f r a m e w o r k space c i enter', 'prod > frameworks > ci'],
     [': a g e n t space n o d e - 0 tab tab enter', 'prod > agents > node-02'],
   ])('%s opens %s', (keys, crumbs) => {
     expect(new Driver(mockupModel(), { rows: 30 }).press(keys).frame()[0]).toContain(crumbs);
+  });
+
+  it.each([
+    ['S17', 'prod > agents > node-17'],
+    ['etl.44', 'prod > spark > etl.44'],
+  ])(':%s opens %s if no project, app or job matches', (text, crumbs) => {
+    const driver = new Driver(mockupModel(), { rows: 30 }).press(':').type(text).press('enter');
+    driver.ui.onWorkloadsFound({ text, matches: [] });
+    expect(driver.frame()[0]).toContain(crumbs);
   });
 
   it('stays on the screen and offers completion when several entities match', () => {
@@ -132,7 +139,8 @@ describe('quitting', () => {
   });
 
   it.each([['5 / q'], [': q'], ['paste:q'], ['5 paste:q']])('%s does not quit', (keys) => {
-    expect(new Driver(mockupModel()).press(keys).commands).toEqual([]);
+    const { commands } = new Driver(mockupModel()).press(keys);
+    expect(commands.filter(({ kind }) => kind !== 'search-workloads')).toEqual([]);
   });
 
   it('Ctrl-Z suspends even inside a prompt', () => {

@@ -106,11 +106,14 @@ export class AgentChanger {
   ): Promise<void> {
     const { agentId } = request;
     const { name, plan } = await planRequest(request, session);
-    if (plan.cannotMoveApps && !request.acceptsUnmovedApps)
+    if (plan.cannotMoveApps && !request.acceptsUnmovedApps) {
+      // A denied permission is the more useful error.
+      await checkAgentChange(plan, session);
       throw new MesoError(
         'REFUSED',
         `${name} was not drained, because the built-in scheduler cannot move its apps at the moment. Try again, or kill its tasks now.`,
       );
+    }
     let entry: DrainEntry | undefined;
     const laterWarnings: string[] = [];
     const monitor: EvacuationMonitor = {
