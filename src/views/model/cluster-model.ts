@@ -27,6 +27,8 @@ export interface ClusterModel {
   readonly shares: ShareHistory;
   /** The event log, newest first, with at most 1,000 entries. */
   readonly events: readonly EventRow[];
+  /** Number of routine events that `events` omits because they arrived too quickly to read. */
+  readonly omittedEvents: number;
   readonly tables: { readonly [Name in TableName]: Table<RowByTable[Name]> };
   /** Undefined if the model names agents by their advertised hostnames. */
   readonly displayNames?: AgentNameLookup | undefined;
