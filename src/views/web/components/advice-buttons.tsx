@@ -67,7 +67,9 @@ function useAgentId(host: string | undefined): string | undefined {
   const agents = useSubscription(
     host === undefined
       ? undefined
-      : { part: 'table', table: 'agents', filter: `host=="${host}"`, from: 0, count: 1, columns: [] },
+      : { part: 'table', table: 'agents', filter: `host=="${host}"`, from: 0, count: 1, columns: ['host'], facts: ['hostname'] },
   );
-  return agents?.size === 1 ? agents.rows[0]?.key : undefined;
+  const [agent] = agents?.size === 1 ? agents.rows : [];
+  // The filter also matches the name that a machine gives itself, which the advice does not mean.
+  return agent?.facts.hostname === host || agent?.cells.host === host ? agent?.key : undefined;
 }

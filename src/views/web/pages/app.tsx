@@ -220,13 +220,15 @@ function Instances({ payload }: { readonly payload: AppPayload }) {
   const { instanceCount, rollout } = payload;
   const [isExpanded, setExpanded] = useState(false);
   const rows = isExpanded ? payload.rows : payload.rows.slice(0, FIRST_INSTANCES);
+  // An empty Note column would take the width that the hostnames need.
+  const columns = rows.some(({ note }) => note !== '') ? COLUMNS : COLUMNS.filter(({ heading }) => heading !== 'Note');
   return (
     <Panel title="Instances" about={instanceCount === 0 ? undefined : `${formatCount(instanceCount)}, problems first`}>
       {rows.length === 0 && <p className="hint">No instances.</p>}
       {rows.length > 0 && (
         <Grid
           caption="Instances"
-          columns={rollout === null ? COLUMNS : [...COLUMNS, VERSION]}
+          columns={rollout === null ? columns : [...columns, VERSION]}
           rows={rows}
           keyOf={({ key }) => key}
         />
