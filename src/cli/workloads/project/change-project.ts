@@ -4,7 +4,6 @@ import { getErrorMessage } from '../../../base/error.js';
 import { workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { ActionRequest } from '../../../services/api/changes.js';
-import type { ProjectDocument } from '../../../services/formats/native/document-schema.js';
 import { isRunFinished } from '../../../services/records/jobs.js';
 import {
   applyProjectDeletion,
@@ -21,7 +20,7 @@ import { waitForDeletions } from '../../shared/waiting/wait-for-changes.js';
 import { printTaskWarnings } from '../../shared/waiting/wait-reports.js';
 import { printPlanLines, printWarnings } from '../app/apply-documents.js';
 import type { AppDeleteFlags, RolloutControlFlags } from '../app/change-apps.js';
-import { warnOfHiddenFiles } from './hidden-files.js';
+import { CliVolumeCatalog } from '../volume/volume-catalog.js';
 import { awaitRelease } from './wait-for-release.js';
 
 /** Sends a project action, waits for the resulting release, and returns the exit status. */
@@ -63,10 +62,10 @@ export function actOnProject(
 
 /** Prints and returns the plan of a rollback, or throws its refusal. A scheduler before 0.4.0 has no such plan. */
 async function showRollbackPlan(request: RollbackRequest, isDryRun: boolean, session: ServicesSession) {
-  const { lines, plan } = await planRollback(request, { isDryRun, keepsIds: !session.console.isTerminal }, session);
-  printPlanLines(lines, session.console);
-  if (plan !== undefined)
-    await warnOfHiddenFiles(plan, (await fetchProject(plan.name, session)).definition as ProjectDocument, session);
+  const { cluster, console, services } = session;
+  const catalog = new CliVolumeCatalog(cluster, services);
+  const { lines, plan } = await planRollback(request, { isDryRun, keepsIds: !console.isTerminal }, session, catalog);
+  printPlanLines(lines, console);
   return plan;
 }
 

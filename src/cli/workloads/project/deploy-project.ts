@@ -12,6 +12,7 @@ import type { ProjectDocument } from '../../../services/formats/native/document-
 import type { DefinitionSource } from '../../../services/formats/parse-definitions.js';
 import { isPrivatePort } from '../../../services/spec/app-traits.js';
 import { serviceChangesOf } from '../../../views/fields/services/plan-lines.js';
+import { warnOfHiddenFiles } from '../../../views/operations/projects/hidden-files.js';
 import { type LocalProject, withReadOnlyFiles } from '../../../views/operations/projects/local-project.js';
 import { setSecrets } from '../../../views/operations/projects/project-secrets.js';
 import {
@@ -30,8 +31,8 @@ import { printBridgeWarning, printTaskWarnings } from '../../shared/waiting/wait
 import { type AppDeployFlags, printPlanLines, printRecords } from '../app/apply-documents.js';
 import type { AppDeleteFlags } from '../app/change-apps.js';
 import { formatAppUrls } from '../route/route-messages.js';
+import { CliVolumeCatalog } from '../volume/volume-catalog.js';
 import { type BuildFlags, buildImages } from './build-images.js';
-import { warnOfHiddenFiles } from './hidden-files.js';
 import { type ProjectFileFlags, readProject, readProjectSources } from './read-project.js';
 import { awaitRelease } from './wait-for-release.js';
 
@@ -101,7 +102,10 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
     flags['dry-run'] || asksToPrune || secrets.changes.length > 0 || hasFilesInVolumes
       ? printPlan(await planRelease(prepared, { ...options, pending_images: pending }, session))
       : undefined;
-  if (planned !== undefined) await warnOfHiddenFiles(planned, secrets.source.value as ProjectDocument, session);
+  if (planned !== undefined) {
+    const catalog = new CliVolumeCatalog(cluster, services);
+    printPlanLines(await warnOfHiddenFiles(planned, secrets.source.value as ProjectDocument, catalog), session.console);
+  }
   if (planned !== undefined && flags['dry-run']) return { status: 0, plan: planned };
   if (asksToPrune && planned !== undefined && planned.removed.length > 0) {
     const question = {

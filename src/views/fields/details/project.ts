@@ -68,7 +68,7 @@ export function projectDetails({ name, release, role, rollback_to, services, ver
 export function projectVolumeSection({ name, services }: ProjectSummary, all: readonly VolumeReport[]): DetailSection {
   const own = all.filter(({ appId }) => appId.startsWith(`/${name}:`) || services.some(({ id }) => appId === `/${id}`));
   const rows = toVolumeRows(own).map(({ agentId, host, reference, severity, size, state }) => [
-    reference,
+    linkSpan('volumes', reference),
     { text: state, severity },
     size === undefined ? '' : formatMegabytes(size),
     linkSpan('agents', agentId, host),

@@ -1,8 +1,11 @@
 /** Plans the rollback of a project, for `project rollback` and the web UI. */
 import { MesoError } from '../../../base/error.js';
 import type { ActionRequest, ProjectChangeResponse } from '../../../services/api/changes.js';
+import type { ProjectDocument } from '../../../services/formats/native/document-schema.js';
 import { describeProjectPlan, type PlanLine, type PlanStyle, warningLine } from '../../fields/services/plan-lines.js';
-import { callScheduler, type ProjectSession } from './session.js';
+import type { VolumeCatalog } from '../volumes/volume-catalog.js';
+import { warnOfHiddenFiles } from './hidden-files.js';
+import { callScheduler, fetchProject, type ProjectSession } from './session.js';
 
 export type RollbackRequest = Extract<ActionRequest, { kind: 'project'; action: 'rollback' }>;
 
@@ -17,6 +20,7 @@ export async function planRollback(
   request: RollbackRequest,
   style: PlanStyle & { readonly isDryRun: boolean },
   session: ProjectSession,
+  catalog: VolumeCatalog,
 ): Promise<RollbackPlan> {
   const { native } = session.services;
   const { features } = await callScheduler(session, (signal) => native.info(signal));
@@ -28,7 +32,11 @@ export async function planRollback(
   }
   const { plan } = await callScheduler(session, (signal) => native.act({ ...request, dry_run: true }, signal));
   if (plan === undefined) return { plan, lines: [] };
-  const lines = describeProjectPlan(plan, style, 'Not in the restored release');
+  const { definition } = await fetchProject(plan.name, session);
+  const lines = [
+    ...describeProjectPlan(plan, style, 'Not in the restored release'),
+    ...(await warnOfHiddenFiles(plan, definition as ProjectDocument, catalog)),
+  ];
   if (plan.secrets === undefined || request.keep_secrets) return { plan, lines };
   const remedy = style.isDryRun
     ? 'To keep the current ones, add'

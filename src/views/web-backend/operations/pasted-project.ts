@@ -18,7 +18,7 @@ const COMMAND = 'mesoctl project deploy -f FILE';
 /** `extends` and `env_file` copy values into each service, so these limits bound the work of a conversion. */
 const MAX_SERVICES = 100;
 const MAX_ENV_KIB = 64;
-const MAX_ENV_VARIABLES = 1_000;
+const MAX_ENV_LINES = 1_000;
 
 export interface PastedEnv {
   readonly files: UserFiles;
@@ -34,7 +34,8 @@ export function readPastedEnv(text: string): PastedEnv {
   const variables = readVariables(files, new Map(), [listEnvFiles(undefined, PASTED_DIRECTORY)], report);
   const error = report.all.find(({ level }) => level === 'error');
   if (error !== undefined) throw new MesoError('BAD_INPUT', error.why);
-  if (variables.size > MAX_ENV_VARIABLES) throw tooLarge(`${MAX_ENV_VARIABLES} variables`);
+  const lines = [...variables.values()].reduce((sum, value) => sum + value.split('\n').length, 0);
+  if (lines > MAX_ENV_LINES) throw tooLarge(`${MAX_ENV_LINES} variables or lines of values`);
   return { files, variables };
 }
 

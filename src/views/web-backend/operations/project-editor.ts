@@ -7,6 +7,7 @@ import type { ProjectDocument } from '../../../services/formats/native/document-
 import { COMPOSE_PROJECT_LABEL } from '../../../services/spec/project-spec.js';
 import { warningLine } from '../../fields/services/plan-lines.js';
 import { chosenRoleOf, printProjectDefinition } from '../../fields/services/project-definition.js';
+import { warnOfHiddenFiles } from '../../operations/projects/hidden-files.js';
 import { type LocalProject, withReadOnlyFiles } from '../../operations/projects/local-project.js';
 import { setSecrets } from '../../operations/projects/project-secrets.js';
 import {
@@ -18,7 +19,7 @@ import {
   type ReleaseResponse,
   withProjectHint,
 } from '../../operations/projects/release.js';
-import { callScheduler, fetchProject, type ProjectSession } from '../../operations/projects/session.js';
+import { callScheduler, fetchProject } from '../../operations/projects/session.js';
 import type {
   DeployProjectRequest,
   DeployProjectResult,
@@ -29,7 +30,7 @@ import type { BrowserClientContext } from '../subscriptions/subscription.js';
 import { requireOperateLevel, revisionOf } from './definition-input.js';
 import { createEnvMask } from './env-mask.js';
 import { readPastedEnv, readPastedProject } from './pasted-project.js';
-import { openProjectSession } from './project-session.js';
+import { openProjectSession, type WebProjectSession } from './project-session.js';
 
 type Request = Omit<DeployProjectRequest, 'ask'>;
 
@@ -54,7 +55,11 @@ export async function deployProject(context: BrowserClientContext, request: Requ
   }
 }
 
-async function release(written: LocalProject, request: Request, session: ProjectSession): Promise<DeployProjectResult> {
+async function release(
+  written: LocalProject,
+  request: Request,
+  session: WebProjectSession,
+): Promise<DeployProjectResult> {
   const { features } = await callScheduler(session, (signal) => session.services.native.info(signal));
   if (!features.includes('releases'))
     throw new MesoError(
@@ -73,7 +78,7 @@ async function release(written: LocalProject, request: Request, session: Project
 async function releaseIfReviewed(
   prepared: PreparedRelease,
   request: Request,
-  session: ProjectSession,
+  session: WebProjectSession,
 ): Promise<DeployProjectResult> {
   const { base, reviewed } = request;
   const { current, project } = prepared;
@@ -91,7 +96,14 @@ async function releaseIfReviewed(
   if (base !== undefined && stored !== undefined && stored.revision !== base.revision)
     return { outcome: 'conflict', current: stored };
   const options = { ...request.options, if_version: current === undefined ? null : String(current.release.number) };
-  const preview = toPreview(prepared, await planRelease(prepared, options, session), stored, request.input.text);
+  const response = await planRelease(prepared, options, session);
+  const hidden = await warnOfHiddenFiles(
+    response.plan,
+    prepared.secrets.source.value as ProjectDocument,
+    session.catalog,
+  );
+  const planned = toPreview(prepared, response, stored, request.input.text);
+  const preview = { ...planned, lines: [...planned.lines, ...hidden] };
   if (reviewed === undefined) return preview;
   if (reviewed !== preview.digest) return { ...preview, outcome: 'outdated' };
   await setSecrets(prepared.secrets, session);

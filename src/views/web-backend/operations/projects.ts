@@ -62,7 +62,12 @@ export const PROJECT_REQUESTS = [
     const { from: _, ...change } = request.change;
     const style = { isDryRun: false, keepsIds: false };
     const session = await openProjectSession(context);
-    const { lines } = await planRollback({ kind: 'project', name: request.project, ...change }, style, session);
+    const { lines } = await planRollback(
+      { kind: 'project', name: request.project, ...change },
+      style,
+      session,
+      session.catalog,
+    );
     return { lines };
   }),
   defineRequest('planProjectDeletion', { project: text }, async (context, { project }) =>
