@@ -33,7 +33,7 @@ interface AdviceButtonsProps {
 
 export function AdviceButtons({ actions, children }: AdviceButtonsProps) {
   return (
-    <div className="actions advice-actions">
+    <div className="advice-actions">
       {actions.map((one) => (
         <AdviceButton key={`${one.table} ${one.action} ${one.name}`} {...one} />
       ))}
@@ -67,7 +67,15 @@ function useAgentId(host: string | undefined): string | undefined {
   const agents = useSubscription(
     host === undefined
       ? undefined
-      : { part: 'table', table: 'agents', filter: `host=="${host}"`, from: 0, count: 1, columns: ['host'], facts: ['hostname'] },
+      : {
+          part: 'table',
+          table: 'agents',
+          filter: `host=="${host}"`,
+          from: 0,
+          count: 1,
+          columns: ['host'],
+          facts: ['hostname'],
+        },
   );
   const [agent] = agents?.size === 1 ? agents.rows : [];
   // The filter also matches the name that a machine gives itself, which the advice does not mean.

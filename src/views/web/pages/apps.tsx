@@ -28,26 +28,30 @@ export default function Apps() {
   return (
     <Page {...appListHeadline(payload)} actions={<DeployLinks />} command="mesoctl app list">
       <ServicesErrorBanner error={payload.error} />
-      <Panel title="All apps" about={`${formatCount(payload.total)}, problems first`}>
-        {payload.total > 0 && (
+      {payload.total === 0 ? (
+        <Panel title="No apps yet">
+          <FirstSteps />
+        </Panel>
+      ) : (
+        <Panel title="All apps" about={`${formatCount(payload.total)}, problems first`}>
           <div className="filters">
             <SearchInput aria-label="Filter" placeholder="Filter by ID or state" value={text} onFind={setText} />
           </div>
-        )}
-        <AppTable payload={payload} text={text} />
-        {payload.fitting > payload.rows.length && (
-          <p className="hint">
-            {formatCount(payload.rows.length)} of {formatCount(payload.fitting)} are shown.{' '}
-            {shown === 'more' ? (
-              'Use the filter, or run mesoctl app list'
-            ) : (
-              <button type="button" className="btn plain" onClick={() => setShown('more')}>
-                Show more
-              </button>
-            )}
-          </p>
-        )}
-      </Panel>
+          <AppTable payload={payload} text={text} />
+          {payload.fitting > payload.rows.length && (
+            <p className="hint">
+              {formatCount(payload.rows.length)} of {formatCount(payload.fitting)} are shown.{' '}
+              {shown === 'more' ? (
+                'Use the filter, or run mesoctl app list'
+              ) : (
+                <button type="button" className="btn plain" onClick={() => setShown('more')}>
+                  Show more
+                </button>
+              )}
+            </p>
+          )}
+        </Panel>
+      )}
     </Page>
   );
 }
@@ -62,11 +66,5 @@ function AppTable({ payload, text }: { readonly payload: AppsPayload; readonly t
         keyOf={({ key }) => key}
       />
     );
-  if (payload.total > 0) return <EmptyState title={`No apps match ${text}`} />;
-  return (
-    <>
-      <EmptyState title="No apps yet" />
-      <FirstSteps />
-    </>
-  );
+  return <EmptyState title={`No apps match ${text}`} />;
 }
