@@ -94,7 +94,7 @@ test('an administrator adds a colleague to a team, changes the account and delet
   await page.getByText('The passwords do not match').waitFor();
   await fill(page, 'Repeat it', PASSWORD);
   expect(await commandOf(page)).toBe(
-    'mesoctl user create cleo --level member --password\nmesoctl team set shop --member cleo',
+    'mesoctl user create cleo --level member --password &&\n  mesoctl team set shop --member cleo',
   );
   expect(await retainedBy(page)).not.toContain(PASSWORD);
   await checkAppearance(page, 'account-new');
@@ -166,6 +166,10 @@ test('a team is created and changed, and can be deleted only without workloads',
   await fill(page, 'Operators', 'dora');
   expect(await commandOf(page)).toBe('mesoctl team set wiki --remove sam');
   await amount('Limit', 'cpus').fill('');
+  await amount('Guarantee', 'cpus').fill('1000');
+  expect(await submitRefused(page, 'Save the team')).toContain('cannot store team wiki');
+  await dialogOf(page).getByLabel('Force it').check();
+  expect(await commandOf(page)).toContain('mesoctl team apply team.yaml --force');
   await submit(page, 'Save the team');
   const changed = await findTeam('wiki');
   expect(changed).toMatchObject({ members: { operate: ['dora', 'bob'] }, domains: ['wiki.test'] });
@@ -238,7 +242,7 @@ test('an administrator adds, tests and removes a receiver, whose URL is never sh
   await click(dialogOf(page), 'Add the receiver');
   await page.getByText('cannot add receiver ops').waitFor();
   await dialogOf(page).getByLabel(`Allow the masters to send to ${receiver.address}`).check();
-  expect((await commandOf(page))?.split('\n')).toEqual([
+  expect((await commandOf(page))?.split(' &&\n  ')).toEqual([
     "mesoctl secret set ops-url --role '*'",
     `mesoctl notify allow ${receiver.address}`,
     'mesoctl notify add ops --format slack --url-secret ops-url',
@@ -325,10 +329,26 @@ test('the masters refuse each change to a viewer and to the operator of another 
   await secured.value('sam', { ask: 'removeReceiver', ...chat });
 });
 
+test('an administrator that makes itself a member is in its team afterwards', async () => {
+  await secured.value('ada', { ask: 'changeAccount', name: 'vic', level: 'admin', teams: [] });
+  const teams = [{ team: 'blog', level: 'view' }] as const;
+  // The master closes the connection of an account whose rights have changed, possibly before it responds.
+  await secured.request('vic', { ask: 'changeAccount', name: 'vic', level: 'member', teams }).catch(() => undefined);
+  await until('vic is a member', async () => (await findUser('vic'))?.member);
+  expect(await findUser('vic')).toMatchObject({ roles: ['blog', 'blog/%'] });
+  await secured.value('ada', {
+    ask: 'changeAccount',
+    name: 'vic',
+    level: 'view',
+    role: '',
+    teams: [{ team: 'blog', level: 'none' }],
+  });
+});
+
 test('the command from an empty cluster’s overview joins a machine, and is shown once', async ({ web }) => {
   const { errors, page } = await secured.open(web.browser, 'ada', '/');
   await page.getByRole('button', { name: 'Add a machine…' }).first().click();
-  await select(page, 'Machines that can use it', '1');
+  await select(page, 'Machines', '1');
   expect(await commandOf(page)).toBe('mesoctl token create --join agent --uses 1');
   await checkAppearance(page, 'join');
   await click(dialogOf(page), 'Create the join command');

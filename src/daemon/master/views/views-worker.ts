@@ -110,7 +110,7 @@ function keepRunning(tab: number, operation: Promise<unknown>): void {
 
 /** Gives up the credentials of a closed tab when its background operations have ended. */
 async function release(tab: number): Promise<void> {
-  await Promise.allSettled(backgroundOperations.get(tab) ?? []);
+  await Promise.allSettled([...(backgroundOperations.get(tab) ?? [])]);
   backgroundOperations.delete(tab);
   post({ kind: 'released', tab });
 }

@@ -1,7 +1,7 @@
 /** Turns the form of an account into its request, and into the commands that do the same. Pure. */
 import { sh } from '../../../../base/text/shell-word.js';
 import type { AccountLevel, AccountRow, AccountSettings, Membership } from '../../access-protocol.js';
-import { flagWords, splitWords } from './words.js';
+import { chainCommands, flagWords, splitWords } from './words.js';
 
 export interface AccountForm {
   readonly name: string;
@@ -53,7 +53,7 @@ function changedMemberships({ level, teams }: AccountForm, before: readonly Memb
   return level === 'admin' ? [] : before.map(({ team }) => ({ team, level: 'none' }));
 }
 
-/** Returns the equivalent commands, one per line. Returns an empty string if nothing changes. */
+/** Returns the equivalent commands, or an empty string if nothing changes. */
 export function formatAccountCommands(form: AccountForm, before: AccountRow | undefined): string {
   const { level, role, runAs, teams, ...settings } = toAccountSettings(form, before);
   const name = settings.name || 'NAME';
@@ -65,5 +65,5 @@ export function formatAccountCommands(form: AccountForm, before: AccountRow | un
   ];
   const ofUser = flags.length === 0 ? [] : [sh`mesoctl user ${before ? 'set' : 'create'} ${name} ${flags}`];
   const ofTeams = teams.map((one) => sh`mesoctl team set ${one.team} ${[TEAM_FLAGS[one.level], name]}`);
-  return (before?.level === 'admin' ? [...ofTeams, ...ofUser] : [...ofUser, ...ofTeams]).join('\n');
+  return chainCommands(before?.level === 'admin' ? [...ofTeams, ...ofUser] : [...ofUser, ...ofTeams]);
 }

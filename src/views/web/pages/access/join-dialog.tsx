@@ -67,7 +67,7 @@ export default function JoinDialog({ onClose }: { readonly onClose: () => void }
       <div className="fields access-fields">
         <div className="field-row">
           <SelectField<string> label="Valid for" value={ttl} options={LIFETIMES} onSelect={setTtl} />
-          <SelectField<string> label="Machines that can use it" value={uses} options={USES} onSelect={setUses} />
+          <SelectField<string> label="Machines" value={uses} options={USES} onSelect={setUses} />
         </div>
       </div>
     </ConfirmDialog>

@@ -6,7 +6,7 @@ import { sendRequest, useClusterName } from '../../live/hooks.js';
 import { RequestError } from '../../live/master-connection.js';
 import { usePermissionDeniedReason, useSession } from '../../shell/account.js';
 import { type ChangeDialogProps, CheckField, SelectField, TextField } from './form-fields.js';
-import { flagWords } from './words.js';
+import { chainCommands, flagWords } from './words.js';
 
 const FORMATS = [
   ['slack', 'Slack or Mattermost'],
@@ -45,17 +45,19 @@ export function AddReceiverDialog({
   ];
   const submit = async () => {
     const value = url.current?.value.trim() ?? '';
-    if (value !== '')
-      await sendRequest({
-        ask: 'setSecret',
-        name: urlSecret,
-        isNew: true,
-        base64: toBase64(value),
-        roles: [secretRole],
-      });
+    const stored =
+      value === ''
+        ? ''
+        : await sendRequest({
+            ask: 'setSecret',
+            name: urlSecret,
+            isNew: true,
+            base64: toBase64(value),
+            roles: [secretRole],
+          });
     try {
       if (toAllow !== undefined) await sendRequest({ ask: 'setDestination', destination: toAllow, allowed: true });
-      return await sendRequest({ ask: 'addReceiver', name, role, format, urlSecret });
+      return `${await sendRequest({ ask: 'addReceiver', name, role, format, urlSecret })} ${stored}`.trim();
     } catch (error) {
       // Delete the secret that this attempt has created, so that the user can correct the form and submit it again.
       if (value !== '' && error instanceof RequestError && REJECTIONS.has(error.code))
@@ -68,7 +70,7 @@ export function AddReceiverDialog({
   return (
     <ConfirmDialog
       title={`Add a receiver to ${cluster}`}
-      command={commands.join('\n')}
+      command={chainCommands(commands)}
       action="Add the receiver"
       isNonDestructive
       onConfirm={submit}

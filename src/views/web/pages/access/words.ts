@@ -9,3 +9,8 @@ export function splitWords(text: string): readonly string[] {
 export function flagWords(flag: string, ...values: readonly (string | undefined)[]): readonly string[] {
   return values.flatMap((value) => (value === undefined ? [] : [flag, value]));
 }
+
+/** Chains commands, so that a password prompt of one does not read the next when they are pasted together. */
+export function chainCommands(commands: readonly string[]): string {
+  return commands.join(' &&\n  ');
+}
