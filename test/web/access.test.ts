@@ -29,7 +29,10 @@ const rowOf = (page: Page, name: string) =>
 async function submit(page: Page, action: string): Promise<void> {
   await click(dialogOf(page), action);
   const error = dialogOf(page).locator('.error');
-  await until(`"${action}" ends`, async () => (await dialogOf(page).count()) === 0 || (await error.count()) > 0);
+  await until(
+    `"${action}" ends`,
+    async () => (await page.locator('dialog').count()) === 0 || (await error.count()) > 0,
+  );
   expect(await error.allTextContents()).toEqual([]);
 }
 
@@ -44,9 +47,11 @@ async function submitRefused(page: Page, action: string): Promise<string> {
 /** Returns the text that a dialog shows once, and closes the dialog. */
 async function takeShownOnce(page: Page, screenshot: string): Promise<string> {
   const text = (await dialogOf(page).locator('.copyable code').textContent()) ?? '';
+  expect((await retainedBy(page)).split(text).length - 1, 'occurrences while the dialog is open').toBe(1);
   await checkAppearance(page, screenshot);
   await click(dialogOf(page), 'Done');
-  await dialogOf(page).waitFor({ state: 'detached' });
+  // A closed dialog loses its role at once, but leaves the document only with its `close` event.
+  await page.locator('dialog').waitFor({ state: 'detached' });
   return text;
 }
 
