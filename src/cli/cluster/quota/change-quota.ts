@@ -18,13 +18,13 @@ import {
 import { formatQuotaAmounts } from '../../../views/fields/cluster/quota-amounts.js';
 import { fetchQuotaConfigs, quotaConfigOf } from '../../../views/operations/cluster-settings.js';
 import { readRoleSettings, sendPreemptible, sendRunLimits } from '../../../views/operations/role-settings.js';
+import { type SendOptions, sendChange } from '../../../views/operations/send-change.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type * as master from '../../../wire/gen/master.js';
 import type * as quota from '../../../wire/gen/quota.js';
 import { validateQuotaConfigs } from '../../../wire/validation/quota.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
 import { fetchClusterDisplayName } from '../../shared/sessions/cluster-name.js';
-import { type SendOptions, sendChange } from '../../shared/sessions/send-change.js';
 import type { ClusterSession } from '../../shared/sessions/session.js';
 import { explainQuotaRejection } from './quota-refusal.js';
 import {

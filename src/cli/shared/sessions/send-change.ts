@@ -1,1 +1,0 @@
-export { type SendOptions, sendChange } from '../../../views/operations/send-change.js';
