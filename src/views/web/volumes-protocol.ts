@@ -2,9 +2,15 @@
 import type { ListRow } from './operations-protocol.js';
 
 export interface VolumeListRow extends ListRow {
-  readonly backup?: { readonly lastAt?: number | undefined } | undefined;
+  /** The job that backs the volume up, and the start of the last run that saved it, in Unix ms. */
+  readonly backup?: { readonly jobId: string; readonly lastAt?: number | undefined } | undefined;
   readonly reference: string;
+  /** The ID of the app, or `/PROJECT:NAME` for a shared volume. Undefined for the volume of another framework. */
   readonly appId: string | undefined;
+  /** The services that mount the volume, with an entry for each path. An orphan has the app that it belonged to. */
+  readonly mounts: readonly { readonly appId: string; readonly path: string }[];
+  /** The names of the apps in `mounts`, for the filter. */
+  readonly usedBy: string;
   readonly agentId: string;
   readonly host: string;
   readonly path: string;
@@ -13,14 +19,27 @@ export interface VolumeListRow extends ListRow {
   readonly state: string;
   readonly reason: string | undefined;
   /** The confirmation prompt, which lists all volumes that are deleted together with this one. */
-  readonly deletion: { readonly text: string; readonly name: string; readonly items: readonly string[] };
+  readonly deletion: {
+    readonly text: string;
+    readonly name: string;
+    readonly items: readonly string[];
+    /** The argument of `mesoctl volume delete`. */
+    readonly shown: string;
+  };
 }
 
 export type VolumeRequest =
   /** `items` are the lines of the prompt that the user confirmed. The request fails if they have changed since. */
-  { readonly ask: 'deleteVolume'; readonly key: string; readonly items: readonly string[] };
+  | { readonly ask: 'deleteVolume'; readonly key: string; readonly items: readonly string[] }
+  /** Has the agent measure a volume now, as `mesoctl volume show` does. */
+  | { readonly ask: 'measureVolume'; readonly key: string }
+  /** Asks the agents with these IDs for their last measurements. `all` adds the volumes of other frameworks. */
+  | { readonly ask: 'volumeUsage'; readonly agents: readonly string[]; readonly all: boolean };
 
 export interface VolumeResponses {
   /** A message for the user. */
   readonly deleteVolume: string;
+  readonly measureVolume: { readonly usedBytes: number };
+  /** The used bytes by row key. It lacks the volumes whose agent has not measured them or has not responded in time. */
+  readonly volumeUsage: Readonly<Record<string, number>>;
 }

@@ -11,7 +11,7 @@ import type { AppReport } from '../../../services/api/reports.js';
 import { dataHoldOf } from '../../../services/records/reservations.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
-import { type DetailSection, linkSpan, tableSection } from '../details/details.js';
+import { type DetailSection, type DetailValue, linkSpan, tableSection } from '../details/details.js';
 import { instanceUuid } from './app-name.js';
 
 type Reservation = NonNullable<AppReport['reservations']>[number];
@@ -44,6 +44,14 @@ export function unmountedVolumeWarnings(before: AppSpec, after: AppSpec): readon
     );
 }
 
+/** Links an instance to the page of its first volume. */
+function volumeLink(reservation: Reservation): DetailValue {
+  const instance = shortInstanceId(reservation);
+  const [first, second] = reservation.place.volumes ?? [];
+  const suffix = second === undefined ? '' : `:${first?.containerPath}`;
+  return linkSpan('volumes', `${workloadName(reservation.appId)}/${instance}${suffix}`, instance);
+}
+
 export function volumeSection({ reservations = [] }: AppReport): DetailSection {
   const rows = reservations
     .filter(({ place }) => place.volumes?.length !== 0)
@@ -56,12 +64,7 @@ export function volumeSection({ reservations = [] }: AppReport): DetailSection {
         (reservation.state === 'lost' ? undefined : dataHoldOf(reservation) && describeVolumeWait(reservation)) ??
         (resize && describeResize(reservation, resize)) ??
         (obstacle === undefined ? '' : `the agent ${describeAgentObstacle(obstacle, reservation.full)}`);
-      return [
-        shortInstanceId(reservation),
-        volumeState(reservation),
-        linkSpan('agents', place.agentId, place.host),
-        note,
-      ];
+      return [volumeLink(reservation), volumeState(reservation), linkSpan('agents', place.agentId, place.host), note];
     });
   return tableSection('Volumes', ['Instance', 'State', 'Agent', 'Note'], rows);
 }

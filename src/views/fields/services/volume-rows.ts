@@ -68,6 +68,11 @@ export function toVolumeRows(reports: readonly VolumeReport[]): readonly VolumeR
   }));
 }
 
+/** Returns the apps that mount a volume, with an entry for each path. */
+export function mountsOf({ appId, mounts = [], path }: VolumeRow): NonNullable<VolumeRow['mounts']> {
+  return appId === undefined || sharedVolumeIn({ appId }) !== undefined ? mounts : [{ appId, path }];
+}
+
 /** Sorts volumes with problems first, and then by app and host. */
 export function sortVolumes(rows: readonly VolumeRow[]): readonly VolumeRow[] {
   const keyOf = ({ appId, host, reference, severity }: VolumeRow) =>

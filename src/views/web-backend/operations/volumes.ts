@@ -1,29 +1,33 @@
-/** Serves the page that lists and deletes persistent volumes. */
+/** Lists, measures and deletes persistent volumes for their pages. */
+import { z } from 'zod';
 import { MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
-import { sortVolumes, toVolumeRows, type VolumeRow } from '../../fields/services/volume-rows.js';
-import {
-  isDeletedWith,
-  sendVolumeDeletion,
-  VolumeInventory,
-  volumeDeletionPrompt,
-  volumeInUseError,
-} from '../../operations/volumes.js';
+import { workloadName } from '../../../base/text/format.js';
+import { mountsOf, sortVolumes, toVolumeRows, type VolumeRow } from '../../fields/services/volume-rows.js';
+import { AgentVolumes } from '../../operations/volumes/agent-volumes.js';
+import { withUsedBytes } from '../../operations/volumes/used-bytes.js';
+import { isDeletedWith, sendVolumeDeletion, volumeDeletionPrompt, volumeInUseError } from '../../operations/volumes.js';
+import { MAX_TABLE_ROWS } from '../../web/protocol.js';
 import type { VolumeListRow } from '../../web/volumes-protocol.js';
+import { openVolumeCatalog } from '../backups/web-catalog.js';
 import * as field from '../read-message.js';
 import { defineRequest } from '../request-handler.js';
 import type { BrowserClientContext, BrowserSubscription } from '../subscriptions/subscription.js';
-import { createListSubscription, findScheduler, masterSessionOf } from './cluster-access.js';
+import { createListSubscription } from './cluster-access.js';
 
 const AGENT_UNREACHABLE = { severity: 'unknown', reason: 'its agent is unreachable' } as const;
 
-export const VOLUME_REQUESTS = [defineRequest('deleteVolume', { key: field.text, items: field.names }, deleteVolume)];
+export const VOLUME_REQUESTS = [
+  defineRequest('deleteVolume', { key: field.text, items: field.names }, deleteVolume),
+  defineRequest('measureVolume', { key: field.text }, measureVolume),
+  defineRequest('volumeUsage', { agents: z.array(field.text).max(MAX_TABLE_ROWS), all: z.boolean() }, readUsage),
+];
 
 export function subscribeToVolumes(
   context: BrowserClientContext,
   { all, text }: { readonly all: boolean; readonly text: string },
 ): BrowserSubscription {
-  const searchable = ['reference', 'host', 'path', 'role', 'state'] as const;
+  const searchable = ['reference', 'usedBy', 'host', 'path', 'role', 'state'] as const;
   const request = { part: 'volumes', text, all } as const;
   return createListSubscription<VolumeListRow>(context, { request, searchable }, async () => {
     const { rows } = await fetchVolumes(context, () => all);
@@ -37,6 +41,7 @@ export function subscribeToVolumes(
         row,
         siblings.filter((one) => isDeletedWith(row, one)),
       );
+      const mounts = mountsOf(row);
       return {
         key: keyOf(row),
         agentId,
@@ -44,6 +49,7 @@ export function subscribeToVolumes(
         backup,
         deletion,
         host,
+        mounts,
         path,
         reason,
         reference,
@@ -51,19 +57,37 @@ export function subscribeToVolumes(
         severity,
         size,
         state,
+        usedBy: mounts.map((mount) => workloadName(mount.appId)).join(' '),
       };
     });
   });
+}
+
+async function measureVolume(context: BrowserClientContext, { key }: { readonly key: string }) {
+  const { inventory, volume } = await findVolume(context, key);
+  return { usedBytes: await (await AgentVolumes.of(volume, inventory)).measure(volume) };
+}
+
+async function readUsage(
+  context: BrowserClientContext,
+  { agents, all }: { readonly agents: readonly string[]; readonly all: boolean },
+): Promise<Record<string, number>> {
+  const wanted = new Set(agents);
+  const { inventory, rows } = await fetchVolumes(context, () => all);
+  const measured = await withUsedBytes(
+    rows.filter(({ agentId }) => wanted.has(agentId)),
+    inventory,
+  );
+  return Object.fromEntries(
+    measured.flatMap((row) => (row.usedBytes === undefined ? [] : [[keyOf(row), row.usedBytes]])),
+  );
 }
 
 async function deleteVolume(
   context: BrowserClientContext,
   { items, key }: { readonly key: string; readonly items: readonly string[] },
 ): Promise<string> {
-  const isWanted = (row: VolumeRow) => keyOf(row) === key;
-  const { inventory, rows } = await fetchVolumes(context, (ofApps) => !ofApps.some(isWanted));
-  const volume = rows.find(isWanted);
-  if (volume === undefined) throw new MesoError('NOT_FOUND', 'the volume no longer exists');
+  const { inventory, rows, volume } = await findVolume(context, key);
   if (volume.state === 'in-use') throw volumeInUseError(volume);
   const prompt = volumeDeletionPrompt(
     volume,
@@ -78,11 +102,19 @@ async function deleteVolume(
   return `${prompt.shown} will be deleted from ${volume.host}.`;
 }
 
+async function findVolume(context: BrowserClientContext, key: string) {
+  const isWanted = (row: VolumeRow) => keyOf(row) === key;
+  const { inventory, rows } = await fetchVolumes(context, (ofApps) => !ofApps.some(isWanted));
+  const volume = rows.find(isWanted);
+  if (volume === undefined) throw new MesoError('NOT_FOUND', 'the volume no longer exists');
+  return { inventory, rows, volume };
+}
+
 async function fetchVolumes(
   context: BrowserClientContext,
   needsOtherFrameworks: (ofApps: readonly VolumeRow[]) => boolean,
 ) {
-  const inventory = new VolumeInventory(masterSessionOf(context), await findScheduler(context));
+  const inventory = await openVolumeCatalog(context);
   const report = await inventory.report();
   const ofApps = toVolumeRows(report?.volumes ?? []);
   const others = needsOtherFrameworks(ofApps) ? await inventory.ofOtherFrameworks(report) : [];

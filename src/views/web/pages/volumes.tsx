@@ -1,44 +1,45 @@
 /** List page for persistent volumes, on which those that no task uses can be deleted. */
 import { useState } from 'react';
-import { workloadName } from '../../../base/text/format.js';
-import { sh } from '../../../base/text/shell-word.js';
-import { FormattedSize } from '../components/amount.js';
-import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { formatBytes } from '../../../base/text/format.js';
+import { FormattedSize, renderWithDimmedUnit } from '../components/amount.js';
 import { EntityLink } from '../components/entity-link.js';
 import { ListPage } from '../components/list-page.js';
-import { capitalize, StatusLabel } from '../components/state.js';
-import { Age } from '../live/age.js';
-import { sendRequest, useClusterName, useSubscription } from '../live/hooks.js';
+import { useSubscription } from '../live/hooks.js';
 import { ForOperators } from '../shell/account.js';
-import { useQueryParam } from '../shell/router.js';
+import { buildPathWithQuery, detailPath, Link, useQueryParam } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
 import type { VolumeListRow } from '../volumes-protocol.js';
-import { AppLink } from './apps/app-links.js';
+import { DeleteVolumeDialog } from './volumes/delete-dialog.js';
+import { type MeasuredVolume, useMeasuredVolumes } from './volumes/use-measured-volumes.js';
+import { LastBackup, VolumeApp, VolumeState } from './volumes/volume-fields.js';
+import './volumes/volumes.css';
 
-const COLUMNS: readonly GridColumn<VolumeListRow>[] = [
+const COLUMNS: readonly GridColumn<MeasuredVolume>[] = [
   {
     heading: 'Volume',
     cardSlot: 'title',
     style: 'name',
-    cell: ({ reference }) => <span className="id">{reference}</span>,
+    cell: (row) => <Link to={volumePath(row)}>{row.reference}</Link>,
   },
   {
     heading: 'State',
     cardSlot: 'status',
     style: 'name',
-    cell: ({ reason, severity, state }) => (
-      <StatusLabel severity={severity}>
-        {capitalize(state.replace('-', ' '))}
-        {reason && `: ${reason}`}
-      </StatusLabel>
-    ),
+    cell: (row) => <VolumeState volume={row} />,
   },
   {
     heading: 'App',
     cardSlot: 'hidden',
     style: 'name',
-    cell: ({ appId, state }) =>
-      appId === undefined || state === 'orphaned' ? appId && workloadName(appId) : <AppLink id={appId} />,
+    cell: ({ mounts, state }) => (
+      <ul className="volume-apps">
+        {[...new Set(mounts.map(({ appId }) => appId))].map((id) => (
+          <li key={id}>
+            <VolumeApp id={id} state={state} />
+          </li>
+        ))}
+      </ul>
+    ),
   },
   {
     heading: 'Agent',
@@ -50,8 +51,21 @@ const COLUMNS: readonly GridColumn<VolumeListRow>[] = [
       </EntityLink>
     ),
   },
-  { heading: 'Path', cardSlot: 'detail', style: 'name', label: 'path', cell: ({ path }) => path },
+  {
+    heading: 'Path',
+    cardSlot: 'detail',
+    style: 'name',
+    label: 'path',
+    cell: ({ mounts, path }) => [...new Set(mounts.map((mount) => mount.path))].join(', ') || path,
+  },
   { heading: 'Role', cardSlot: 'hidden', style: 'name', cell: ({ role }) => role },
+  {
+    heading: 'Used',
+    cardSlot: 'detail',
+    style: 'num',
+    label: 'used',
+    cell: ({ usedBytes }) => usedBytes !== undefined && renderWithDimmedUnit(formatBytes(usedBytes)),
+  },
   {
     heading: 'Size',
     cardSlot: 'right',
@@ -59,20 +73,25 @@ const COLUMNS: readonly GridColumn<VolumeListRow>[] = [
     cell: ({ size }) => size !== undefined && <FormattedSize mb={size} />,
   },
   {
-    heading: 'Backup',
-    cardSlot: 'hidden',
+    heading: 'Last backup',
+    cardSlot: 'detail',
     style: 'num',
-    cell: ({ backup }) => backup && (backup.lastAt === undefined ? 'never' : <Age at={backup.lastAt / 1000} />),
+    label: 'last backup',
+    cell: ({ backup }) => backup && <LastBackup backup={backup} />,
   },
 ];
+
+/** Other frameworks choose their own persistence IDs, which are unique only on one agent. */
+function volumePath({ agentId, appId, reference }: VolumeListRow): string {
+  return buildPathWithQuery(detailPath('volumes', reference), appId === undefined ? { agent: agentId } : {});
+}
 
 export default function Volumes() {
   const [text] = useQueryParam('filter');
   const [all, setAll] = useQueryParam('all');
   const payload = useSubscription({ part: 'volumes', text, all: all !== '' });
-  // The dialog keeps the row as it was when the user chose it, so that the master can detect a change.
   const [deleting, setDeleting] = useState<VolumeListRow>();
-  const cluster = useClusterName();
+  const rows = useMeasuredVolumes(payload?.rows ?? []);
   const actions: GridColumn<VolumeListRow> = {
     heading: 'Actions',
     isHeadingHidden: true,
@@ -93,7 +112,7 @@ export default function Volumes() {
       <ListPage
         noun="volume"
         lead="A volume keeps an instance's data on one agent. No app uses an orphaned volume, which occupies its disk until you delete it."
-        payload={payload}
+        payload={payload && { ...payload, rows }}
         columns={[...COLUMNS, actions]}
         placeholder="Filter by app, agent or state"
         example="mesoctl app run NAME --image IMAGE -v data:/data"
@@ -107,21 +126,7 @@ export default function Volumes() {
           Include other frameworks
         </label>
       </ListPage>
-      {deleting && (
-        <ConfirmDialog
-          title={deleting.deletion.text}
-          names={deleting.deletion.items}
-          typed={deleting.deletion.name}
-          action="Delete the data"
-          onConfirm={() => sendRequest({ ask: 'deleteVolume', key: deleting.key, items: deleting.deletion.items })}
-          onClose={() => setDeleting(undefined)}
-        >
-          <p>
-            The data is removed from {cluster} and cannot be recovered. To keep a copy, first run{' '}
-            <code>{sh`mesoctl volume export ${deleting.reference} FILE`}</code>
-          </p>
-        </ConfirmDialog>
-      )}
+      {deleting && <DeleteVolumeDialog volume={deleting} onClose={() => setDeleting(undefined)} />}
     </>
   );
 }
