@@ -104,6 +104,7 @@ test('a variable changes without loss of secrets or volumes, and the project is 
   await page.getByRole('link', { name: 'Logs of web' }).click();
   await page.getByRole('log').getByText(`${HOSTILE}, key of length ${PASSWORD.length}`).waitFor();
   expect(await page.getByRole('log').textContent()).not.toContain('working');
+  await page.getByText('Release 2 succeeded.').waitFor();
   await button(page, 'Restart…').click();
   await page.getByRole('dialog').getByText('mesoctl project restart store').waitFor();
   await button(page, 'Restart').click();
@@ -132,12 +133,14 @@ test('an uploaded Compose file is reviewed and deployed, and its .env stays out 
     logging: {driver: journald}
     secrets: [key]
     configs: [conf]
-    x-mesoctl: {routes: [http://www.shop.test]}
+    x-mesoctl: {ports: {http: 0}, routes: [http://www.shop.test]}
 secrets:
   key: {environment: KEY}
 configs:
   conf: {content: "token=\${TOKEN} ${HOSTILE}"}
 `;
+  const planned = await review(requestOf('', { input: { text: compose, env: 'KEY=a', name: 'my_site' } }));
+  expect(planned).toMatchObject({ outcome: 'planned', isUpdate: false, role: 'shop' });
   const { errors, page } = await secured.open(web.browser, 'sam', '/projects');
   let received = '';
   page.on('websocket', (socket) =>
@@ -163,7 +166,7 @@ configs:
   await planOf(page)
     .getByText(/note: .*logging/)
     .waitFor();
-  await planOf(page).getByText('secret my-site/key').waitFor();
+  await planOf(page).getByText('secret my-site/key: new').waitFor();
   await planOf(page).getByText('mesoctl project deploy -f compose.yaml --project My_Site').waitFor();
   await checkAppearance(page, 'project-new-plan');
   expect([await readProject('my-site'), await secretVersions('my-site/key')]).toEqual([undefined, []]);
@@ -202,6 +205,7 @@ test('New project shows that a project exists, also if it appears after the revi
   await button(page, 'Update wiki on prod').click();
   expect((await untilSucceeded('wiki', 2)).definition).toMatchObject({ secrets: { key: { version: 2 } } });
 
+  await page.getByText('Release 2 succeeded.').waitFor();
   await button(page, 'Roll back…').click();
   await page.getByRole('dialog').getByText('secret wiki/key: version 2 -> 1').waitFor();
   await checkAppearance(page, 'project-rollback');
@@ -232,7 +236,7 @@ test('an edit never overwrites an unseen change, and removes a service only with
   expect((await untilSucceeded('docs', 3)).services.map(({ name }) => name)).toEqual(['web']);
 
   await page.getByRole('link', { name: 'Edit', exact: true }).click();
-  await button(page, 'Replace with a Compose file').click();
+  await button(page, 'Compose file').click();
   await editorOf(page).fill(`name: other\nservices: {api: {image: "${registry.name}/web:1", network_mode: host}}`);
   await button(page, 'Review changes').click();
   await planOf(page).getByText('Release 4 of docs').waitFor();

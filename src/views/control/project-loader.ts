@@ -11,7 +11,7 @@ import { taskRowKey } from '../fields/rows.js';
 import { runRow } from '../fields/services/app-rows.js';
 import { appStatusLabel } from '../fields/services/headlines.js';
 import { MAX_FOLLOWED_TASKS, selectLogTasks } from '../fields/services/log-tasks.js';
-import { chosenRoleOf, printProjectDefinition } from '../fields/services/project-definition.js';
+import { chosenRoleOf, printProjectDefinition, withoutDefaultRole } from '../fields/services/project-definition.js';
 import { causeOf, type ProjectService, toListedProject } from '../fields/services/project-rows.js';
 import type { ProjectDetail, ProjectUrl } from '../fields/services/service-rows.js';
 import { deepEqualIgnoringUndefined } from '../model/same-value.js';
@@ -86,7 +86,7 @@ async function fetchApps(services: ProjectSource, project: ProjectResource, sign
 function listUrls({ name: service, routes }: ProjectService, app: AppReport | undefined): readonly ProjectUrl[] {
   if (app?.routes === undefined) return routes.map((url) => ({ service, url, problem: '' }));
   return app.routes.flatMap(({ key, problems: [first], urls }) => {
-    const problem = first === undefined ? '' : `${first.message} ${first.remedy}`;
+    const problem = first === undefined ? '' : `${withoutDefaultRole(first.message)} ${first.remedy}`;
     return (urls.length > 0 ? urls : [key]).map((url) => ({ service, url, problem }));
   });
 }

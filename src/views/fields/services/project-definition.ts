@@ -9,6 +9,11 @@ export function chosenRoleOf(role: string): string | undefined {
   return role === DEFAULT_RESIDENT_ROLE ? undefined : role;
 }
 
+/** Removes the built-in scheduler's own role from one of its sentences, for display. */
+export function withoutDefaultRole(message: string): string {
+  return message.replace(` for role ${DEFAULT_RESIDENT_ROLE}.`, '.');
+}
+
 /** Prints the definition as YAML. A document without a role keeps the role of the deployed project. */
 export function printProjectDefinition({ definition, role }: ProjectResource): string {
   return stringify(withImageCheckKey({ ...definition, role: chosenRoleOf(role) }), { lineWidth: 0 });

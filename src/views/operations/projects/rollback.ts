@@ -15,10 +15,17 @@ export interface RollbackPlan {
   readonly lines: readonly PlanLine[];
 }
 
-/** Returns the plan, or throws the refusal that the rollback would get. `isDryRun` says that no rollback follows. */
+interface RollbackStyle extends PlanStyle {
+  /** No rollback follows, so the lack of a plan is an error. */
+  readonly isDryRun: boolean;
+  /** The user sees the plan before confirming, and can still change the options. */
+  readonly isPreview?: boolean;
+}
+
+/** Returns the plan, or throws the refusal that the rollback would get. */
 export async function planRollback(
   request: RollbackRequest,
-  style: PlanStyle & { readonly isDryRun: boolean },
+  style: RollbackStyle,
   session: ProjectSession,
   catalog: VolumeCatalog,
 ): Promise<RollbackPlan> {
@@ -38,9 +45,10 @@ export async function planRollback(
     ...(await warnOfHiddenFiles(plan, definition as ProjectDocument, catalog)),
   ];
   if (plan.secrets === undefined || request.keep_secrets) return { plan, lines };
-  const remedy = style.isDryRun
-    ? 'To keep the current ones, add'
-    : 'If so, deploy the current ones again, and roll back with';
+  const remedy =
+    style.isDryRun || style.isPreview
+      ? 'To keep the current ones, add'
+      : 'If so, deploy the current ones again, and roll back with';
   const warning = `the restored secret versions may have been revoked. ${remedy} --keep-secrets.`;
   return { plan, lines: [...lines, warningLine(warning)] };
 }

@@ -60,7 +60,7 @@ export const PROJECT_REQUESTS = [
   }),
   defineRequest('planProjectRollback', { project: text, change: rollback }, async (context, request) => {
     const { from: _, ...change } = request.change;
-    const style = { isDryRun: false, keepsIds: false };
+    const style = { isDryRun: false, isPreview: true, keepsIds: false };
     const session = await openProjectSession(context);
     const { lines } = await planRollback(
       { kind: 'project', name: request.project, ...change },

@@ -17,8 +17,9 @@ interface FieldProps {
 export function NameFields({ draft, onChange }: FieldProps) {
   const roles = useSession()?.roles;
   const suggestions = useId();
-  const named = roles?.filter((role) => !role.includes('*')) ?? [];
-  const hasChoice = roles === undefined || roles.length > 1 || named.length < roles.length;
+  // A pattern such as `shop/%` stands for the roles below a team's own.
+  const named = roles?.filter((role) => !role.includes('%')) ?? [];
+  const hasChoice = named.length !== 1;
   return (
     <div className="field-row">
       <label>

@@ -17,7 +17,7 @@ import { PlanLines } from './plan-lines.js';
 import { VariablesEditor } from './variables-editor.js';
 import './project-editor.css';
 
-const VIEWS = { variables: 'Variables', definition: 'Definition', compose: 'Replace with a Compose file' };
+const VIEWS = { variables: 'Variables', definition: 'Definition', compose: 'Compose file' };
 const VIEW_NAMES = ['variables', 'definition', 'compose'] as const;
 
 interface DeployFormProps {
@@ -82,7 +82,10 @@ export function DeployForm({ stored: loaded, onReset }: DeployFormProps) {
           {stored === undefined && <NameFields draft={draft} onChange={change} />}
           {isCompose && (
             <UploadButton name="Upload a Compose file" onText={(compose) => change({ compose })}>
-              Paste a Compose file or a project document below. It cannot build images or use local files.
+              {stored === undefined
+                ? 'Paste a Compose file or a project document.'
+                : 'Paste a Compose file to replace the definition.'}{' '}
+              It cannot build images or use local files.
             </UploadButton>
           )}
           {view === 'variables' ? (
