@@ -17,7 +17,6 @@ import {
   type SchedulerConnectionOptions,
   type SchedulerRequest,
 } from './connection/scheduler-connection.js';
-import type { NamesReport } from './names.js';
 import { HttpNativeClient, type NativeClient, withFallback } from './native-client.js';
 import type { ProjectSummary } from './projects.js';
 import type {
@@ -36,6 +35,7 @@ import type {
   VolumesReport,
   WorkloadNeeds,
 } from './reports.js';
+import type { SearchReport } from './search.js';
 
 /** An event from the scheduler's event stream. `type` is a Marathon or mesoctl event name. */
 export interface ServicesStreamEvent {
@@ -95,9 +95,9 @@ export class ServicesClient {
   }
 
   /** Returns the objects whose names match `text` best. Rejects with REFUSED if the scheduler predates this route. */
-  async searchNames(text: string, signal: AbortSignal): Promise<NamesReport> {
-    const report = await this.#requestOptional(`/mesoctl/v1/names?${new URLSearchParams({ text })}`, signal);
-    if (report !== undefined) return report as NamesReport;
+  async searchNames(text: string, signal: AbortSignal): Promise<SearchReport> {
+    const report = await this.#requestOptional(`/mesoctl/v1/search?${new URLSearchParams({ text })}`, signal);
+    if (report !== undefined) return report as SearchReport;
     throw new MesoError(
       'REFUSED',
       'the built-in scheduler runs an earlier version without search: upgrade all masters',

@@ -36,10 +36,10 @@ import {
   showJob,
   startRun,
 } from './jobs.js';
-import { searchNames } from './names.js';
 import { listProblems } from './problems.js';
 import { listQueue } from './queue.js';
 import { forgetIngress, listRoutes } from './routes.js';
+import { searchNames } from './search.js';
 import { acceptTrafficReport } from './traffic-reports.js';
 import {
   createReservation,
@@ -82,7 +82,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^secret-uses$/, { get: listSecretUses }],
   [/^image-uses$/, { get: listImageUses }],
   [/^deletions$/, { get: listDeletions }],
-  [/^names$/, { get: searchNames }],
+  [/^search$/, { get: searchNames }],
   [/^needs$/, { get: listNeeds }],
   [/^defaults$/, { get: ({ permissions: { defaults } }) => jsonReply({ role: defaults.role, user: defaults.user }) }],
   [/^features$/, { get: () => jsonReply({ features: supportedDefinitionFeatures() }) }],

@@ -1,12 +1,17 @@
 /** Searches projects, apps, jobs, routes and volumes. The scheduler does the matching, so no list is transferred. */
+import { MesoError } from '../../../../base/error.js';
 import { workloadName } from '../../../../base/text/format.js';
 import { findServicesClient } from '../../../../services/api/connection/find-client.js';
+import { hasScheduler } from '../../../../services/api/connection/find-services.js';
 import { toVolumeRows } from '../../../fields/services/volume-rows.js';
 import { NO_RESULTS, type SourceSearch, toResults } from './source.js';
 
 export const searchWorkloads: SourceSearch = async (context, text, signal) => {
   const services = await findServicesClient(context, signal);
-  if (services === undefined) return NO_RESULTS;
+  if (services === undefined) {
+    if (!(await hasScheduler(context.client, signal))) return NO_RESULTS;
+    throw new MesoError('NO_LEADER', 'the built-in scheduler is restarting: try again in a moment');
+  }
   const { apps, hasMore, jobs, projects, routes, volumeReports, volumes } = await services.searchNames(text, signal);
   const volumeRows = toVolumeRows(volumeReports);
   const volumeMatches = volumes.flatMap(({ item: { agentId, id }, ...match }) => {

@@ -1,10 +1,10 @@
-/** GET /mesoctl/v1/names: searches the names that the caller may see. It computes the state only of the best matches. */
+/** GET /mesoctl/v1/search: searches the names that the caller may see. It computes the state only of the best matches. */
 
 import { workloadName } from '../../../base/text/format.js';
 import { MAX_SEARCH_CHARS, NameSearch } from '../../../base/text/name-search.js';
 import { labelOfJob } from '../../../wire/job-label.js';
-import type { NamesReport } from '../../api/names.js';
 import type { VolumeReport } from '../../api/reports.js';
+import type { SearchReport } from '../../api/search.js';
 import { ownerOfRelease } from '../../auth/permissions.js';
 import { appStatusOf } from '../../core/read/problems.js';
 import { listProjects } from '../../core/state/projects.js';
@@ -40,7 +40,7 @@ export async function searchNames(request: ApiRequest): Promise<Reply> {
     volumes: volumes.matches.map(({ item: { agentId, id }, ...match }) => ({ ...match, item: { agentId, id } })),
     volumeReports: allVolumes.filter(({ appId }) => owners.has(appId)),
     hasMore: [projects, apps, jobs, routes, volumes].some(({ hasMore }) => hasMore),
-  } satisfies NamesReport);
+  } satisfies SearchReport);
 }
 
 function searchProjects({ permissions, services: { jobs, view } }: ApiRequest, text: string) {
@@ -52,7 +52,7 @@ function searchProjects({ permissions, services: { jobs, view } }: ApiRequest, t
 
 async function searchApps({ permissions, services: { view } }: ApiRequest, text: string) {
   const apps = new NameSearch<string>(text);
-  const routes = new NameSearch<NamesReport['routes'][number]['item']>(text);
+  const routes = new NameSearch<SearchReport['routes'][number]['item']>(text);
   await forEachInTimeSlices([...view.apps.values()], ({ isDeleting, spec }) => {
     if (!permissions.maySee(spec)) return;
     apps.add(spec.id, workloadName(spec.id), [spec.id]);

@@ -1,9 +1,9 @@
-/** The response of `GET /mesoctl/v1/names?text=TEXT`: the few objects of each kind whose names match best. */
+/** The response of `GET /mesoctl/v1/search?text=TEXT`: the few objects of each kind whose names match best. */
 import type { NameMatch } from '../../base/text/name-search.js';
 import type { ServiceProblem } from '../records/problems.js';
 import type { AppReport, VolumeReport } from './reports.js';
 
-export interface NamesReport {
+export interface SearchReport {
   /** Each item is the project's name. */
   readonly projects: readonly NameMatch<string>[];
   readonly apps: readonly NameMatch<
