@@ -399,7 +399,7 @@ export interface TaskLogSubscriptionRequest {
   readonly part: 'log';
   /** Row key of the task. */
   readonly task: string;
-  /** `auto` selects stderr if the task has failed and written to it, and otherwise stdout. */
+  /** `auto` is the default view, which merges both streams and labels each line with its stream. */
   readonly file: 'stdout' | 'stderr' | 'auto';
 }
 

@@ -4,16 +4,18 @@
  */
 import { type ComponentType, type ReactNode, useEffect, useState } from 'react';
 import { EmptyState, LoadingSkeleton } from '../components/empty-state.js';
+import { Page } from './page.js';
 
 const LOAD_TIMEOUT_MS = 30_000;
 
 /**
  * Wraps the default export of a dynamic import: `loadOnDemand(() => import('./editor.js'))`. Call it at module level.
- * `placeholder` is shown while the code loads; pass null for a dialog.
+ * Without `placeholder`, the component is a whole page. Otherwise `placeholder` is shown while the code loads; pass null
+ * for a dialog.
  */
 export function loadOnDemand<Props extends object>(
   load: () => Promise<{ readonly default: ComponentType<Props> }>,
-  placeholder: ReactNode = <LoadingSkeleton lines={12} />,
+  placeholder?: ReactNode,
 ): ComponentType<Props> {
   let Loaded: ComponentType<Props> | undefined;
   return function OnDemand(props: Props) {
@@ -31,7 +33,13 @@ export function loadOnDemand<Props extends object>(
       return () => clearTimeout(timer);
     }, []);
     if (Loaded !== undefined) return <Loaded {...props} />;
-    return state === 'failed' ? <LoadFailure /> : placeholder;
+    if (placeholder !== undefined) return state === 'failed' ? <LoadFailure /> : placeholder;
+    if (state !== 'failed') return <LoadingSkeleton lines={12} />;
+    return (
+      <Page title="Page not loaded" command="mesoctl top">
+        <LoadFailure />
+      </Page>
+    );
   };
 }
 
