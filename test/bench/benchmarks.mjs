@@ -31,6 +31,7 @@ export const BENCHMARKS = {
     nodeFlags: ['--max-semi-space-size=64', LARGE_HEAP],
   },
   routes: { summary: 'The time until the ingress serves a changed route' },
+  search: { summary: "The web UI's search, with 10,000 agents and 10,000 apps" },
   sharing: { summary: 'Spark, Dask and MPI on one cluster, under three policies' },
   'small-cluster': { summary: 'One master and one agent, beside Nomad' },
   'source-deploy': { summary: 'Deploying a one-line change, beside podman' },
