@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect } from 'vitest';
 import { CommandHost } from '../e2e/cli-process.js';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 import { type Browser, CASE_MS, visit } from './browser.js';
+import { findEditor, readEditor } from './code-editor.js';
 import { checkAppearance, createWebTest } from './fixture.js';
 import { setUpProxiedCluster } from './proxied-cluster.js';
 import { EXPECTED, signIn } from './real-apps.js';
@@ -65,7 +66,7 @@ async function open(browser: Browser, path: string, user = 'ann') {
   page.setDefaultTimeout(POLL.timeout);
   page.on('dialog', (dialog) => void dialog.accept());
   await signIn(page, user);
-  const editor = page.getByRole('textbox', { name: 'Definition as YAML' });
+  const editor = findEditor(page);
   const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
   const see = (text: RegExp | string) =>
     expect
@@ -97,7 +98,7 @@ test('links, reloads, downloads, the terminal and the fallback transport work be
   await page.goto(`${cluster.url}/ui/apps/shop%2Fweb`);
   await follow('Log');
   await page.reload();
-  const [download] = await Promise.all([page.waitForEvent('download'), follow('Save')]);
+  const [download] = await Promise.all([page.waitForEvent('download'), follow('Save stdout')]);
   expect(readFileSync(await download.path(), 'utf8')).toContain('started');
   await press('Terminal');
   const terminal = page.frameLocator('iframe[title=Terminal]');
@@ -126,12 +127,11 @@ test('links, reloads, downloads, the terminal and the fallback transport work be
 test('a new app is validated, planned as by app deploy, and never replaces an existing one', async ({ web }) => {
   const { editor, follow, messages, page, press, review, unexpectedErrors } = await open(web.browser, '/ui/apps');
   await follow('New app');
-  const template = await editor.inputValue();
+  const template = 'kind: app\nname: hello\ncmd: sleep 1000\nhealth: { cmd: "true" }\n';
   await review('id: a\ncmd: x\ncpus: many\nmem: [1]', /Line 3 ?: .*Line 4 ?: /);
   await press('Line 3');
-  expect(
-    await editor.evaluate((input: HTMLTextAreaElement) => input.value.slice(input.selectionStart, input.selectionEnd)),
-  ).toBe('cpus: many');
+  await editor.pressSequentially('cpus: 1');
+  expect(await readEditor(page)).toBe('id: a\ncmd: x\ncpus: 1\nmem: [1]');
   await review('kind: app\nname: a\ncmd: x\nmem: 64\nreplicas: 2', /Line 4 ?: .*needs a unit.*Line 5 ?: .*instances/);
   await checkAppearance(page, 'editor-errors');
   await review(
@@ -140,7 +140,10 @@ test('a new app is validated, planned as by app deploy, and never replaces an ex
   );
   expect(messages.join()).not.toContain('text of a local file');
   await review('kind: app\nname: a\nbuild: .', /Line 3 ?: build: only the command line builds images/);
-  await review(template.replaceAll('# ', ''), /Line 14 ?: env.DB_PASSWORD: no secret db-password/);
+  await review(
+    `${template}env:\n  DB_PASSWORD: { secret: db-password }`,
+    /Line 6 ?: env.DB_PASSWORD: no secret db-password/,
+  );
   await review(`${template}---\n${SHOP}`, 'takes one definition');
   await review('id: shop/web\ncmd: x', 'app shop/web already exists');
   await review(template, (await cluster.deploy(template, '--dry-run')).trim());
@@ -158,7 +161,7 @@ test('an edit survives navigation and a lost connection, and does not overwrite 
   const stored = async () => (await cluster.services.app('/shop/web', signal()))?.spec;
   const before = await stored();
   await follow('Edit');
-  const original = await editor.inputValue();
+  const original = await readEditor(page);
   await review(`${original}# A comment.`, 'web: no changes');
   expect(await page.getByRole('button', { name: 'Apply' }).count()).toBe(0);
   await review(original.replace('name: shop/web', 'name: other'), 'the name must remain shop/web');
@@ -177,7 +180,7 @@ test('an edit survives navigation and a lost connection, and does not overwrite 
   await page.getByRole('region', { name: 'Plan', exact: true }).getByText('The master is not responding').waitFor();
   await page.context().setOffline(false);
   await page.getByText('Showing stale data').waitFor({ state: 'detached' });
-  expect(await editor.inputValue()).toBe(edited);
+  expect(await readEditor(page)).toBe(edited);
 
   // The page shows the plan and the warning that the command prints.
   const [summary = '', warning = ''] = (await cluster.deploy(edited, '--dry-run')).trim().split('\n');
@@ -215,15 +218,16 @@ test('a job is created and edited, and the scheduler rejects a write that is bas
 }) => {
   const { editor, follow, page, press, review, see } = await open(web.browser, '/ui/jobs');
   await follow('New job');
+  await editor.fill('kind: job\nname: report\nschedule: "0 3 * * *"\ncmd: date');
   await editor.press('Control+Enter');
   await see('report: new job, next at');
   await press('Apply to prod');
   await follow('Edit');
   const first = await cluster.services.job('report', signal());
-  const original = await editor.inputValue();
+  const original = await readEditor(page);
   await editor.fill('  a:');
   await editor.pressSequentially('\nb');
-  expect(await editor.inputValue()).toBe('  a:\n  b');
+  expect(await readEditor(page)).toBe('  a:\n  b');
   await press('Discard…');
   await press('Discard the draft');
   await press('Review changes');
@@ -237,6 +241,26 @@ test('a job is created and edited, and the scheduler rejects a write that is bas
   await expect(put(first?.version)).rejects.toThrow('modified concurrently');
   await expect(put(null)).rejects.toThrow('already exists');
   expect((await cluster.services.job('report', signal()))?.spec.run.cmd).toBe('uptime');
+});
+
+test('a job is submitted with one button, and its page shows the log as text', async ({ web }) => {
+  const { page, press, see, unexpectedErrors } = await open(web.browser, '/ui/new-job');
+  const fields = { Name: 'once', Image: '', Command: 'echo "<b>answer: $((6 * 7))</b>"' };
+  for (const [name, value] of Object.entries(fields)) await page.getByLabel(name, { exact: true }).fill(value);
+  await press('Run the job');
+  await page.getByRole('region', { name: 'Log of the last run' }).getByText('<b>answer: 42</b>').waitFor();
+  await see('Succeeded');
+  await checkAppearance(page, 'job-log');
+  expect(unexpectedErrors()).toEqual([]);
+});
+
+test("the editor warns that a project's next deployment overwrites a change to its service", async ({ web }) => {
+  const file = cluster.write('docs.yaml', '{ kind: project, name: docs, services: { web: { cmd: sleep 1000 } } }');
+  await cluster.run('project', 'deploy', '-f', file, '--detach');
+  await expect.poll(() => cluster.services.app('/docs/web', signal()), POLL).toBeDefined();
+  const { page, review } = await open(web.browser, '/ui/apps/docs%2Fweb/edit');
+  const edited = (await readEditor(page)).replace('1000', '2000');
+  await review(edited, 'The next deployment of the project docs overwrites this change');
 });
 
 test('a secret is created, changed, rolled back and deleted, and its value is never shown or logged', async ({

@@ -12,10 +12,13 @@ export {
   Lexer,
   LineCounter,
   type Node,
+  Pair,
   parseAllDocuments,
   parseDocument,
+  Scalar,
   visit,
   YAMLMap,
+  YAMLSeq,
 } from 'yaml';
 
 /**
@@ -29,6 +32,13 @@ export function stringify(value: unknown, options: ToStringOptions = {}): string
     Seq(_key, list, ancestors) {
       if (isSeq(ancestors.at(-1)) && list.items.every(isScalar)) list.flow = true;
     },
+  });
+  return stringifyDocument(document, options);
+}
+
+/** Like `stringify`, for a parsed document, whose comments and styles are kept. */
+export function stringifyDocument(document: Document, options: ToStringOptions = {}): string {
+  visit(document, {
     Scalar(_key, scalar) {
       if (typeof scalar.value === 'string' && escapeInvisible(scalar.value) !== scalar.value)
         scalar.type = 'QUOTE_DOUBLE';

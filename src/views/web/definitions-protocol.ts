@@ -26,6 +26,8 @@ export interface DeployRequest {
   readonly base?: Omit<StoredDefinition, 'text'> | undefined;
   readonly isDryRun: boolean;
   readonly force: boolean;
+  /** Whether a new job also gets its first run, as with `job run`. */
+  readonly startsRun?: boolean | undefined;
 }
 
 export type DeployResult =

@@ -1,14 +1,13 @@
 /** Backend of the app and job editor. It parses and plans like `app deploy`, but never reads local files. */
 
-import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { assertPresent } from '../../../base/assert.js';
 import { MesoError, type MesoErrorCode } from '../../../base/error.js';
 import { workloadName } from '../../../base/text/format.js';
 import { diffLines } from '../../../base/text/line-diff.js';
-import { stringify } from '../../../base/text/yaml.js';
-import { exceedsYamlTokens, type ParsedYamlDocument, parseYamlDocuments } from '../../../base/text/yaml-text.js';
-import { withinTimeout } from '../../../client/within-timeout.js';
+import { isMap, stringify } from '../../../base/text/yaml.js';
+import type { ParsedYamlDocument } from '../../../base/text/yaml-text.js';
+import type { ChangeResponse } from '../../../services/api/changes.js';
 import type { NativeClient } from '../../../services/api/native-client.js';
 import { withConflictAdvice } from '../../../services/api/services-error.js';
 import { withImageCheckKey } from '../../../services/formats/native/image-check.js';
@@ -23,13 +22,13 @@ import type { DefinitionKind, DeployRequest, DeployResult, StoredDefinition } fr
 import * as field from '../read-message.js';
 import { defineRequest } from '../request-handler.js';
 import type { BrowserClientContext } from '../subscriptions/subscription.js';
-import { findScheduler, masterSessionOf, withDeadline } from './cluster-access.js';
+import { findScheduler, withDeadline } from './cluster-access.js';
+import { parseWithinLimits, requireOperateLevel, revisionOf } from './definition-input.js';
 
 /** The name of the editor's text in messages. */
 const FILE = 'Definition';
-/** Parsing blocks the thread that serves all browsers. This allows about 2,500 keys. */
-const MAX_TOKENS = 20_000;
-const MAX_ALIAS_EXPANSION = { nodes: 5_000, chars: 2 ** 20 };
+const PROJECT_ADVICE =
+  'This editor takes one app or job. Deploy a project or Compose file under Projects > New project.';
 
 const definitionKind = z.enum(['app', 'job']);
 
@@ -43,6 +42,7 @@ export const DEFINITION_REQUESTS = [
       base: z.object({ id: field.text, revision: field.text }).optional(),
       isDryRun: z.boolean(),
       force: z.boolean(),
+      startsRun: z.boolean().optional(),
     },
     deployDefinition,
   ),
@@ -61,9 +61,13 @@ async function deployDefinition(
   context: BrowserClientContext,
   request: Omit<DeployRequest, 'ask'>,
 ): Promise<DeployResult> {
-  await requireOperateLevel(context);
-  const { base, force, isDryRun, kind } = request;
-  const definition = requireOneDefinition(parseDefinitionFile(parseWithinLimits(request.text), FILE), request);
+  await requireOperateLevel(context, 'apps and jobs');
+  const { base, force, isDryRun, kind, startsRun = false } = request;
+  if (startsRun && (kind !== 'job' || base !== undefined))
+    throw new MesoError('BAD_INPUT', 'Only a new job can be saved and run in one step.');
+  const written = parseWithinLimits(request.text, FILE, 'mesoctl app deploy FILE');
+  rejectProjects(written);
+  const definition = requireOneDefinition(parseDefinitionFile(written, FILE), request);
   const { id, source } = definition;
   const services = requireServices(await findScheduler(context));
   const { native } = services;
@@ -88,11 +92,16 @@ async function deployDefinition(
   const project = await withDeadline(async (signal) => (await services[kind](id, signal))?.project);
   if (project !== undefined)
     messages.push(`The next deployment of the project ${project} overwrites this change. Change its file too.`);
-  const preview = { id, summary: `${planned.name}: ${planned.summary}`, isLocked, warnings: messages };
+  const summary = `${planned.name}: ${startsRun && !isDryRun ? 'saved, and a run was submitted' : planned.summary}`;
+  const preview = { id, summary, isLocked, warnings: messages };
   if (!hasChanges) return { ...preview, outcome: 'unchanged', diff: [] };
   if (!isDryRun)
     await submitDocuments([source], (documents) =>
-      withDeadline((signal) => native.apply({ documents, force, if_version: version }, signal)),
+      withDeadline<Pick<ChangeResponse, 'warnings'>>((signal) =>
+        startsRun
+          ? native.submitRun({ document: documents[0], if_version: null, attached: false }, signal)
+          : native.apply({ documents, force, if_version: version }, signal),
+      ),
     ).catch((error: unknown) => {
       throw withConflictAdvice(error, 'locked', ['review the changes again']);
     });
@@ -122,7 +131,7 @@ async function readStored(native: NativeClient, kind: DefinitionKind, id: string
   const text = toYaml(withImageCheckKey(found.definition));
   return {
     version: found.version,
-    stored: { id, text, revision: createHash('sha256').update(text).digest('base64url') },
+    stored: { id, text, revision: revisionOf(text) },
   };
 }
 
@@ -130,34 +139,17 @@ function toYaml(document: object): string {
   return stringify(document, { lineWidth: 0 });
 }
 
-/** Keeps accounts that can change nothing from occupying the parser. The scheduler authorizes the change itself. */
-async function requireOperateLevel(context: BrowserClientContext): Promise<void> {
-  const { client, timeoutMs } = masterSessionOf(context);
-  const { whoami } = await withinTimeout(timeoutMs, 'the master', (signal) =>
-    client.callExtension({ type: 'WHOAMI' }, { signal }),
-  );
-  if (whoami?.level === 'VIEW' || whoami?.level === 'FRAMEWORK')
-    throw new MesoError(
-      'NOT_ALLOWED',
-      `Permission denied for ${whoami.principal}: changing apps and jobs requires level operate`,
-    );
-}
-
-function parseWithinLimits(text: string): readonly ParsedYamlDocument[] {
-  if (exceedsYamlTokens(text, MAX_TOKENS))
-    throw new MesoError('BAD_INPUT', 'The definition is too large for the editor. Use: mesoctl app deploy FILE');
-  return parseYamlDocuments(text, FILE, MAX_ALIAS_EXPANSION);
+/** Runs before validation, which would report each key of a Compose file as unknown. */
+function rejectProjects(documents: readonly ParsedYamlDocument[]): void {
+  if (documents.some(({ document }) => isMap(document.contents) && document.has('services')))
+    throw new MesoError('BAD_INPUT', PROJECT_ADVICE);
 }
 
 function requireOneDefinition(
   { definitions: [first, second], projects: [project] }: ReturnType<typeof parseDefinitionFile>,
   { base, kind }: Pick<DeployRequest, 'base' | 'kind'>,
 ): LocatedDefinition {
-  if (project !== undefined)
-    throw new MesoError(
-      'BAD_INPUT',
-      project.locate(['kind'], 'the editor takes one app or job. For a project, use: mesoctl project deploy -f FILE'),
-    );
+  if (project !== undefined) throw new MesoError('BAD_INPUT', project.locate(['kind'], PROJECT_ADVICE));
   if (first === undefined) throw new MesoError('BAD_INPUT', `The text defines no ${kind}.`);
   if (second !== undefined)
     throw errorAtName(

@@ -1,49 +1,33 @@
-/** The page that creates or edits an app or job as YAML. A change can be applied only after its plan has been shown. */
+/**
+ * The page that creates or edits an app or job in a short form and as YAML. A change can be applied only after its
+ * plan has been shown. A new job changes nothing that exists, so it can be submitted at once.
+ */
 
-import { type ReactNode, useEffect, useRef, useState } from 'react';
+import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react';
 import { workloadName } from '../../../base/text/format.js';
 import { diffLines } from '../../../base/text/line-diff.js';
 import { splitPosition } from '../../../base/text/source-position.js';
 import { ConfirmButton } from '../components/confirm-button.js';
 import { EmptyState, LoadingSkeleton } from '../components/empty-state.js';
+import { EquivalentCommand } from '../components/equivalent-command.js';
 import { Panel } from '../components/panel.js';
 import { SeverityGlyph } from '../components/state.js';
 import type { DefinitionKind, DeployPreview, DeployResult, StoredDefinition } from '../definitions-protocol.js';
 import { formatRequestError, sendRequest, useClusterName, useRequest } from '../live/hooks.js';
 import type { PageProps } from '../routes.js';
-import { usePermissionDeniedReason } from '../shell/account.js';
+import { usePermissionDeniedReason, useSession } from '../shell/account.js';
 import { Page, showActionResult } from '../shell/page.js';
 import { Link, navigate } from '../shell/router.js';
 import { servicePath } from './apps/app-links.js';
 import { DiffView } from './apps/service-panels.js';
+import { deployCommand, submitJobCommand } from './editor/editor-commands.js';
+import { readForm } from './editor/form-text.js';
+import { ShortForm } from './editor/short-form.js';
+import { buildTemplate } from './editor/templates.js';
 import { useDraft } from './editor/use-draft.js';
-import { selectLine, YamlInput } from './editor/yaml-input.js';
+import { useForm } from './editor/use-form.js';
+import { YamlInput, type YamlInputHandle } from './editor/yaml-input.js';
 import './editor/editor.css';
-
-const TEMPLATES: Readonly<Record<DefinitionKind, string>> = {
-  app: `kind: app
-name: hello
-cmd: while true; do date | tee alive; sleep 10; done
-instances: 1
-cpus: 0.1
-mem: 64M
-health: { cmd: test -s alive }
-
-# image: alpine
-# ports: { http: 0 }
-# routes: [https://hello.example.com]
-# env:
-#   MODE: production
-#   DB_PASSWORD: { secret: db-password }
-`,
-  job: `kind: job
-name: report
-schedule: "0 3 * * *"
-cmd: date
-cpus: 0.1
-mem: 64M
-`,
-};
 
 type Review = DeployResult | { readonly outcome: 'failed'; readonly errors: readonly string[] };
 
@@ -80,7 +64,7 @@ function Editor({ kind, id }: EditorProps) {
     <Page
       title={id === undefined ? `New ${kind}` : `Edit ${workloadName(id)}`}
       crumbs={crumbs}
-      command="mesoctl app deploy FILE --dry-run"
+      command={deployCommand('--dry-run')}
     >
       {deniedReason === '' ? (
         <EditorForm key={generation} kind={kind} id={id} onReset={() => setGeneration(generation + 1)} />
@@ -96,12 +80,21 @@ function EditorForm({ kind, id, onReset }: EditorProps & { readonly onReset: () 
   const loaded = useRequest(id === undefined ? undefined : { ask: 'definition', kind, id });
   const [review, setReview] = useState<Review>();
   const [isBusy, setBusy] = useState(false);
-  const input = useRef<HTMLTextAreaElement>(null);
+  const input = useRef<YamlInputHandle>(null);
   const plan = useRef<HTMLDivElement>(null);
   useEffect(() => {
     if (review !== undefined) plan.current?.scrollIntoView({ block: 'nearest' });
   }, [review]);
   const base = draft?.base ?? (loaded.state === 'success' ? loaded.value : undefined);
+  const roles = useSession()?.roles;
+  const text = draft?.text ?? base?.text ?? buildTemplate(kind, roles);
+  const edit = (next: string) => {
+    setDraft({ text: next, base });
+    // Errors and conflicts remain visible while the user resolves them, but a plan is valid only for its text.
+    if (review !== undefined && 'summary' in review) setReview(undefined);
+  };
+  const form = useForm(text, kind, edit);
+  const stored = useMemo(() => base && readForm(base.text, kind).values, [base, kind]);
   if (id !== undefined && base === undefined)
     return loaded.state === 'error' ? (
       <EmptyState title="Cannot load the definition" severity="unknown">
@@ -110,9 +103,8 @@ function EditorForm({ kind, id, onReset }: EditorProps & { readonly onReset: () 
     ) : (
       <LoadingSkeleton lines={12} />
     );
-  const text = draft?.text ?? base?.text ?? TEMPLATES[kind];
 
-  const submit = async ({ isDryRun = true, force = false, from = base } = {}) => {
+  const submit = async ({ isDryRun = true, force = false, startsRun = false, from = base } = {}) => {
     setBusy(true);
     const request = {
       ask: 'deploy',
@@ -121,6 +113,7 @@ function EditorForm({ kind, id, onReset }: EditorProps & { readonly onReset: () 
       base: from && { id: from.id, revision: from.revision },
       isDryRun,
       force,
+      startsRun,
     } as const;
     const result = await sendRequest(request).catch(
       (error: unknown): Review => ({ outcome: 'failed', errors: formatRequestError(error).split('\n') }),
@@ -133,11 +126,6 @@ function EditorForm({ kind, id, onReset }: EditorProps & { readonly onReset: () 
     // The user may have left the editor during the request.
     if (input.current !== null) navigate(servicePath(kind, result.id));
   };
-  const edit = (next: string) => {
-    setDraft({ text: next, base });
-    // Errors and conflicts remain visible while the user resolves them, but a plan is valid only for its text.
-    if (review !== undefined && 'summary' in review) setReview(undefined);
-  };
   const rebase = (current: StoredDefinition) => {
     setDraft({ text, base: current });
     void submit({ from: current });
@@ -147,52 +135,74 @@ function EditorForm({ kind, id, onReset }: EditorProps & { readonly onReset: () 
     onReset();
     return 'Discarded the draft.';
   };
-  const goToLine = (line: number) => input.current && selectLine(input.current, line);
+  const goToLine = (line: number) => input.current?.selectLine(line);
   const errors = review?.outcome === 'failed' ? review.errors : [];
+  const isNewJob = kind === 'job' && id === undefined;
   return (
     <div className="cols">
-      <Panel title="Definition" about={draft ? 'Draft, kept in this tab' : 'YAML or JSON'} wide={7}>
-        <YamlInput
-          ref={input}
-          text={text}
-          errorLines={errors.flatMap((error) => splitPosition(error)?.line ?? [])}
-          isReadOnly={isBusy}
-          onChange={edit}
-          onSubmit={() => void submit()}
-        />
-        <div className="actions">
-          <button
-            type="button"
-            className={review?.outcome === 'planned' ? 'btn' : 'btn main'}
-            disabled={isBusy}
-            onClick={() => void submit()}
-          >
-            Review changes
-          </button>
-          {draft && (
-            <ConfirmButton name="Discard…" title="Discard your draft?" action="Discard the draft" onConfirm={discard} />
-          )}
-        </div>
-      </Panel>
-      <Panel title="Plan" wide={5}>
-        <div ref={plan} className="editor-plan" aria-live="polite" aria-busy={isBusy}>
-          {review === undefined && (
-            <p className="hint">
-              Review changes (Ctrl+Enter) validates the text and shows what would restart. Nothing changes until you
-              apply the plan.
-            </p>
-          )}
-          <Messages severity="bad" texts={errors} onLine={goToLine} />
-          {review?.outcome === 'conflict' && (
-            <Conflict before={base?.text ?? ''} current={review.current} onContinue={rebase} />
-          )}
-          {review !== undefined && 'summary' in review && (
-            <Plan preview={review} isBusy={isBusy} onApply={(force) => void submit({ isDryRun: false, force })}>
-              <Messages severity="waiting" texts={review.warnings} onLine={goToLine} />
-            </Plan>
-          )}
-        </div>
-      </Panel>
+      <ShortForm kind={kind} form={form} stored={stored} isBusy={isBusy} />
+      <div className="w7">
+        <Panel title="Definition" about={draft ? 'Draft, kept in this tab' : 'YAML or JSON'} className="editor-text">
+          <YamlInput
+            ref={input}
+            text={text}
+            schema={kind}
+            errorLines={errors.flatMap((error) => splitPosition(error)?.line ?? [])}
+            isReadOnly={isBusy}
+            onChange={edit}
+            onSubmit={() => void submit()}
+          />
+          <div className="actions">
+            {isNewJob && (
+              <button
+                type="button"
+                className="btn main"
+                disabled={isBusy}
+                onClick={() => void submit({ isDryRun: false, startsRun: !form.hasTrigger })}
+              >
+                {form.hasTrigger ? 'Schedule the job' : 'Run the job'}
+              </button>
+            )}
+            <button
+              type="button"
+              className={isNewJob || review?.outcome === 'planned' ? 'btn' : 'btn main'}
+              disabled={isBusy}
+              onClick={() => void submit()}
+            >
+              Review changes
+            </button>
+            {draft && (
+              <ConfirmButton
+                name="Discard…"
+                title="Discard your draft?"
+                action="Discard the draft"
+                onConfirm={discard}
+              />
+            )}
+          </div>
+          {isNewJob && <EquivalentCommand command={submitJobCommand(form)} />}
+        </Panel>
+        <Panel title="Plan">
+          <div ref={plan} className="editor-plan" aria-live="polite" aria-busy={isBusy}>
+            {review === undefined && (
+              <p className="hint">
+                {isNewJob
+                  ? 'Review changes (Ctrl+Enter) validates the text. Applying its plan saves the job without starting a run.'
+                  : 'Review changes (Ctrl+Enter) validates the text and shows what would restart. Nothing changes until you apply the plan.'}
+              </p>
+            )}
+            <Messages severity="bad" texts={errors} onLine={goToLine} />
+            {review?.outcome === 'conflict' && (
+              <Conflict before={base?.text ?? ''} current={review.current} onContinue={rebase} />
+            )}
+            {review !== undefined && 'summary' in review && (
+              <Plan preview={review} isBusy={isBusy} onApply={(force) => void submit({ isDryRun: false, force })}>
+                <Messages severity="waiting" texts={review.warnings} onLine={goToLine} />
+              </Plan>
+            )}
+          </div>
+        </Panel>
+      </div>
     </div>
   );
 }
@@ -232,6 +242,7 @@ function Plan({ preview: { diff, isLocked, outcome, summary }, isBusy, onApply, 
               Apply to {cluster}
             </button>
           </div>
+          <EquivalentCommand command={isLocked ? deployCommand('--force') : deployCommand()} />
         </>
       )}
     </>

@@ -1,55 +1,74 @@
-/** A text area with line numbers that keeps the indentation on Enter. Tab moves the focus, as in any form. */
-import { type KeyboardEvent, type Ref, useRef } from 'react';
+/** The input for a YAML text. It loads the code editor on demand, and is a plain text area if that fails. */
+import { type Ref, useEffect, useImperativeHandle, useLayoutEffect, useRef, useState } from 'react';
+import { formatCount } from '../../../../base/text/format.js';
+import type { CodeEditor, CodeEditorProps } from './code-editor.js';
+import { PlainInput } from './plain-input.js';
+import './yaml-input.css';
 
-interface YamlInputProps {
-  readonly ref: Ref<HTMLTextAreaElement>;
-  readonly text: string;
-  /** The kind of document whose keys are completed and checked. */
-  readonly schema?: 'app' | 'job' | 'project' | undefined;
-  readonly errorLines: readonly number[];
-  readonly isReadOnly: boolean;
-  readonly onChange: (text: string) => void;
-  readonly onSubmit: () => void;
+export interface YamlInputHandle {
+  /** Selects a line, counted from 1, and scrolls to it. */
+  selectLine(line: number): void;
 }
 
-export function YamlInput({ ref, text, errorLines, isReadOnly, onChange, onSubmit }: YamlInputProps) {
-  const gutter = useRef<HTMLPreElement>(null);
-  const numbers = text.split('\n').map((_, index) => index + 1);
-  const onKeyDown = (event: KeyboardEvent<HTMLTextAreaElement>) => {
-    if (event.key !== 'Enter' || event.nativeEvent.isComposing || isReadOnly) return;
-    if (event.ctrlKey || event.metaKey) return onSubmit();
-    const line = text.slice(0, event.currentTarget.selectionStart).split('\n').at(-1) ?? '';
-    // Unlike an assignment to the value, this command keeps the undo history.
-    if (document.execCommand('insertText', false, `\n${/^ */.exec(line)?.[0]}`)) event.preventDefault();
-  };
+interface YamlInputProps extends Omit<CodeEditorProps, 'label' | 'onChecked'> {
+  readonly ref?: Ref<YamlInputHandle> | undefined;
+  /** The accessible name. */
+  readonly label?: string;
+}
+
+const LABEL = 'Definition as YAML';
+const LOAD_TIMEOUT_MS = 15_000;
+
+export function YamlInput(props: YamlInputProps) {
+  const [isPlain, setPlain] = useState(false);
+  if (!isPlain) return <CodeInput {...props} onUnavailable={() => setPlain(true)} />;
   return (
-    <div className="yaml-input">
-      <pre ref={gutter} aria-hidden="true">
-        {numbers.map((line) => (errorLines.includes(line) ? <mark key={line}>{line}</mark> : `${line}\n`))}
-      </pre>
-      <textarea
-        ref={ref}
-        aria-label="Definition as YAML"
-        aria-invalid={errorLines.length > 0}
-        wrap="off"
-        autoCapitalize="off"
-        autoCorrect="off"
-        spellCheck={false}
-        readOnly={isReadOnly}
-        value={text}
-        onChange={(event) => onChange(event.target.value)}
-        onKeyDown={onKeyDown}
-        onScroll={(event) => gutter.current?.scrollTo(0, event.currentTarget.scrollTop)}
-      />
-    </div>
+    <>
+      <PlainInput label={LABEL} {...props} />
+      <p className="yaml-status hint">The code editor did not load, so keys are not completed. Reload to try again.</p>
+    </>
   );
 }
 
-/** Selects a line, counted from 1, and scrolls to it. */
-export function selectLine(input: HTMLTextAreaElement, line: number): void {
-  const lines = input.value.split('\n');
-  const end = lines.slice(0, line).join('\n').length;
-  input.focus();
-  input.setSelectionRange(end - (lines[line - 1]?.length ?? 0), end);
-  input.scrollTo(0, (input.scrollHeight * line) / lines.length - input.clientHeight / 2);
+function CodeInput({ ref, onUnavailable, ...given }: YamlInputProps & { readonly onUnavailable: () => void }) {
+  const host = useRef<HTMLDivElement>(null);
+  const editor = useRef<CodeEditor>(undefined);
+  const [[problem, ...others], setProblems] = useState<readonly string[]>([]);
+  const props = { label: LABEL, ...given, onChecked: setProblems, onUnavailable };
+  const latest = useRef(props);
+  useLayoutEffect(() => {
+    latest.current = props;
+    editor.current?.update(props);
+  });
+  useEffect(() => {
+    let isMounted = true;
+    const timer = setTimeout(() => latest.current.onUnavailable(), LOAD_TIMEOUT_MS);
+    import('./code-editor.js')
+      .then(({ CodeEditor }) => {
+        if (isMounted && host.current !== null) editor.current = new CodeEditor(host.current, latest.current);
+      })
+      .catch(() => latest.current.onUnavailable())
+      .finally(() => clearTimeout(timer));
+    return () => {
+      isMounted = false;
+      clearTimeout(timer);
+      editor.current?.destroy();
+      editor.current = undefined;
+    };
+  }, []);
+  useImperativeHandle(ref, () => ({ selectLine: (line) => editor.current?.selectLine(line) }));
+  return (
+    <>
+      <div className="yaml-input">
+        <div ref={host} />
+      </div>
+      <p className="yaml-status hint">
+        <span role="status" className="bad">
+          {problem}
+          {others.length > 0 && ` (and ${formatCount(others.length)} more; F8 moves to the next)`}
+        </span>
+        {problem === undefined && given.schema !== undefined && 'Ctrl+Space suggests keys.'}
+      </p>
+    </>
+  );
 }
