@@ -22,6 +22,7 @@ import { TaskLogAndShellLinks } from './apps/app-links.js';
 import { JobActions, StopOrRetryRunButton } from './apps/job-actions.js';
 import { ServicesErrorBanner, ServicesPlaceholder } from './apps/no-services.js';
 import { DefinitionPanel, ExplanationBox } from './apps/service-panels.js';
+import { TaskLog } from './task/task-tabs.js';
 
 export default function Job({ params: { job: id = '' } }: PageProps) {
   const payload = useSubscription({ part: 'job', job: id });
@@ -50,7 +51,7 @@ interface KnownJobProps {
 
 function KnownJob({ payload, row, cluster, command }: KnownJobProps) {
   const { definition, details, error, explanation, members, progress, rows } = payload;
-  const { key, last, nextAt, severity } = row;
+  const { last, nextAt, severity } = row;
   return (
     <Page
       title={jobStatusTitle(row)}
@@ -95,9 +96,14 @@ function KnownJob({ payload, row, cluster, command }: KnownJobProps) {
           <Panel title="Runs">
             {rows.length === 0 && <p className="hint">No runs yet.</p>}
             {rows.length > 0 && (
-              <Grid caption="Runs" columns={columnsOf(key, cluster)} rows={rows} keyOf={({ key }) => key} />
+              <Grid caption="Runs" columns={columnsOf(row, cluster)} rows={rows} keyOf={({ key }) => key} />
             )}
           </Panel>
+          {last?.task && (
+            <Panel title="Log of the last run" about={progress === null ? undefined : 'One of its tasks'}>
+              <TaskLog key={last.task} taskKey={last.task} canSave={false} />
+            </Panel>
+          )}
           {details.sections.map((section) => (
             <DetailPanel key={section.title} section={section} />
           ))}
@@ -140,7 +146,7 @@ const MEMBER_COLUMNS: readonly GridColumn<RunRow>[] = [
   AGENT_COLUMN,
 ];
 
-const columnsOf = (id: string, cluster: string): readonly GridColumn<RunRow>[] => [
+const columnsOf = ({ key: id, last }: JobRow, cluster: string): readonly GridColumn<RunRow>[] => [
   {
     heading: 'Run',
     cardSlot: 'title',
@@ -165,7 +171,7 @@ const columnsOf = (id: string, cluster: string): readonly GridColumn<RunRow>[] =
     cell: (run) => (
       <>
         <TaskLogAndShellLinks task={run.task} isLive={LIVE.includes(run.state)} />{' '}
-        <StopOrRetryRunButton id={id} run={run} cluster={cluster} />
+        <StopOrRetryRunButton id={id} run={run} isLatest={run.key === last?.key} cluster={cluster} />
       </>
     ),
   },

@@ -23,7 +23,7 @@ export default function Jobs() {
       <ServicesErrorBanner error={error} />
       {total === 0 ? (
         <EmptyState title="No jobs yet">
-          Try: <code className="copy">{EXAMPLE_JOB_COMMAND}</code>
+          Choose New job, or try: <code className="copy">{EXAMPLE_JOB_COMMAND}</code>
         </EmptyState>
       ) : (
         <Panel title="All jobs" about={`${formatCountWithNoun(total, 'job')}, failures first`}>

@@ -1,6 +1,7 @@
 /** Buttons and confirmation dialogs for actions on a job and its runs. */
 
 import { workloadName } from '../../../../base/text/format.js';
+import { shellCommand } from '../../../../base/text/shell-word.js';
 import { jobChangePrompt } from '../../../fields/services/change-prompts.js';
 import type { JobChange, JobRow, RunRow } from '../../../fields/services/service-rows.js';
 import { ConfirmButton } from '../../components/confirm-button.js';
@@ -18,14 +19,22 @@ const CONFIRM_LABELS: Readonly<Record<JobChange['action'], string>> = {
 };
 const NON_DESTRUCTIVE_ACTIONS: ReadonlySet<JobChange['action']> = new Set(['run', 'retry', 'resume']);
 
+/** Returns the command with the same effect. The dialog does not wait for a run, so neither does the command. */
+function jobChangeCommand(job: string, change: JobChange): string {
+  const target = 'run' in change ? change.run : workloadName(job);
+  const waits = ['run', 'stop', 'retry'].includes(change.action);
+  return shellCommand(['mesoctl', 'job', change.action, target, ...(waits ? ['--detach'] : [])]);
+}
+
 interface ChangeProps {
   readonly job: string;
   readonly change: JobChange;
   readonly cluster: string;
+  readonly dialogId?: string | undefined;
 }
 
 /** Button for one job action. It is keyed by action, so that an open Suspend dialog never turns into Resume. */
-function Change({ job, change, cluster }: ChangeProps) {
+function Change({ job, change, cluster, dialogId }: ChangeProps) {
   const { action } = change;
   const { description, name, outcome, summary } = jobChangePrompt(job, change);
   return (
@@ -34,6 +43,8 @@ function Change({ job, change, cluster }: ChangeProps) {
       name={`${name}…`}
       title={`${summary} on ${cluster}?`}
       {...(action === 'delete' ? { typed: workloadName(job) } : {})}
+      {...(dialogId === undefined ? {} : { dialogId })}
+      command={jobChangeCommand(job, change)}
       action={CONFIRM_LABELS[action]}
       isNonDestructive={NON_DESTRUCTIVE_ACTIONS.has(action)}
       onConfirm={async () => {
@@ -55,7 +66,7 @@ export function JobActions({ row: { isSuspended, key, schedule }, cluster }: Job
   return (
     <>
       <EditorLink kind="job" id={key} />
-      <Change job={key} change={{ action: 'run' }} cluster={cluster} />
+      <Change job={key} change={{ action: 'run' }} cluster={cluster} dialogId="run" />
       {schedule !== '' && (
         <Change job={key} change={{ action: isSuspended ? 'resume' : 'suspend' }} cluster={cluster} />
       )}
@@ -68,9 +79,12 @@ interface RunActionProps {
   /** The job's ID. */
   readonly id: string;
   readonly run: RunRow;
+  /** Whether this is the job's latest run, whose retry a link can open. */
+  readonly isLatest: boolean;
   readonly cluster: string;
 }
 
-export function StopOrRetryRunButton({ id, run: { key: run, step }, cluster }: RunActionProps) {
-  return step !== null && <Change job={id} change={{ action: step, run }} cluster={cluster} />;
+export function StopOrRetryRunButton({ id, run: { key: run, step }, isLatest, cluster }: RunActionProps) {
+  const dialogId = isLatest && step === 'retry' ? step : undefined;
+  return step !== null && <Change job={id} change={{ action: step, run }} cluster={cluster} dialogId={dialogId} />;
 }
