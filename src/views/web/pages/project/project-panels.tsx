@@ -77,6 +77,7 @@ function ServicesPanel({ project: { row, services }, section: { columns, rows, t
     cell: (one) => (
       <Link
         to={buildPathWithQuery(detailPath('projects', row.key), { tab: 'logs', service: serviceOf(one) })}
+        className="service-logs"
         aria-label={`Logs of ${serviceOf(one)}`}
       >
         Logs
