@@ -11,7 +11,7 @@ import type { Owner } from '../../sandbox/mkdir-beneath.js';
 import type { ArchiveSource } from '../transfer/transfer-process.js';
 import { requestAgent, serveInSandbox } from './sandbox-socket.js';
 
-export interface OfferedArchive {
+interface OfferedArchive {
   /** Waits for the archive and reads it. Only the first call can succeed. */
   readonly read: ArchiveSource;
   close(): void;

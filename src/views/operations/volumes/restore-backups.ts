@@ -18,7 +18,7 @@ import type { VolumeCatalog } from './volume-catalog.js';
 import { requireOne } from './volume-reference.js';
 
 /** The arguments and flags of `volume restore`. */
-export interface RestoreRequest extends RestoreChoice {
+interface RestoreRequest extends RestoreChoice {
   readonly reference: string;
   readonly replace: boolean;
 }

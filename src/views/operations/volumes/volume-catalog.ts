@@ -8,7 +8,7 @@ import type { MasterSession } from '../session.js';
 import { VolumeInventory } from '../volumes.js';
 import { isNamedInFull, matchVolumes, outranksVolumes } from './volume-reference.js';
 
-export type CatalogSession = MasterSession<'accessToAgent' | 'call' | 'getAgents'>;
+type CatalogSession = MasterSession<'accessToAgent' | 'call' | 'getAgents'>;
 
 export abstract class VolumeCatalog<Session extends CatalogSession = CatalogSession> extends VolumeInventory<Session> {
   /** Resolves an agent's hostname or id. Throws NOT_FOUND or AMBIGUOUS. */
