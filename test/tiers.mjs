@@ -298,6 +298,18 @@ export const SYSTEM_TIERS = [
     hasPrivateNetwork: true,
   },
   {
+    name: 'journey',
+    summary: "a team's everyday work, from a Compose file to a restore and a drain, is done in a browser alone",
+    folders: ['web'],
+    files: ['test/web/journey.test.ts'],
+    needs: [
+      ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'procps', 'openssl', 'micromamba'],
+      ...['restic', 'chromium-headless-shell', ...SERVERS],
+    ],
+    conda: { traefik: 3, 'minio-server': 2025 },
+    hasPrivateNetwork: true,
+  },
+  {
     name: 'release',
     summary: 'the files of a release are built, installed and used',
     needs: [
@@ -372,7 +384,7 @@ export const JOBS = {
       'drivers',
       'languages',
     ],
-    ...['engines', 'guides', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
+    ...['engines', 'guides', 'journey', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
   ],
 };
 

@@ -46,7 +46,8 @@ services:
 volumes:
   data:
 `;
-export const ENV_FILE = 'DB_PASSWORD=password-of-the-database\n';
+export const DB_PASSWORD = 'password-of-the-database';
+export const ENV_FILE = `DB_PASSWORD=${DB_PASSWORD}\n`;
 
 const SETUP = `${CLIENTS}# dnsmasq --conf-file= --pid-file= --no-resolv --no-hosts --bind-interfaces --listen-address=127.0.0.53 --local=/test/ --address=/test/${MASTER_IP}
 ${cluster({ agents: AGENTS })}
