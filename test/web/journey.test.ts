@@ -187,7 +187,7 @@ step('backs up the database', async () => {
   await press('Back up now…');
   await dialog().getByText('mesoctl volume backup shop:data --init').waitFor();
   await press('Back up', dialog());
-  await page.getByRole('heading', { name: /^The backup .* has succeeded/ }).waitFor();
+  await page.getByRole('heading', { name: /^The backup has succeeded/ }).waitFor();
   await page.getByRole('button', { name: 'Restore…' }).waitFor();
   databaseHost = await textOf(region('Details').getByRole('link', { name: /^a\d$/ }));
 });
@@ -200,7 +200,7 @@ step('restores the backup, which lacks a later row', async () => {
     .fill(await textOf(dialog().locator('label code')));
   await checkAppearance(page, 'journey-restore');
   await press('Stop and restore', dialog());
-  await page.getByRole('heading', { name: /^The restore .* has succeeded/ }).waitFor();
+  await page.getByRole('heading', { name: /^The restore has succeeded/ }).waitFor();
   await page.getByText('shop was started again.').waitFor();
   await checkAppearance(page, 'journey-restored');
   await openProject();

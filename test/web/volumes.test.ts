@@ -2,7 +2,9 @@
  * The pages of volumes on a secured cluster. Volumes, apps and projects are real. The test answers the requests for
  * backups itself, so that it decides when and how a restore ends. journey.test.ts restores a real backup.
  */
-import { chmodSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { beforeAll, expect } from 'vitest';
 import type { VolumesReport } from '../../src/services/api/reports.js';
@@ -44,12 +46,9 @@ const press = (page: Page, name: string) => page.getByRole('button', { name, exa
 const activityOf = (page: Page) => page.getByRole('region', { name: 'Latest backup or restore' });
 
 beforeAll(async () => {
-  // The tasks of a team run as nobody, and their volumes are below this directory.
-  chmodSync(secured.cluster.daemons.scratchDir, 0o755);
   await secured.value('sam', { ask: 'setSecret', name: 'shop/backup', base64: 'eA==', roles: ['shop'] });
   await until('the scheduler responds', async () => (await secured.askScheduler('sam', '/v2/apps')).status === 200);
   const quick = { role: 'shop', grace: '1s' };
-  const writer = { ...serve(''), cmd: 'head -c 3145728 /dev/urandom >data/file; exec sleep 1000' };
   const project = {
     kind: 'project',
     name: 'shop',
@@ -58,7 +57,7 @@ beforeAll(async () => {
     backup: { secret: 'shop/backup' },
     volumes: { data: '64M', wal: '8M' },
     services: {
-      db: { ...writer, volumes: { data: 'data', wal: 'wal' } },
+      db: serve('db', { volumes: { data: 'data', wal: 'wal' } }),
       reports: serve('reports', { volumes: { input: 'data' } }),
     },
   };
@@ -69,6 +68,9 @@ beforeAll(async () => {
   }
   await untilState('/shop:data', 'in-use');
   await untilState('/notes', 'in-use');
+  const { id } = (await findVolume('/shop:data')) ?? expect.unreachable();
+  const { workDir } = secured.cluster.daemons.agents[0] ?? expect.unreachable();
+  writeFileSync(join(workDir, 'volumes/roles/shop', id, 'file'), randomBytes(3 * 1024 ** 2));
 }, CASE_MS);
 
 /** Opens a volume's page as its team's operator, and answers the page's requests for backups. */
@@ -138,7 +140,7 @@ test('shows the services that mount a shared volume, and its used space', async 
   expect(errors).toEqual([]);
 });
 
-test('hides a volume from another team, and lets neither that team nor a viewer delete it', async ({ web }) => {
+test('hides a volume and its use from another team, and shows a hostile name as text', async ({ web }) => {
   const { agentId, id, role } = (await findVolume('/shop:data')) ?? expect.unreachable();
   const key = `${agentId} ${role} ${id}`;
   const usage = { ask: 'volumeUsage', agents: [agentId], all: true } as const;

@@ -48,5 +48,5 @@ function titleOf(operation: VolumeOperation | undefined, hasError: boolean): str
   if (operation === undefined) return 'The restore has not begun';
   const { kind, startedAt, state } = operation;
   const outcome = state === 'running' && hasError ? 'has an unknown outcome' : OUTCOMES[state];
-  return `The ${kind} of ${formatTimeOfDay(startedAt / 1000)} ${outcome}`;
+  return `The ${kind} ${outcome} (started at ${formatTimeOfDay(startedAt / 1000)})`;
 }
