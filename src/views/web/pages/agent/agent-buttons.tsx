@@ -12,33 +12,13 @@ const NAMES: Readonly<Record<AgentChangeKind, string>> = {
   gone: 'Mark gone…',
 };
 
-interface AgentButtonProps {
-  readonly agentId: string;
-}
-
-function ChangeButton({ agentId, kind }: AgentButtonProps & { readonly kind: AgentChangeKind }) {
-  return (
-    <DialogButton name={NAMES[kind]} dialogId={kind} permission="machines">
+/** The buttons that apply to an agent in `state`. A link with `?dialog=drain` opens that dialog. */
+export function AgentActions({ agentId, state }: { readonly agentId: string; readonly state: string }) {
+  return changesFor(state).map((kind) => (
+    <DialogButton key={kind} name={NAMES[kind]} dialogId={kind} permission="machines">
       {(onClose) => <AgentDialog agentId={agentId} kind={kind} onClose={onClose} />}
     </DialogButton>
-  );
-}
-
-export function DrainButton({ agentId }: AgentButtonProps) {
-  return <ChangeButton agentId={agentId} kind="drain" />;
-}
-
-export function ReactivateButton({ agentId }: AgentButtonProps) {
-  return <ChangeButton agentId={agentId} kind="reactivate" />;
-}
-
-export function MarkGoneButton({ agentId }: AgentButtonProps) {
-  return <ChangeButton agentId={agentId} kind="gone" />;
-}
-
-/** The buttons that apply to an agent in `state`. */
-export function AgentActions({ agentId, state }: AgentButtonProps & { readonly state: string }) {
-  return changesFor(state).map((kind) => <ChangeButton key={kind} agentId={agentId} kind={kind} />);
+  ));
 }
 
 function changesFor(state: string): readonly AgentChangeKind[] {
