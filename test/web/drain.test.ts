@@ -164,8 +164,9 @@ test('Reactivate cancels a drain, and a restart of the master leaves an agent th
   await page.getByText('Waiting for 1 instance to move.').waitFor();
   await secured.cluster.master.kill();
   await secured.cluster.master.restart();
-  await page.getByRole('heading', { level: 1, name: 'is deactivated' }).waitFor({ timeout: WAIT.deadlineMs });
-  await page.getByText('this master is not running a drain').waitFor({ timeout: WAIT.deadlineMs });
+  const text = () => page.locator('body').innerText();
+  const isInterrupted = async () => /is deactivated.*this master is not running a drain/s.test(await text());
+  await until('the page shows the interruption', isInterrupted, { ...WAIT, explain: text });
   await checkAppearance(page, 'drain-interrupted');
 
   await confirm(page, 'Drain');

@@ -1,6 +1,8 @@
 /** Drains, deactivates, reactivates and removes agents. A drain continues with its user's credentials if the tab closes. */
 import { z } from 'zod';
 import { MesoError } from '../../../base/error.js';
+import { withinTimeout } from '../../../client/within-timeout.js';
+import { findServicesClient } from '../../../services/api/connection/find-client.js';
 import type { EvacuatedTask } from '../../../services/api/reports.js';
 import { failureText } from '../../control/failure-text.js';
 import {
@@ -14,7 +16,10 @@ import type { DrainProgress, ServedDrain } from '../../web/drain-protocol.js';
 import * as field from '../read-message.js';
 import { defineRequest, type RequestHandler } from '../request-handler.js';
 import type { BrowserClientContext } from '../subscriptions/subscription.js';
-import { findScheduler, masterSessionOf, withDeadline } from './cluster-access.js';
+import { findScheduler, masterSessionOf } from './cluster-access.js';
+
+/** Short, because the page shows the previous state of the drain while a scheduler that is down is queried. */
+const OBSTACLES_TIMEOUT_MS = 3_000;
 
 const duration = z.string().max(64).optional();
 const CHANGE_FIELDS = {
@@ -67,8 +72,10 @@ async function fetchDrainProgress(
 /** Queries the scheduler as the page's user, who may see fewer apps than the user who started the drain. */
 async function fetchVisibleTasks(context: BrowserClientContext, agentId: string): Promise<readonly EvacuatedTask[]> {
   try {
-    const scheduler = await findScheduler(context);
-    return (await withDeadline(async (signal) => scheduler?.evacuation(agentId, signal)))?.tasks ?? [];
+    return await withinTimeout(OBSTACLES_TIMEOUT_MS, 'the built-in scheduler', async (signal) => {
+      const scheduler = await findServicesClient(context, signal);
+      return (await scheduler?.evacuation(agentId, signal))?.tasks ?? [];
+    });
   } catch (error) {
     if (error instanceof MesoError) return [];
     throw error;
