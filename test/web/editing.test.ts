@@ -205,10 +205,11 @@ test('an edit replaces a paused deployment only with consent, and removes the ke
   const app = 'kind: app, name: stuck, cmd: sleep 1000';
   await cluster.deploy(`{ ${app} }`);
   await cluster.deploy(`{ ${app}, env: { A: b }, rollout: { canary: 1, min_healthy: 0s } }`);
-  const { page, press, review } = await open(web.browser, '/ui/apps/stuck/edit');
+  const { page, press, review, see } = await open(web.browser, '/ui/apps/stuck/edit');
   await review(`{ ${app} }`, '-rollout:');
   expect(await page.getByRole('button', { name: 'Apply' }).isDisabled()).toBe(true);
   await page.getByLabel('Replace the deployment').check();
+  await see('mesoctl app deploy FILE --force');
   await press('Apply to prod');
   await expect.poll(() => cluster.services.app('/stuck', signal()), POLL).toMatchObject({ ready: 1, deployments: [] });
 });

@@ -133,8 +133,9 @@ test('the app form stores what app run stores, and an edit changes only its own 
   await press('Remove variable 1');
   await field('Source of secret 1').selectOption('shop/next');
   await press('Review changes');
-  await field('Replace the deployment that is in progress').check();
-  await see('mesoctl app deploy FILE --force');
+  await see(/^mesoctl app deploy FILE( --force)?$/);
+  // The first deployment locks the app only until the scheduler regards it as failing for lack of agents.
+  for (const consent of await field('Replace the deployment that is in progress').all()) await consent.check();
   await checkAppearance(page, 'form-edit');
   await page.getByRole('button', { name: /^Apply to/ }).click();
   await page.waitForURL(/apps\/shop%2Fform$/);

@@ -84,8 +84,11 @@ export class CodeEditor {
     const previous = this.#props;
     this.#props = props;
     const { state } = this.#view;
-    if (props.text !== previous.text && !state.toText(props.text).eq(state.doc))
-      this.#view.dispatch({ changes: findChange(state.doc.toString(), props.text), annotations: FROM_PROPS.of(true) });
+    if (props.text !== previous.text) {
+      // The conversion normalizes the line endings of an uploaded file.
+      const [shown, given] = [state.doc.toString(), state.toText(props.text).toString()];
+      if (shown !== given) this.#view.dispatch({ changes: findChange(shown, given), annotations: FROM_PROPS.of(true) });
+    }
     const digest = ({ errorLines, isReadOnly, label }: CodeEditorProps) => [label, isReadOnly, errorLines].join();
     if (digest(props) !== digest(previous))
       this.#view.dispatch({ effects: this.#settings.reconfigure(settingsOf(props)) });
