@@ -8,9 +8,9 @@ const test = createWebTest();
 test('a page of the web UI leads to its guide, and the contents lead to the others', async ({ web }) => {
   const cluster = await web.startStatic();
   const ui = await visit(web.browser, urlOf(cluster, '/agents'));
-  expect(await ui.page.getByRole('link', { name: 'Manual' }).getAttribute('href')).toBe(
-    '/ui/manual/operate/agents.html',
-  );
+  const hrefOf = (name: string) => ui.page.getByRole('link', { name, exact: true }).getAttribute('href');
+  expect(await hrefOf('Guide')).toBe('/ui/manual/operate/agents.html');
+  expect(await hrefOf('Manual')).toBe('/ui/manual/index.html');
 
   const { errors, page } = await visit(web.browser, urlOf(cluster, '/manual'));
   await page.getByRole('heading', { level: 1, name: 'The mesoctl manual' }).waitFor();

@@ -3,13 +3,23 @@
  * `MESOCTL_SCREENSHOTS=DIR npm run test:system -- web` also saves a screenshot of each.
  */
 import type { Page } from 'playwright-core';
-import { afterAll, beforeAll, expect } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { ROUTES } from '../../src/views/web/routes.js';
 import { FakeServices, fillServices } from '../harness/fake-services.js';
 import { isLong } from '../harness/long.js';
 import type { WebCluster } from '../harness/web-cluster.js';
-import { type Browser, findAxeViolations, findHorizontalOverflow, until, type Visit, visit } from './browser.js';
+import {
+  type Browser,
+  CASE_MS,
+  findAxeViolations,
+  findHorizontalOverflow,
+  until,
+  type Visit,
+  visit,
+} from './browser.js';
 import { createWebTest, HISTORY_MS, saveScreenshot, urlOf } from './fixture.js';
+import { createSampleObjects } from './sample-objects.js';
+import { createSecuredWeb } from './secured-web.js';
 
 const test = createWebTest();
 
@@ -64,25 +74,56 @@ async function waitUntilRendered(page: Page): Promise<void> {
   }, MAX_HIGHLIGHT_MS);
 }
 
-/** These pages need a real cluster, so editing.test.ts checks them. */
-const REAL_CLUSTER_PATHS = /^\/(projects|secrets|volumes|routes)|\/edit$/;
+async function checkInEveryMode({ errors, page }: Visit, path: string): Promise<void> {
+  const name = path.replaceAll(/\W+/g, '-').slice(1) || 'overview';
+  for (const { mode, colorScheme, size, rules } of MODES) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize(size);
+    await waitUntilRendered(page);
+    const problems = [...(await findAxeViolations(page, rules)), ...(await findHorizontalOverflow(page))];
+    errors.push(...problems.map((problem) => `${mode}: ${problem}`));
+    await saveScreenshot(page, `${name}-${mode}`);
+  }
+  expect([...new Set(errors)]).toEqual([]);
+  expect(await page.getByRole('main').textContent()).not.toMatch(/Cannot (display this page|load this part)/);
+  const guide = await page.locator('header.top a', { hasText: 'Guide' }).getAttribute('href');
+  expect(guide).toBe(`/ui/manual/${ROUTES.find((route) => route.path === path.split('?')[0])?.guide}.html`);
+}
+
+/** These pages need a real cluster. */
+const REAL_CLUSTER_PATHS =
+  /^\/(projects|new-project|secrets|volumes|routes|accounts|teams|tokens|notifications)|\/edit$/;
+
+/** The objects of `createSampleObjects` that the real cluster's detail pages show, by path parameter. */
+const SAMPLES: Readonly<Record<string, string>> = {
+  project: 'shop',
+  app: 'shop/solo',
+  job: 'shop.report',
+  secret: 'shop/password',
+  volume: 'shop:data',
+};
 
 const PATHS = ROUTES.map(({ path }) => (path === '/events' ? '/events?view=live' : path));
+const titleOf = (path: string) => `the page ${path} is accessible and fits the screen in every display mode`;
 
 for (const path of PATHS.filter((each) => !REAL_CLUSTER_PATHS.test(each)))
-  test(`the page ${path} is accessible and fits the screen in every display mode`, async ({ web }) => {
+  test(titleOf(path), async ({ web }) => {
     const isLive = isLong || LIVE_PATHS.includes(path);
     const cluster = await (isLive ? web.startLive() : web.startStatic({ freezeAfterMs: HISTORY_MS }));
     cluster.master.servicesAt = services.address;
-    const { page, errors } = await open(web.browser, cluster, path);
-    const name = path.replaceAll(/\W+/g, '-').slice(1) || 'overview';
-    for (const { mode, colorScheme, size, rules } of MODES) {
-      await page.emulateMedia({ colorScheme });
-      await page.setViewportSize(size);
-      await waitUntilRendered(page);
-      const problems = [...(await findAxeViolations(page, rules)), ...(await findHorizontalOverflow(page))];
-      errors.push(...problems.map((problem) => `${mode}: ${problem}`));
-      await saveScreenshot(page, `${name}-${mode}`);
-    }
-    expect([...new Set(errors)]).toEqual([]);
+    await checkInEveryMode(await open(web.browser, cluster, path), path);
   });
+
+describe('on a secured cluster', () => {
+  const secured = createSecuredWeb({ services: true, agents: 1 });
+  beforeAll(() => createSampleObjects(secured, 'sam', 'shop'), CASE_MS);
+
+  for (const path of PATHS.filter((each) => REAL_CLUSTER_PATHS.test(each)))
+    test(titleOf(path), async ({ web }) => {
+      const address = path.replace(/:(\w+)/, (_, name: string) => encodeURIComponent(SAMPLES[name] ?? ''));
+      const visited = await secured.open(web.browser, 'ada', address);
+      await visited.page.locator('.freshness:not(.stale)').waitFor();
+      await visited.page.waitForSelector('h1');
+      await checkInEveryMode(visited, path);
+    });
+});
