@@ -50,6 +50,8 @@ function buildPage(name) {
       // The Content-Security-Policy forbids inline scripts and styles, but allows data: images.
       modulePreload: { polyfill: false },
       reportCompressedSize: false,
+      // The code editor has about 650 kB, and is loaded on demand.
+      chunkSizeWarningLimit: 700,
     },
   });
 }

@@ -12,7 +12,7 @@ import { checkAppearance, createWebTest, PHONE, saveScreenshot, urlOf } from './
 import { createSampleObjects } from './sample-objects.js';
 import { type AccountName, createSecuredWeb } from './secured-web.js';
 
-const POLL = { timeout: 60_000, interval: 100 };
+const POLL = { timeout: 30_000, interval: 100 };
 const HOSTILE = '<img src=x onerror=alert(1)>';
 
 const test = createWebTest();
@@ -100,7 +100,13 @@ test("a team finds its own objects and none of another team's", async () => {
   expect(await search('sam', 'shop')).toEqual(
     expect.arrayContaining([
       ...['project shop', 'app shop/web', 'job shop/report', 'route www.shop.test', 'volume shop:data'],
-      ...['secret shop/password', 'team shop', 'receiver shop-chat', 'role shop', expect.stringMatching(/^task /)],
+      ...[
+        'secret shop/password',
+        'team shop',
+        'receiver shop-chat',
+        'role shop',
+        expect.stringMatching(/^task shop\/web \w{8}$/),
+      ],
     ]),
   );
   expect(await search('sam', tokenId)).toEqual(['token sam']);

@@ -105,7 +105,9 @@ export function useSearch(text: string): SearchState {
       failed.set(outcome.error, [...(failed.get(outcome.error) ?? []), SOURCES[source].label]);
   }
   const failures = Array.from(failed, ([error, labels]) => `Cannot search ${labels.join(', ')}: ${error}`);
-  return { results: results.sort(compareResults), hasMore, isPending, failures };
+  // After an upgrade, the master may report kinds that this page does not know.
+  const known = results.filter(({ kind }) => kind in PATHS);
+  return { results: known.sort(compareResults), hasMore, isPending, failures };
 }
 
 const PAGE_RESULT = { kind: 'page', detail: '', severity: 'normal', rank: MATCH_RANKS.exact } as const;

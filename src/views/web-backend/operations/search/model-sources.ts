@@ -51,7 +51,7 @@ export const searchTasks: SourceSearch = async (context, text, signal) => {
     tasks.addRanked(row, name, id === text.trim() ? rank : Math.max(rank, bestRankOf(row)));
   });
   const named = tasks.matches.map((match) =>
-    match.item.owner ? { ...match, name: taskDisplayName(match.item) } : match,
+    match.item.owner ? { ...match, name: taskDisplayName(match.item.task.task_id.value, match.item.owner) } : match,
   );
   const results = toResults('task', named, (row) => {
     const host = row.agentName ?? row.hostname;
