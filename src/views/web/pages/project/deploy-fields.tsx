@@ -21,7 +21,7 @@ export function NameFields({ draft, onChange }: FieldProps) {
   const named = roles?.filter((role) => !role.includes('%')) ?? [];
   const hasChoice = named.length !== 1;
   return (
-    <div className="field-row">
+    <div className="name-fields">
       <label>
         Project name
         <input

@@ -95,7 +95,7 @@ export function DeployForm({ stored: loaded, onReset }: DeployFormProps) {
               <YamlInput
                 key={view}
                 ref={editor}
-                schema="project"
+                schema={isCompose ? undefined : 'project'}
                 text={input.text}
                 errorLines={errors.flatMap((error) => splitPosition(error)?.line ?? [])}
                 isReadOnly={isBusy}

@@ -22,7 +22,7 @@ export function PlanLines({ lines, onLine }: PlanLinesProps) {
   const messages = new Map(lines.filter(({ kind }) => kind !== 'diff').map((line) => [line.text, line]));
   if (lines.length === 0) return null;
   return (
-    <div className="plan-lines">
+    <div className="project-plan">
       {[...messages.values()].map(({ kind, text }) => (
         <PlanMessage key={text} severity={SEVERITIES[kind]}>
           <span className={kind === 'note' ? 'muted' : undefined}>
