@@ -161,6 +161,7 @@ test('an account that may only view one role receives nothing about other apps, 
 }) => {
   const { expectText, messages, open, page, press } = await openOverview(web.browser, 'vic');
   await expectText('Apps', /of 3 apps/);
+  expect(await page.getByRole('link', { name: /Edit the definition|…$/ }).count()).toBe(0);
   await open('/shop/index');
   await expectText('Cause and remedy', /mem 64G.*too small/);
   await page.goBack();
@@ -175,6 +176,9 @@ test('an account that may only view one role receives nothing about other apps, 
       .isDisabled(),
   ).toBe(true);
   expect(messages.join()).not.toMatch(/mailer|backup|listening in green|login\.example/);
-  await page.goto(new URL('/ui/apps/mailer', page.url()).href);
+  await page.goto(new URL('/ui/apps/shop%2Fweb?dialog=restart', page.url()).href);
+  expect(await page.getByRole('dialog').getByRole('button', { name: 'Restart the app' }).isDisabled()).toBe(true);
+  await page.goto(new URL('/ui/apps/mailer?dialog=restart', page.url()).href);
   await page.getByRole('heading', { name: 'App not found' }).waitFor();
+  expect(await page.getByRole('dialog').count()).toBe(0);
 });

@@ -1,7 +1,6 @@
 /** Follows the stdout and the stderr of one task as one labelled log. */
 
 import { MergedLog } from './merged-log.js';
-import { followTaskLog } from './task-log.js';
 import type { LogState } from './ui-commands.js';
 
 /** Each stream can fill only half of the log when it is opened, so that neither evicts the other. */
@@ -9,26 +8,17 @@ const LIMITS = { maxLines: 2_000, initialLines: 1_000 };
 /** The merged log has the first of these statuses that one of its streams has. */
 const STATUS_PRECEDENCE = ['following', 'opening', 'ended', 'failed'] as const;
 
-/** Like `followTaskLog`, for both streams. Of the existing lines, those of stderr come last, because they explain a failure. */
+/**
+ * Calls `follow` for both streams, and reports the merged log. Of the existing lines, those of stderr come last, because
+ * they explain a failure.
+ */
 export async function followBothStreams(
-  deps: Parameters<typeof followTaskLog>[0],
-  taskKey: string,
+  follow: (file: 'stdout' | 'stderr', onState: (state: LogState) => void) => Promise<void>,
   onState: (state: LogState) => void,
-  signal: AbortSignal,
 ): Promise<void> {
   const log = new MergedLog(LIMITS);
   const append = { stdout: log.addSource('stdout'), stderr: log.addSource('stderr') };
   const states: { stdout?: LogState; stderr?: LogState } = {};
-  const follow = (file: 'stdout' | 'stderr') =>
-    followTaskLog(
-      deps,
-      { taskKey, file },
-      (state) => {
-        states[file] = state;
-        publish();
-      },
-      signal,
-    );
   const publish = () => {
     const { stderr, stdout } = states;
     if (!hasResponded(stdout) || !hasResponded(stderr)) return;
@@ -38,10 +28,16 @@ export async function followBothStreams(
       return onState({ ...stdout, file: 'log' });
     append.stdout(stdout);
     append.stderr(stderr);
-    const { note } = stdout.status === status ? stdout : stderr;
+    const { note, taskKey } = stdout.status === status ? stdout : stderr;
     onState({ ...log.snapshot(), skipped: stdout.skipped + stderr.skipped, taskKey, file: 'log', status, note });
   };
-  await Promise.all([follow('stdout'), follow('stderr')]);
+  const streams = (['stdout', 'stderr'] as const).map((file) =>
+    follow(file, (state) => {
+      states[file] = state;
+      publish();
+    }),
+  );
+  await Promise.all(streams);
 }
 
 /** A file that does not exist yet stays `opening`, but has a note. */

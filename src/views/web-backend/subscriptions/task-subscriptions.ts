@@ -39,10 +39,10 @@ export function subscribeToTaskLog(
   return createAsyncSubscription<LogPayload>(async (publish, signal) => {
     await waitForTaskRow(context, taskKey, signal);
     const connectServices = (deadline: AbortSignal) => findDisplayServicesClient(context, deadline);
-    const deps = { ...context, connectServices };
+    const follow = (stream: 'stdout' | 'stderr', listener: (state: LogState) => void) =>
+      followTaskLog({ ...context, connectServices }, { taskKey, file: stream }, listener, signal);
     const onState = (state: LogState) => publish(toLogPayload(state));
-    if (file === 'auto') await followBothStreams(deps, taskKey, onState, signal);
-    else await followTaskLog(deps, { taskKey, file }, onState, signal);
+    await (file === 'auto' ? followBothStreams(follow, onState) : follow(file, onState));
   });
 }
 
