@@ -3,10 +3,10 @@
  * Commands that lose data, force a change or have placeholders yield no action. Pure.
  */
 
-export type AdviceTable = 'apps' | 'projects' | 'jobs' | 'agents';
+type AdviceTable = 'apps' | 'projects' | 'jobs' | 'agents';
 
 /** An action that changes the object, after the confirmation that the object's own page asks for. */
-export type AdviceChange =
+type AdviceChange =
   | 'rollback'
   | 'restart'
   | 'promote'
@@ -21,7 +21,7 @@ export type AdviceChange =
   | 'reactivate';
 
 /** An action that only opens a page. */
-export type AdviceView = 'logs' | 'history' | 'edit';
+type AdviceView = 'logs' | 'history' | 'edit';
 
 export interface AdviceAction {
   readonly table: AdviceTable;
