@@ -53,31 +53,27 @@ const COLUMNS: readonly GridColumn<MeasuredVolume>[] = [
   },
   {
     heading: 'Path',
-    cardSlot: 'detail',
+    cardSlot: 'hidden',
     style: 'name',
-    label: 'path',
     cell: ({ mounts, path }) => [...new Set(mounts.map((mount) => mount.path))].join(', ') || path,
   },
   { heading: 'Role', cardSlot: 'hidden', style: 'name', cell: ({ role }) => role },
   {
-    heading: 'Used',
-    cardSlot: 'detail',
-    style: 'num',
-    label: 'used',
-    cell: ({ usedBytes }) => usedBytes !== undefined && renderWithDimmedUnit(formatBytes(usedBytes)),
-  },
-  {
-    heading: 'Size',
+    heading: 'Used / size',
     cardSlot: 'right',
     style: 'num',
-    cell: ({ size }) => size !== undefined && <FormattedSize mb={size} />,
+    cell: ({ size, usedBytes }) => (
+      <>
+        {usedBytes === undefined ? '–' : renderWithDimmedUnit(formatBytes(usedBytes))} /{' '}
+        {size === undefined ? '–' : <FormattedSize mb={size} />}
+      </>
+    ),
   },
   {
     heading: 'Last backup',
     cardSlot: 'detail',
-    style: 'num',
     label: 'last backup',
-    cell: ({ backup }) => backup && <LastBackup backup={backup} />,
+    cell: ({ backup }) => (backup === undefined ? <span className="muted">none</span> : <LastBackup backup={backup} />),
   },
 ];
 
