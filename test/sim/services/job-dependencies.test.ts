@@ -216,7 +216,10 @@ describe('dependencies between runs', () => {
       ({ type: 'run-job', jobId, boundRoles, after: [{ jobId: 'parent', on: 'success' }] }) as const;
     for (let i = 0; i < 7_499; i++) world.submitJobChange(run('a'));
     world.submitJobChange(run('a', ['a']));
-    expect(world.answerTo(run('a', ['a']))).toMatchObject({ status: 409, message: expect.stringContaining('allowance') });
+    expect(world.answerTo(run('a', ['a']))).toMatchObject({
+      status: 409,
+      message: expect.stringContaining('allowance'),
+    });
     for (let i = 0; i < 2_500; i++) world.submitJobChange(run('a'));
     expect([world.answerTo(run('a'))?.type, world.answerTo(run('b', ['b']))?.type]).toEqual(['refused', 'run']);
   });
