@@ -13,14 +13,9 @@ const BASELINE_BYTES = 124_355;
 const BUDGET_BYTES = BASELINE_BYTES * 1.1;
 const PREFIX = '/ops/mesos';
 
-function compressedSize(url: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    request(url, { headers: { 'accept-encoding': 'br' } }, async (response) => {
-      resolve(Buffer.concat(await response.toArray()).length);
-    })
-      .on('error', reject)
-      .end();
-  });
+async function compressedSize(url: string): Promise<number> {
+  const [response] = await once(request(url, { headers: { 'accept-encoding': 'br' } }).end(), 'response');
+  return Buffer.concat(await response.toArray()).length;
 }
 
 /** Starts a reverse proxy that serves the local `port` only below PREFIX, and returns its URL with the prefix. */

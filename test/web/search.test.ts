@@ -139,7 +139,7 @@ test('a result can be tapped on a phone', async ({ web }) => {
   await expect.poll(() => page.url(), POLL).toMatch(/\/apps\/shop%2Fweb$/);
   await page.getByRole('button', { name: 'More' }).tap();
   await page.getByRole('link', { name: 'Guide for this page' }).waitFor();
-  await saveScreenshot(page, 'sidebar-phone');
+  await saveScreenshot(page, 'sidebar-sheet');
 });
 
 test('a slow source hides no other results, and "No matches" waits for it', async ({ web }) => {

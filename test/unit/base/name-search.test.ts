@@ -9,7 +9,7 @@ function best(text: string, names: readonly string[]) {
 
 it('ranks an exact name, a last segment, a prefix, a word and a substring in that order', () => {
   const ranked = ['Web', 'shop/web', 'webmail', 'my-webhook', 'cobweb'];
-  expect(best(' wEb ', ['db', ...ranked.toReversed()])).toEqual({ names: ranked, hasMore: false });
+  expect(best(' wEb ', ['db', ...[...ranked].reverse()])).toEqual({ names: ranked, hasMore: false });
 });
 
 it('keeps the best matches however late they come, and reports that there are more', () => {

@@ -265,11 +265,12 @@ describe('a window', () => {
 });
 
 describe('an invalid browser message', () => {
-  it('is ignored, or gets BAD_INPUT if it is a request', () => {
+  it('is ignored, or gets BAD_INPUT if it is a request', async () => {
     for (const text of ['', '{', '[]', '{"type":"open","id":-1}', '{"type":"open","id":1,"part":{"part":"x"}}'])
       context.desk.receive(1, text);
     expect(context.sent).toHaveLength(1);
     context.desk.receive(1, '{"type":"ask","id":7,"question":{"ask":"x"}}');
+    await context.tick();
     expect(context.sent[1]).toMatchObject({ type: 'refusal', id: 7, error: { code: 'BAD_INPUT' } });
     expect(parseBrowserMessage('{"type":"retry","more":1}')).toEqual({ type: 'retry' });
     context.say({ type: 'retry' });
