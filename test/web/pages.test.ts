@@ -125,5 +125,9 @@ describe('on a secured cluster', () => {
       await visited.page.locator('.freshness:not(.stale)').waitFor();
       await visited.page.waitForSelector('h1');
       await checkInEveryMode(visited, path);
+      // Each session is a row of the tokens page, which must not depend on the tests before it.
+      await visited.page.setViewportSize(SCREEN);
+      await visited.page.getByRole('button', { name: 'Sign out ada' }).click();
+      await visited.page.getByRole('heading', { name: 'Sign in to' }).waitFor();
     });
 });
