@@ -48,7 +48,8 @@ export function unmountedVolumeWarnings(before: AppSpec, after: AppSpec): readon
 function volumeLink(reservation: Reservation): DetailValue {
   const instance = shortInstanceId(reservation);
   const [first, second] = reservation.place.volumes ?? [];
-  const suffix = second === undefined ? '' : `:${first?.containerPath}`;
+  const isOnly = second === undefined && (reservation.formerVolumes ?? []).length === 0;
+  const suffix = isOnly || first === undefined ? '' : `:${first.containerPath}`;
   return linkSpan('volumes', `${workloadName(reservation.appId)}/${instance}${suffix}`, instance);
 }
 

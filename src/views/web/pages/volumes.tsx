@@ -13,6 +13,7 @@ import { DeleteVolumeDialog } from './volumes/delete-dialog.js';
 import { type MeasuredVolume, useMeasuredVolumes } from './volumes/use-measured-volumes.js';
 import { LastBackup, VolumeApp, VolumeState } from './volumes/volume-fields.js';
 import './volumes/volumes.css';
+import './volumes.css';
 
 const COLUMNS: readonly GridColumn<MeasuredVolume>[] = [
   {
@@ -97,7 +98,7 @@ export default function Volumes() {
       row.state !== 'in-use' &&
       row.state !== 'deleting' && (
         <ForOperators>
-          <button type="button" className="btn" onClick={() => setDeleting(row)}>
+          <button type="button" className="btn volume-action" onClick={() => setDeleting(row)}>
             Delete…
           </button>
         </ForOperators>
