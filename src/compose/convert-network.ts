@@ -25,6 +25,7 @@ export function isInScope({ keys }: Service): boolean {
 export function convertNetwork(context: ServiceContext): Json {
   const { origins, report, service } = context;
   const { expose = [], ports = [] } = service.keys;
+  report.spend([...ports, ...expose].reduce((sum, { published, target }) => sum + published.length + target.length, 0));
   const declared = [...ports, ...expose].flatMap(({ protocol, target }) => target.map((port) => `${port}/${protocol}`));
   const labelled = traefikRoutes(context);
   if (!isInScope(service)) {
@@ -115,6 +116,7 @@ function* publishedRoutes(context: ServiceContext): Iterable<LocatedRoute> {
 
 function aliasesOf({ project, report, service }: ServiceContext): readonly string[] {
   const links = project.allServices.flatMap(({ keys }) => keys.links ?? []).map((link) => link.split(':'));
+  report.spend(links.length);
   const namesOf = ({ key, keys, name }: Service) =>
     [
       ...[key, name, keys.container_name, keys.hostname],
@@ -199,7 +201,8 @@ function routesOfRouter(
   const hasTls =
     (label('tls.certresolver') ?? domains) !== undefined || !/^(false|f|0)$/i.test(label('tls')?.value ?? 'false');
   const schemes = new Set(entryPoints.map((name) => (hasTls || /^https|secure$/.test(name) ? 'https' : 'http')));
-  const addresses = parseRule(rule);
+  const middlewareCount = list('middlewares')?.length ?? 0;
+  const addresses = parseRule(rule, (count) => report.spend(count * schemes.size * (1 + middlewareCount)));
   if (addresses === undefined)
     return report.fail(
       'the rule is not supported: write Host(`NAME`) && PathPrefix(`/PATH`), with || between alternatives',
@@ -216,8 +219,8 @@ function routesOfRouter(
   );
 }
 
-/** Returns each HOST/PATH that a rule matches, or undefined if the rule needs more than that. */
-function parseRule(rule: string): readonly string[] | undefined {
+/** Returns each HOST/PATH that a rule matches, or undefined if the rule needs more than that. `spend` gets their number first. */
+function parseRule(rule: string, spend: Diagnostics['spend']): readonly string[] | undefined {
   const addresses: string[] = [];
   for (const alternative of rule.split('||')) {
     const matchers = new Map<string, readonly string[]>();
@@ -234,7 +237,9 @@ function parseRule(rule: string): readonly string[] | undefined {
     }
     const paths = matchers.get('PathPrefix') ?? ['/'];
     if (!paths.every((path) => path.startsWith('/'))) return undefined;
-    for (const host of matchers.get('Host') ?? ['*']) addresses.push(...paths.map((path) => `${host}${path}`));
+    const hosts = matchers.get('Host') ?? ['*'];
+    spend(hosts.length * paths.length);
+    for (const host of hosts) addresses.push(...paths.map((path) => `${host}${path}`));
   }
   return addresses;
 }

@@ -1,5 +1,6 @@
 /** Collects errors, warnings and notes by their path in the merged Compose file, so that one run reports all of them. Pure. */
 import type { z } from 'zod';
+import { MesoError } from '../base/error.js';
 import { parseWithSchema } from '../services/spec/schemas/schema.js';
 import type { FieldError, FieldPath } from '../services/spec/spec-errors.js';
 import type { Origin } from './yaml-values.js';
@@ -8,6 +9,8 @@ import type { Origin } from './yaml-values.js';
 const MAX_TOTAL_MIB = 32;
 /** The limit for pasted text, whose conversion blocks the thread that serves all browsers. */
 const MAX_PASTED_MIB = 2;
+/** The work allowed for pasted text, in values, ports, routes and messages. Each takes some tens of microseconds. */
+const MAX_PASTED_ITEMS = 20_000;
 
 export interface Diagnostic extends FieldError {
   /** The severity. `note` marks a harmless difference from Docker's behavior. */
@@ -16,7 +19,7 @@ export interface Diagnostic extends FieldError {
   readonly origin?: Origin | undefined;
 }
 
-const budgetOf = (maxMib: number) => ({ maxMib, chars: maxMib * 2 ** 20 });
+const budgetOf = (maxMib: number, items = Number.POSITIVE_INFINITY) => ({ maxMib, chars: maxMib * 2 ** 20, items });
 
 export class Diagnostics {
   constructor(
@@ -27,7 +30,7 @@ export class Diagnostics {
   ) {}
 
   static forPastedText(): Diagnostics {
-    return new Diagnostics([], [], budgetOf(MAX_PASTED_MIB));
+    return new Diagnostics([], [], budgetOf(MAX_PASTED_MIB, MAX_PASTED_ITEMS));
   }
 
   /** Returns a collector that shares this one's diagnostics, with `path` appended to the current path. */
@@ -58,7 +61,18 @@ export class Diagnostics {
     return '';
   };
 
+  /** Charges the budget for work that is about to be done. Throws BAD_INPUT at once if the budget is exhausted. */
+  readonly spend = (items: number): void => {
+    this.budget.items -= items;
+    if (this.budget.items < 0)
+      throw new MesoError(
+        'BAD_INPUT',
+        `The project is too large for the web UI: with "extends", env files, port ranges and routes expanded, it has more than ${MAX_PASTED_ITEMS} values. Use: mesoctl project deploy`,
+      );
+  };
+
   #add(level: Diagnostic['level'], why: string): undefined {
+    this.spend(1);
     this.all.push({ level, at: this.path, why, origin: this.origin });
   }
 }

@@ -10,7 +10,15 @@ import { type Diagnostics, readValue } from './diagnostics.js';
 import { resolveLocal } from './local-paths.js';
 import { DEPLOY_LOCALLY, listEnvFiles, readVariables, type UserFiles } from './user-files.js';
 import { interpolate } from './variables.js';
-import { type FileContext, type Located, type Origin, plainValueOf, readNode, withoutTags } from './yaml-values.js';
+import {
+  countItems,
+  type FileContext,
+  type Located,
+  type Origin,
+  plainValueOf,
+  readNode,
+  withoutTags,
+} from './yaml-values.js';
 
 type Source = Pick<DefinitionSource, 'documents' | 'file'>;
 
@@ -119,6 +127,7 @@ export class FileMerger {
       report.fail(`the services extend each other in a cycle, or more than ${MAX_DEPTH} times: remove one "extends"`);
     else {
       const inherited = withoutTags(this.#extend(base, service, services, [...chain, own]));
+      report.spend(countItems(inherited));
       // A tag on the whole service applies to earlier files, not to the service that it extends.
       return { ...mergeValues(inherited, { ...rest, tag: undefined }, ['services', name]), tag: own.tag };
     }

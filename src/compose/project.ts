@@ -27,7 +27,7 @@ import type { DeployRules } from './deploy-rules.js';
 import { type Diagnostics, readValue } from './diagnostics.js';
 import { childOf, expand, FileMerger } from './merge-files.js';
 import { type EnvFileGroups, readVariables, type UserFiles } from './user-files.js';
-import { type Origin, originAt, originsIn, plainValueOf, readNode } from './yaml-values.js';
+import { countItems, type Origin, originAt, originsIn, plainValueOf, readNode } from './yaml-values.js';
 
 export interface ProjectOptions extends DeployRules {
   readonly name: string | undefined;
@@ -109,6 +109,7 @@ export function readProject(
       'BAD_INPUT',
       `${sources[0]?.file} is not a Compose or project file: it needs "services", and no "kind" other than project. For apps and jobs, use "mesoctl app deploy"`,
     );
+  report.spend(countItems(root));
   const file = readKeys(FILE_KEYS, plainValueOf(root), report);
   const section = <Keys extends z.ZodRawShape>(key: 'services' | 'volumes' | 'configs' | 'secrets', keys: Keys) =>
     new Map(Object.entries(file[key] ?? {}).map(([own, value]) => [own, readKeys(keys, value, report.at(key, own))]));

@@ -63,7 +63,7 @@ export function readEnvFiles(
   files: UserFiles,
   list: readonly EnvFile[],
   lookUp: Interpolation['lookUp'],
-  { fail, limit, warn }: Diagnostics,
+  { fail, limit, spend, warn }: Diagnostics,
 ): Map<string, string> {
   const values = new Map<string, string>();
   for (const { directory, format, path, required } of list) {
@@ -77,6 +77,7 @@ export function readEnvFiles(
     if (isRejection(text)) fail(`cannot read ${path}: ${text.message}`);
     else if (text !== undefined) parseDotenv(text, values, context, format === 'raw');
     else if (required) fail(`the env file ${path} does not exist: create it, or correct the path`);
+    spend(values.size);
   }
   return values;
 }

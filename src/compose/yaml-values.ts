@@ -60,6 +60,16 @@ export function originsIn({ origin, value }: Located): readonly Origin[] {
   return typeof value === 'object' && value !== null ? [origin, ...[...value.values()].flatMap(originsIn)] : [origin];
 }
 
+/** A text can be split into words or list items, so this many of its characters count as one more value. */
+const CHARS_PER_ITEM = 16;
+
+/** Returns the size of a value and its descendants, for `Diagnostics.spend`. */
+export function countItems({ value }: Located): number {
+  const ofText = (text: unknown) => (typeof text === 'string' ? Math.floor(text.length / CHARS_PER_ITEM) : 0);
+  if (typeof value !== 'object' || value === null) return 1 + ofText(value);
+  return [...value.entries()].reduce((sum, [key, child]) => sum + ofText(key) + countItems(child), 1);
+}
+
 export function plainValueOf({ value }: Located): unknown {
   if (!(value instanceof Map)) return Array.isArray(value) ? value.map(plainValueOf) : value;
   return Object.fromEntries([...value].flatMap(([key, own]) => (isKept(own) ? [[key, plainValueOf(own)]] : [])));

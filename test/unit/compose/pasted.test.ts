@@ -105,9 +105,66 @@ test.each([
   ['services', `services:\n${repeat(101, (i) => `  s${i}: {image: a}`)}`, '', /100 services/],
   ['the size of .env', web('tty: true'), `A=${'x'.repeat(65_536)}`, /64 KiB/],
   ['variables', web('tty: true'), repeat(1_001, (i) => `V${i}=`), /1000 variables/],
-  ['interpolation', web(`command: [${'$A,'.repeat(50)}]`), `A=${'x'.repeat(60_000)}`, /exceed 2 MiB/],
+  ['interpolation', web(`command: [${'$A,'.repeat(50)}]`), `A=${'x'.repeat(60_000)}`, /too large/],
+  ['interpolation in .env', web('tty: true'), `A=${'x'.repeat(60_000)}\n${'B=$A\n'.repeat(50)}`, /exceed 2 MiB/],
 ])('a text beyond the limit on %s is refused', (_, text, env, message) => {
   expect(errorOf(text, { env })).toMatch(message);
+});
+
+const items = (count: number, item: (i: number) => string) => repeat(count, item).replaceAll('\n', ',');
+const ranges = (count: number) => `expose: [${items(count, (i) => `${i * 100 + 1}-${i * 100 + 100}`)}]`;
+const copies = (keys: (i: number) => string) => repeat(99, (i) => `  s${i}: {${keys(i)}}`);
+const chain = copies((i) => `extends: ${i === 0 ? 'web' : `s${i - 1}`}`);
+const rule = `Host(${items(300, (i) => `\`h${i}\``)}) && PathPrefix(${items(300, (i) => `\`/p${i}\``)})`;
+
+test.each([
+  ['port ranges', web(ranges(600)), ''],
+  [
+    'port ranges and extends',
+    web(
+      ranges(5),
+      copies(() => 'extends: web'),
+    ),
+    '',
+  ],
+  ['a chain of extends', web(`environment: [${items(20, (i) => `V${i}=1`)}]`, chain), ''],
+  [
+    'a long text and extends',
+    web(
+      `command: ${'a '.repeat(5_000)}`,
+      copies(() => 'extends: web'),
+    ),
+    '',
+  ],
+  [
+    'env_file',
+    web(
+      'tty: true',
+      copies(() => 'image: a, env_file: .env'),
+    ),
+    repeat(500, (i) => `V${i}=`),
+  ],
+  [
+    'links',
+    web(
+      `links: [${items(500, (i) => `s0:a${i}`)}]`,
+      copies(() => 'image: a'),
+    ),
+    '',
+  ],
+  ['the hosts and paths of a Traefik rule', web(`labels: {traefik.http.routers.a.rule: '${rule}'}`), ''],
+  ['the words of a command', web(`command: ${'a '.repeat(200_000)}`), ''],
+  ['warnings', web(`command: ${'$A'.repeat(30_000)}`), ''],
+])('a text that multiplies its work with %s exhausts the budget', (_, text, env) => {
+  expect(errorOf(text, { env })).toMatch(/more than 20000 values. Use: mesoctl project deploy/);
+});
+
+test('the budget admits 30 services that extend one, with 100 variables and a port range each', () => {
+  const text = web(
+    `env_file: .env\n    ${ranges(1)}`,
+    repeat(29, (i) => `  s${i}: {extends: web}`),
+  );
+  expect(errorOf(text, { env: repeat(100, (i) => `V${i}=value`) })).toBe('accepted');
 });
 
 test('the mask hides long values and the lines of values, but not what the Compose file itself says', () => {
