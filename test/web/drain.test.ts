@@ -164,7 +164,7 @@ test('Reactivate cancels a drain, and a restart of the master leaves an agent th
   await page.getByText('Waiting for 1 instance to move.').waitFor();
   await secured.cluster.master.kill();
   await secured.cluster.master.restart();
-  const text = () => page.locator('body').innerText();
+  const text = async () => (await page.locator('body').textContent()) ?? '';
   const isInterrupted = async () => /is deactivated.*this master is not running a drain/s.test(await text());
   await until('the page shows the interruption', isInterrupted, { ...WAIT, explain: text });
   await checkAppearance(page, 'drain-interrupted');
