@@ -147,9 +147,7 @@ test('stops the old instance only after the new one is ready, although the tab h
   await secured.value('ada', change(agentId, 'reactivate'));
 }, 240_000);
 
-test('Reactivate cancels a drain, and a restart of the master leaves an agent that can be drained again', async ({
-  web,
-}) => {
+test('cancels a drain when the agent is reactivated', async ({ web }) => {
   const agentId = await settledAgent();
   rmSync(gate);
   const { page } = await secured.open(web.browser, 'ada', `/agents/${agentId}`);
@@ -159,14 +157,20 @@ test('Reactivate cancels a drain, and a restart of the master leaves an agent th
   await untilState(agentId, 'ACTIVE');
   await page.getByRole('region', { name: 'Drain' }).waitFor({ state: 'detached' });
   expect((await secured.value('ada', { ask: 'drainProgress', agentId })).drain).toBeNull();
+  writeFileSync(gate, '');
+}, 240_000);
 
-  await confirm(page, 'Drain');
-  await page.getByText('Waiting for 1 instance to move.').waitFor();
+test('shows a deactivated agent that can be drained again after the master was killed', async ({ web }) => {
+  const agentId = await settledAgent();
+  rmSync(gate);
+  await secured.value('ada', change(agentId, 'drain'));
+  await until('the replacement runs', async () => (await readApp()).tasks.length === 2, WAIT);
   await secured.cluster.master.kill();
   await secured.cluster.master.restart();
-  const text = async () => (await page.locator('body').textContent()) ?? '';
-  const isInterrupted = async () => /is deactivated.*this master is not running a drain/s.test(await text());
-  await until('the page shows the interruption', isInterrupted, { ...WAIT, explain: text });
+  await untilState(agentId, 'DEACTIVATED');
+  const { page } = await secured.open(web.browser, 'ada', `/agents/${agentId}`);
+  await page.getByRole('heading', { level: 1, name: 'is deactivated' }).waitFor();
+  await page.getByText('this master is not running a drain').waitFor({ timeout: WAIT.deadlineMs });
   await checkAppearance(page, 'drain-interrupted');
 
   await confirm(page, 'Drain');
