@@ -3,6 +3,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, expect, vi } from 'vitest';
 import type { VolumesReport } from '../../src/services/api/reports.js';
+import { toVolumeRows, type VolumeRow } from '../../src/views/fields/services/volume-rows.js';
 import type { BackupRequest, VolumeOperation } from '../../src/views/web/backups-protocol.js';
 import { BACKUP_PLAN_VARIABLE, BACKUP_READ_VARIABLE } from '../../src/wire/backup-task.js';
 import type { AgentVolume } from '../../src/wire/volume-transfer.js';
@@ -23,8 +24,9 @@ const step = createSteps();
 const web = new SecuredWeb();
 const commands = new CommandHost();
 const dir = mkdtempSync(`${tmpdir()}/mesoctl-web-restore-`);
-/** Ends a dump with an error if the file `cut` lists its archive, and does not end it while `hold` does. */
+/** Ends a dump with an error if the file `cut` lists its archive, and does not end it while `hold` does. A backup waits while `hold-backup` exists. */
 const AGENT_RESTIC = `#!/bin/sh
+while [ "$2" = backup ] && [ -e ${dir}/hold-backup ]; do sleep 1; done
 /usr/bin/restic "$@" || exit
 [ "$2" = dump ] || exit 0
 while grep -qsx -- "$5" ${dir}/hold; do sleep 1; done
@@ -117,10 +119,21 @@ async function finish(
   );
 }
 
-async function restore(choice: { volume: string; agent?: string }): Promise<VolumeOperation> {
-  const { items } = await web.value('sam', { ask: 'planRestore', backup, ...choice });
-  return finish('sam', { ask: 'restoreBackup', backup, items, ...choice });
+/** Confirms the plan as the dialog does. */
+async function restore(
+  choice: { volume: string; agent?: string; backup?: string },
+  restarts = true,
+): Promise<VolumeOperation> {
+  const { items, leftStopped, mustStop } = await web.value('sam', { ask: 'planRestore', backup, ...choice });
+  const stop = mustStop.map(({ name }) => name);
+  const start = restarts ? [...stop, ...leftStopped.map(({ name }) => name)] : [];
+  return finish('sam', { ask: 'restoreBackup', backup, items, start, stop, ...choice });
 }
+
+const isShopStopped = async () =>
+  Boolean(JSON.parse((await web.askScheduler('sam', '/mesoctl/v2/projects/shop')).text).stopped);
+const untilShopRuns = () =>
+  until('shop runs', async () => (await volumesOf('shop')).every(({ state }) => state === 'in-use'), WAIT);
 
 beforeAll(async () => {
   chmodSync(dir, 0o755);
@@ -168,7 +181,7 @@ step('refuses a viewer and another team', async () => {
     { ask: 'listBackups', volume: 'shop' },
     { ask: 'backUpVolume', volume: 'shop' },
     { ask: 'planRestore', volume: 'shop', backup },
-    { ask: 'restoreBackup', volume: 'shop', backup, items },
+    { ask: 'restoreBackup', volume: 'shop', backup, items, stop: ['shop'] },
   ] as const;
   for (const request of requests) {
     expect((await web.request('vic', request)).error?.code, request.ask).toBe('NOT_ALLOWED');
@@ -210,13 +223,26 @@ step('refuses volumes in use, and a plan that has changed', async () => {
   expect(await readRows()).toEqual(['later', 'later']);
 });
 
-step('changes nothing if restic fails during the first volume', async () => {
-  await run('sam', 'project', 'stop', 'shop');
+step('stops nothing for a restore onto a deactivated agent', async () => {
+  const agentId = await agentIdOf('shop');
+  await addAgent();
+  await run('ada', 'agent', 'deactivate', agentId);
+  const { items, needsAgent } = await web.value('sam', { ask: 'planRestore', volume: 'shop', backup });
+  expect(needsAgent).toBe(true);
+  const { error } = await web.request('sam', { ask: 'restoreBackup', volume: 'shop', backup, items, stop: ['shop'] });
+  expect(error?.message).toContain('choose another agent');
+  expect(await isShopStopped()).toBe(false);
+  await run('ada', 'agent', 'reactivate', agentId);
+});
+
+step('changes nothing and starts the project again if restic fails during the first volume', async () => {
   write('cut', '/data.tar\n/wal.tar\n');
   expect(await restore({ volume: 'shop' })).toMatchObject({
     state: 'failed',
     error: expect.stringContaining('damaged'),
+    started: [{ name: 'shop' }],
   });
+  await untilShopRuns();
   expect(await readRows()).toEqual(['later', 'later']);
   expect((await volumesOf('shop')).filter(({ isUnrestored }) => isUnrestored)).toEqual([]);
 });
@@ -226,6 +252,9 @@ step('marks the restore as unfinished if restic fails during the second volume',
   const { lines, state } = await restore({ volume: 'shop' });
   expect([state, lines.at(-1)]).toEqual(['failed', expect.stringContaining('The restore is unfinished')]);
   expect((await volumesOf('shop')).flatMap(({ isUnrestored, name }) => (isUnrestored ? name : []))).toEqual(['wal']);
+  expect(await isShopStopped()).toBe(true);
+  const { leftStopped } = await web.value('sam', { ask: 'planRestore', volume: 'shop', backup });
+  expect(leftStopped).toEqual([{ kind: 'project', name: 'shop' }]);
 });
 
 step('keeps the marks if the master dies during a restore', async () => {
@@ -249,8 +278,10 @@ step('keeps the marks if the master dies during a restore', async () => {
   expect(volumes.flatMap(({ isUnrestored, name }) => (isUnrestored ? name : []))).toEqual(['wal']);
   expect((await readRows()).sort()).toEqual(['later', 'saved']);
   const isActive = async () =>
-    JSON.parse(await run('ada', 'agent', 'list', '--json'))[0]?.state.toLowerCase() === 'active';
-  await until('the agent is back', isActive, WAIT);
+    JSON.parse(await run('ada', 'agent', 'list', '--json')).every(
+      ({ state }: { state: string }) => state.toLowerCase() === 'active',
+    );
+  await until('the agents are back', isActive, WAIT);
 });
 
 step('restores the rows, and counts no read as a backup', async () => {
@@ -263,9 +294,94 @@ step('restores the rows, and counts no read as a backup', async () => {
   expect(problems.filter(({ id }: { id: string }) => /^\/?shop/.test(id))).toEqual([]);
 });
 
+step("refuses a viewer's backup while a run of the backup job is unfinished", async () => {
+  const job = (await volumesOf('shop'))[0]?.backup?.jobId ?? '';
+  const before = await web.value('sam', { ask: 'volumeOperation', volume: 'shop:data' });
+  write('hold-backup', '');
+  await web.value('sam', { ask: 'changeJob', job, change: { action: 'run' } });
+  expect((await web.request('vic', { ask: 'backUpVolume', volume: 'shop:data' })).error?.code).toBe('NOT_ALLOWED');
+  expect(await web.value('sam', { ask: 'volumeOperation', volume: 'shop:data' })).toEqual(before);
+  rmSync(`${dir}/hold-backup`);
+  expect(await finish('sam', { ask: 'backUpVolume', volume: 'shop:data' })).toMatchObject({ state: 'succeeded' });
+});
+
+step("restores one instance's volume from its own backup or another's, and scales the app back", async () => {
+  const app = {
+    kind: 'app',
+    name: 'shop-shards',
+    cmd: 'test -e data/rows || echo -n $MESOS_TASK_ID > data/rows; exec sleep 9999',
+    network: 'host',
+    instances: 2,
+    volumes: { data: '10M' },
+    backup: { secret: 'shop/backup', max_pause: '2m' },
+  };
+  const applied = await web.askScheduler('sam', '/mesoctl/v2/apply', { documents: [app] });
+  expect(applied.status, applied.text).toBeLessThan(300);
+  const readApp = async () => JSON.parse((await web.askScheduler('sam', '/v2/apps/shop-shards')).text).app;
+  const untilRunning = () =>
+    until(
+      'both instances run',
+      () => readApp().then((one) => one.tasksRunning === 2 && one.deployments.length === 0),
+      WAIT,
+    );
+  await untilRunning();
+  const rows = toVolumeRows((await askScheduler('volumes')).volumes).filter(({ appId }) => appId === '/shop-shards');
+  const [{ reference: volume }] = rows as [VolumeRow];
+  const paths = () =>
+    rows.flatMap(({ id, role }) =>
+      agents.map(({ workDir }) => `${workDir}/volumes/roles/${role}/${id}/rows`).filter(existsSync),
+    );
+  const read = () => paths().map((path) => readFileSync(path, 'utf8'));
+  await until('both have written', () => read().filter(Boolean).length === 2, WAIT);
+  const [first, second] = read();
+  expect(await finish('sam', { ask: 'backUpVolume', volume: 'shop-shards' })).toMatchObject({ state: 'succeeded' });
+  const { backups } = await web.value('sam', { ask: 'listBackups', volume });
+  const own = backups.find(({ instance }) => volume.endsWith(instance)) ?? expect.unreachable();
+  const other = backups.find((one) => one !== own) ?? expect.unreachable();
+  const planFor = (id: string) => web.value('sam', { ask: 'planRestore', volume, backup: id });
+  expect((await planFor(own.id)).items).toEqual([expect.not.stringContaining('another instance')]);
+  expect((await planFor(other.id)).items).toEqual([expect.stringContaining(`of another instance, ${other.instance}`)]);
+
+  const users = [{ kind: 'app', name: 'shop-shards', instances: 2 }];
+  expect(await restore({ volume, backup: other.id })).toMatchObject({
+    state: 'succeeded',
+    started: users,
+    stopped: [],
+  });
+  expect(read()).toEqual([second, second]);
+  await untilRunning();
+
+  expect(await restore({ volume, backup: own.id }, false)).toMatchObject({ state: 'succeeded', stopped: users });
+  expect(read()).toEqual([first, second]);
+  const start = { ask: 'startVolumeUsers', volume } as const;
+  expect((await web.request('vic', start)).error?.code).toBe('NOT_ALLOWED');
+  expect((await web.request('bob', start)).error?.code).toBe('NOT_FOUND');
+  expect((await web.request('sam', { ...start, volume: HOSTILE })).error?.code).toBe('NOT_FOUND');
+  expect((await readApp()).instances).toBe(0);
+  await web.value('sam', start);
+  await untilRunning();
+  expect((await web.value('sam', { ask: 'volumeOperation', volume })).operation?.stopped).toEqual([]);
+});
+
+step("limits an account's listings, apart from its restores and from other accounts", async () => {
+  const read = async (account: AccountName, more = {}) => {
+    const path = '/mesoctl/v1/volumes/backup-reads/blog:data';
+    const { status, text } = await web.askScheduler(account, path, { agentId: 'absent', ...more });
+    return { status, job: JSON.parse(text).jobId as string | undefined };
+  };
+  const reads = await Promise.all([1, 2, 3].map(() => read('bob')));
+  reads.push(
+    await read('bob'),
+    await read('bob'),
+    await read('bob', { snapshotId: 'a'.repeat(64) }),
+    await read('ada'),
+  );
+  expect(reads.map(({ status }) => status)).toEqual([200, 200, 200, 200, 409, 200, 200]);
+  for (const { job } of reads) if (job) await web.value('ada', { ask: 'changeJob', job, change: { action: 'delete' } });
+});
+
 step('restores on another agent after the machine is lost', async () => {
   const [{ agentId: lost = '', host = '' } = {}] = await volumesOf('shop');
-  await addAgent();
   await run('ada', 'agent', 'gone', lost, '--confirm', host);
   await until('the volumes are lost', async () => (await volumesOf('shop')).length === 0, WAIT);
   expect(await web.value('sam', { ask: 'planRestore', volume: 'shop', backup })).toMatchObject({ needsAgent: true });

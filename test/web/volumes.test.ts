@@ -8,13 +8,9 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { beforeAll, expect } from 'vitest';
 import type { VolumesReport } from '../../src/services/api/reports.js';
-import type {
-  BackupList,
-  BackupRequest,
-  RestorePlan,
-  VolumeOperation,
-  VolumeUser,
-} from '../../src/views/web/backups-protocol.js';
+import { shortInstanceId } from '../../src/views/fields/services/app-volumes.js';
+import type { VolumeUser } from '../../src/views/fields/services/backup-commands.js';
+import type { BackupList, BackupRequest, RestorePlan, VolumeOperation } from '../../src/views/web/backups-protocol.js';
 import { serve } from '../harness/project-cluster.js';
 import { type Browser, CASE_MS, until } from './browser.js';
 import { checkAppearance, createWebTest } from './fixture.js';
@@ -29,8 +25,8 @@ const BACKUP = {
   volume: 'data',
   bytes: 5e6,
 };
-const SHOP: VolumeUser = { kind: 'project', name: 'shop', command: 'mesoctl project stop shop' };
-const NOTES: VolumeUser = { kind: 'app', id: '/notes', instances: 1, command: 'mesoctl app scale notes 0' };
+const SHOP: VolumeUser = { kind: 'project', name: 'shop' };
+const NOTES: VolumeUser = { kind: 'app', name: 'notes', instances: 1 };
 
 const test = createWebTest();
 const secured = createSecuredWeb({ services: true, agents: 1, agentArgs: ['--disk-watch-interval', '1s'] });
@@ -79,8 +75,9 @@ async function openWithFakeBackups(
   reference: string,
   list: Omit<BackupList, 'command'>,
   user: VolumeUser,
+  planned: Partial<RestorePlan> = {},
 ) {
-  const { errors, page } = await secured.open(browser, 'sam', '/volumes');
+  const { errors, page } = await secured.open(browser, 'sam', '/volumes', { timezoneId: 'Asia/Kolkata' });
   const requests: BackupRequest[] = [];
   let operation: VolumeOperation | undefined;
   const begin = (kind: VolumeOperation['kind']) => {
@@ -93,15 +90,19 @@ async function openWithFakeBackups(
     items: [HOSTILE],
     name: 'the-name',
     warnings: [`A warning ${HOSTILE}`],
+    targets: [],
     mustStop: [user],
+    leftStopped: [],
     needsAgent: false,
     command: 'mesoctl volume restore',
+    ...planned,
   };
   const responses: Readonly<Record<string, () => unknown>> = {
     listBackups: () => list,
     planRestore: () => plan,
     backUpVolume: () => begin('backup'),
     restoreBackup: () => begin('restore'),
+    startVolumeUsers: () => ({ started: [user] }),
     volumeOperation: () => ({ operation }),
   };
   await page.routeWebSocket(/socket/, (socket) => {
@@ -170,10 +171,12 @@ test('creates the repository with the first backup, and lists the backups withou
   expect(errors).toEqual([]);
 });
 
-test('stops a project for a restore, and starts it only when the restore has succeeded', async ({ web }) => {
+test('asks the master to stop a project, restore its volumes and start it again', async ({ web }) => {
   const list = { backups: [BACKUP] };
   const { errors, finish, page, requestsFor } = await openWithFakeBackups(web.browser, 'shop:data', list, SHOP);
   await page.getByText('3M of 64M').waitFor();
+  await page.getByText('2026-01-02 05:30:00 +05:30').waitFor();
+  expect(await page.getByRole('columnheader', { name: /Instance|Volume/ }).count()).toBe(0);
   await checkAppearance(page, 'volume');
   await press(page, 'Restore…');
   const dialog = page.getByRole('dialog');
@@ -185,31 +188,58 @@ test('stops a project for a restore, and starts it only when the restore has suc
   await checkAppearance(page, 'volume-restore');
   await press(page, 'Stop and restore');
   await activityOf(page).getByText('1M of 5M').waitFor();
-  await untilState('/shop:data', 'spare');
+  await activityOf(page).getByText('Stay signed in until it has finished.').waitFor();
   await checkAppearance(page, 'volume-restoring');
-  expect(requestsFor('restoreBackup')).toMatchObject([{ volume: 'shop', backup: BACKUP.id, items: [HOSTILE] }]);
-  finish({ state: 'succeeded', lines: ['Warning: writes were overwritten.'] });
+  expect(requestsFor('restoreBackup')).toMatchObject([
+    { volume: 'shop', backup: BACKUP.id, items: [HOSTILE], stop: ['shop'], start: ['shop'] },
+  ]);
+  finish({ state: 'succeeded', started: [SHOP], lines: ['Warning: writes were overwritten.'] });
   await activityOf(page).getByText('shop was started again.').waitFor();
   await activityOf(page).getByText('Warning: writes were overwritten.').waitFor();
-  await untilState('/shop:data', 'in-use');
   expect(errors).toEqual([]);
 });
 
-test('leaves an app stopped after a failed restore, until the user starts it', async ({ web }) => {
-  const { errors, finish, page } = await openWithFakeBackups(web.browser, 'notes/', { backups: [BACKUP] }, NOTES);
+test('offers to start an app that a failed restore has left stopped, even after a reload', async ({ web }) => {
+  const { errors, finish, page, requestsFor } = await openWithFakeBackups(
+    web.browser,
+    'notes/',
+    { backups: [BACKUP] },
+    NOTES,
+  );
   await press(page, 'Restore…');
   await page.getByLabel('to confirm').fill('the-name');
+  await page.getByLabel('Start notes again afterwards').uncheck();
   await press(page, 'Stop and restore');
-  await untilState('/notes', 'spare');
   await activityOf(page).getByText('1M of 5M').waitFor();
-  finish({ state: 'failed', error: HOSTILE });
+  expect(requestsFor('restoreBackup')).toMatchObject([{ stop: ['notes'], start: [] }]);
+  finish({ state: 'failed', error: HOSTILE, stopped: [NOTES] });
+  await page.reload();
   await activityOf(page).getByRole('alert').getByText(HOSTILE).waitFor();
   await activityOf(page).getByText('notes is still stopped.').waitFor();
   await checkAppearance(page, 'volume-restore-failed');
-  expect(JSON.parse((await secured.askScheduler('sam', '/v2/apps/notes')).text).app.instances).toBe(0);
   await press(page, 'Start notes');
-  await untilState('/notes', 'in-use');
+  await activityOf(page).getByText('notes was started again.').waitFor();
   expect(errors).toEqual([]);
+});
+
+test('names the instance and the volume of backups that could be mistaken', async ({ web }) => {
+  const instance = shortInstanceId((await findVolume('/notes')) ?? expect.unreachable());
+  const own = { ...BACKUP, app: 'notes', instance };
+  const backups = [{ ...own, id: '5e1f00d2', instance: 'bbbbbbbb' }, own, { ...own, volume: 'logs' }];
+  const { page } = await openWithFakeBackups(web.browser, 'notes/', { backups }, NOTES);
+  const rows = page.getByRole('region', { name: 'Backups' }).locator('tbody tr');
+  await rows.first().getByText('bbbbbbbb (another)').waitFor();
+  expect(await rows.last().getByRole('cell').allInnerTexts()).toEqual(
+    expect.arrayContaining([`${instance} (this one)`, 'logs']),
+  );
+  await checkAppearance(page, 'volume-instances');
+});
+
+test('names the copy that a restore replaces, if it is not that of the page', async ({ web }) => {
+  const targets = [{ reference: 'shop:data/1a2b3c4d', host: 'a2' }];
+  const { page } = await openWithFakeBackups(web.browser, 'shop:data', { backups: [BACKUP] }, SHOP, { targets });
+  await press(page, 'Restore…');
+  await page.getByRole('dialog').getByText('replaces the current copy, shop:data/1a2b3c4d on a2').waitFor();
 });
 
 test('explains how to get backups, and deletes a volume only for its team and when no task uses it', async ({

@@ -3,6 +3,7 @@
  *
  * `volume` is the `reference` of a volume's row, or any other argument of `mesoctl volume backup`.
  */
+import type { VolumeUser } from '../fields/services/backup-commands.js';
 
 export interface BackupRow {
   /** The backup ID. Volumes that were saved together share it. */
@@ -27,12 +28,6 @@ export interface BackupList {
   readonly command: string;
 }
 
-/** What has to stop before a restore, because it uses the volumes. */
-export type VolumeUser =
-  | { readonly kind: 'project'; readonly name: string; readonly command: string }
-  /** `instances` is the number to scale back to afterwards. */
-  | { readonly kind: 'app'; readonly id: string; readonly instances: number; readonly command: string };
-
 export interface RestorePlan {
   /** The question of the confirmation. */
   readonly text: string;
@@ -41,9 +36,12 @@ export interface RestorePlan {
   /** The name that the user types to confirm. */
   readonly name: string;
   readonly warnings: readonly string[];
-  /** `restoreBackup` waits up to two minutes for the tasks of stopped users to exit, and is refused for running ones. */
+  /** A volume of each existing instance or shared volume that is replaced. */
+  readonly targets: readonly { readonly reference: string; readonly host: string }[];
   readonly mustStop: readonly VolumeUser[];
-  /** True if the volume's agent is lost or unreachable, so that the restore needs another `agent`. */
+  /** The users that the previous restore has stopped, and that are still stopped. */
+  readonly leftStopped: readonly VolumeUser[];
+  /** True if the volume's agent is lost, unreachable or not active, so that the restore needs another `agent`. */
   readonly needsAgent: boolean;
   readonly command: string;
 }
@@ -61,6 +59,10 @@ export interface VolumeOperation {
   readonly progress?: string | undefined;
   /** The cause of a failure. */
   readonly error?: string | undefined;
+  /** The users that were stopped for a restore, and have not been started since. */
+  readonly stopped?: readonly VolumeUser[] | undefined;
+  /** The users that the restore has started again. */
+  readonly started?: readonly VolumeUser[] | undefined;
   readonly command: string;
 }
 
@@ -72,6 +74,16 @@ interface RestoreChoice {
   readonly agent?: string | undefined;
 }
 
+/** What the user has confirmed. */
+interface RestoreConsent {
+  /** The items of the plan. The request fails if they have changed since. */
+  readonly items: readonly string[];
+  /** The names of the users that may be stopped. The request fails if another one uses the volumes. */
+  readonly stop?: readonly string[];
+  /** The names of the users to start after a success, or after a failure that has changed no volume. */
+  readonly start?: readonly string[];
+}
+
 export type BackupRequest =
   /** Runs a job on an agent, and takes a few seconds. Send it when the user asks or a backup ends, and do not poll it. */
   | { readonly ask: 'listBackups'; readonly volume: string }
@@ -79,8 +91,10 @@ export type BackupRequest =
   | { readonly ask: 'backUpVolume'; readonly volume: string; readonly init?: boolean; readonly acceptShrink?: boolean }
   /** Changes nothing. It also runs a job. */
   | ({ readonly ask: 'planRestore' } & RestoreChoice)
-  /** Replaces the volume's files. `items` are those of the confirmed plan. The request fails if they have changed since. */
-  | ({ readonly ask: 'restoreBackup'; readonly items: readonly string[] } & RestoreChoice)
+  /** Stops the volume's users, replaces its files, and starts the users again. */
+  | ({ readonly ask: 'restoreBackup' } & RestoreChoice & RestoreConsent)
+  /** Starts the users that the latest restore has left stopped. */
+  | { readonly ask: 'startVolumeUsers'; readonly volume: string }
   /** Cheap enough to poll every second. */
   | { readonly ask: 'volumeOperation'; readonly volume: string };
 
@@ -90,6 +104,7 @@ export interface BackupResponses {
   readonly backUpVolume: VolumeOperation;
   readonly planRestore: RestorePlan;
   readonly restoreBackup: VolumeOperation;
+  readonly startVolumeUsers: { readonly started: readonly VolumeUser[] };
   /** The latest operation on the volume's app or shared volume that this master remembers, for up to an hour. */
   readonly volumeOperation: { readonly operation?: VolumeOperation | undefined };
 }

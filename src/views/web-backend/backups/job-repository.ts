@@ -41,6 +41,8 @@ interface JobRepositoryOptions {
   /** Aborts a listing. */
   readonly signal: AbortSignal;
   readonly onProgress?: (text: string | undefined) => void;
+  /** Called when an import has changed a volume, or may have. */
+  readonly onChange?: () => void;
 }
 
 export class JobRepository implements BackupRepository {
@@ -68,6 +70,10 @@ export class JobRepository implements BackupRepository {
     { agent, row }: ImportTarget,
     options: SnapshotImportOptions,
   ): Promise<ImportedArchive> {
+    const onSent = () => {
+      this.options.onChange?.();
+      options.onSent();
+    };
     const host = await this.options.catalog.findAgent(agent.agentId);
     return this.#withJob(host, { snapshotId }, async (run, ended) => {
       const { containerId, state } = await withinTimeout(START_AND_LIST_TIMEOUT_MS, 'the start of restic', (signal) =>
@@ -77,11 +83,11 @@ export class JobRepository implements BackupRepository {
       const signal = AbortSignal.any([options.signal, this.#watchDump(run, ended)]);
       try {
         const result = await agent.import(row, { containerId }, { ...options, signal });
-        options.onSent();
+        onSent();
         return { result, version: undefined };
       } catch (error) {
         if (error instanceof MesoError && REFUSALS.includes(error.code)) throw await withTaskError(error, run);
-        options.onSent();
+        onSent();
         throw error;
       }
     });
@@ -146,16 +152,13 @@ export class JobRepository implements BackupRepository {
     use: (run: FollowedRun, ended: AbortSignal) => Promise<T>,
   ): Promise<T> {
     const { catalog, command, context, scope } = this.options;
-    const refuse = (cause: string, fix: string) =>
-      new MesoError('REFUSED', `cannot read the backups from the web UI, because ${cause}. ${fix}, or run: ${command}`);
-    const name = `the agent on ${agent.hostname}`;
-    if (agent.state !== 'ACTIVE') throw refuse(`${name} is not active`, 'Choose another agent');
-    if (lacksFeature(featuresOfApiAgent(agent), 'backup-reads')) throw refuse(`${name} is too old`, 'Upgrade it');
+    requireReadingAgent(agent, command);
     const request = { ...read, agentId: agent.agent_id.value };
     const started = await catalog.callServices((services, signal) =>
       services.startBackupRead(`/${scope.owners[0]?.app}`, request, signal),
     );
-    if (started === undefined) throw refuse('the built-in scheduler is too old', 'Upgrade the masters');
+    if (started === undefined)
+      throw cannotReadError('the built-in scheduler is too old', 'Upgrade the masters', command);
     const job = { kind: 'job', name: started.jobId } as const;
     const ended = new AbortController();
     const renew = async () => {
@@ -177,6 +180,21 @@ export class JobRepository implements BackupRepository {
       await catalog.callServices(({ native }, signal) => native.delete(job, signal)).catch(() => undefined);
     }
   }
+}
+
+/** Throws unless the agent can run a job that reads backups. `command` does the same without a job. */
+export function requireReadingAgent(agent: Agent, command: string): void {
+  const name = `the agent on ${agent.hostname}`;
+  if (agent.state !== 'ACTIVE') throw cannotReadError(`${name} is not active`, 'Choose another agent', command);
+  if (lacksFeature(featuresOfApiAgent(agent), 'backup-reads'))
+    throw cannotReadError(`${name} is too old`, 'Upgrade it', command);
+}
+
+function cannotReadError(cause: string, fix: string, command: string): MesoError {
+  return new MesoError(
+    'REFUSED',
+    `cannot read the backups from the web UI, because ${cause}. ${fix}, or run: ${command}`,
+  );
 }
 
 /** Adds the error of the task, if it has failed. The agent knows only that the archive was incomplete. */

@@ -16,6 +16,7 @@ export interface OperationReporter {
   readonly begin: () => void;
   readonly report: (line: string) => void;
   readonly progress: (text: string | undefined) => void;
+  readonly recordUsers: (users: Pick<VolumeOperation, 'started' | 'stopped'>) => void;
 }
 
 export interface StartedOperation {
@@ -30,7 +31,16 @@ interface Entry {
 
 /** The latest operation of each app or shared volume. The key includes the role, because another role can reuse a name. */
 const latest = new Map<string, Entry>();
+/** The kind of the operation that runs on each key. Unlike `latest`, it includes those that have not yet called `begin`. */
+const locks = new Map<string, VolumeOperation['kind']>();
 const keyOf = (role: string | undefined, appId: string | undefined) => `${role} ${appId}`;
+const keysOf = ({ owners, role }: BackupScope) => owners.map(({ app }) => keyOf(role, `/${app}`));
+
+export function requireNoOperation(scope: BackupScope): void {
+  const [kind] = keysOf(scope).flatMap((key) => locks.get(key) ?? []);
+  if (kind !== undefined)
+    throw new MesoError('REFUSED', `a ${kind} of ${scope.name} is still running: wait until it has finished`);
+}
 
 /** Returns the latest operation on any of these volumes, which the caller must be allowed to see. */
 export function findOperation(rows: readonly VolumeRow[], nowMs: number): VolumeOperation | undefined {
@@ -50,10 +60,9 @@ export function startOperation(
   work: (reporter: OperationReporter) => Promise<void>,
 ): Promise<StartedOperation> {
   forgetExpired(clock.unixMs());
-  const keys = scope.owners.map(({ app }) => keyOf(scope.role, `/${app}`));
-  const running = keys.map((key) => latest.get(key)?.operation).find((one) => one?.state === 'running');
-  if (running !== undefined)
-    throw new MesoError('REFUSED', `a ${running.kind} of ${scope.name} is still running: wait until it has finished`);
+  requireNoOperation(scope);
+  const keys = keysOf(scope);
+  for (const key of keys) locks.set(key, kind);
   const entry: Entry = {
     operation: { id: randomUuid(), kind, state: 'running', startedAt: clock.unixMs(), lines: [], command },
   };
@@ -63,6 +72,7 @@ export function startOperation(
   const end = (outcome: Pick<VolumeOperation, 'error' | 'state'>) => {
     update({ ...outcome, progress: undefined });
     entry.endedAtMs = clock.unixMs();
+    for (const key of keys) locks.delete(key);
     ended.resolve();
   };
   const ended = deferred<void>();
@@ -74,6 +84,7 @@ export function startOperation(
       },
       report: (line) => update({ lines: [...entry.operation.lines, line].slice(-MAX_LINES), progress: undefined }),
       progress: (progress) => update({ progress }),
+      recordUsers: update,
     }).then(
       () => end({ state: 'succeeded' }),
       (error: unknown) => {

@@ -4,6 +4,7 @@ import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { isRunFinished } from '../../../services/records/jobs.js';
 import { jobIdFromRunId } from '../../../services/records/run-id.js';
+import { backupCommandOf, backupReferenceOf } from '../../fields/services/backup-commands.js';
 import { DESTRUCTIVE, NON_DESTRUCTIVE } from '../../operations/deleted-names.js';
 import { resolveBackupScope } from '../../operations/volumes/backup-scope.js';
 import {
@@ -18,7 +19,7 @@ import {
 import { selectBackups } from '../../operations/volumes/restore-plan.js';
 import { runBackups } from '../../operations/volumes/run-backups.js';
 import type { BackupList, BackupRequest } from '../../web/backups-protocol.js';
-import { describeRestore, requireConfirmedItems } from '../backups/confirmed-restore.js';
+import { checkRestore, requireConfirmedItems } from '../backups/confirmed-restore.js';
 import { FollowedRun } from '../backups/followed-run.js';
 import { JobRepository } from '../backups/job-repository.js';
 import {
@@ -28,7 +29,10 @@ import {
   type StartedOperation,
   startOperation,
 } from '../backups/operation-tracker.js';
+import { requireOperatorOf } from '../backups/require-operator.js';
+import { VolumeUsers } from '../backups/volume-users.js';
 import { openVolumeCatalog } from '../backups/web-catalog.js';
+import { withUsersStopped } from '../backups/with-users-stopped.js';
 import * as field from '../read-message.js';
 import { defineRequest } from '../request-handler.js';
 import type { BrowserClientContext } from '../subscriptions/subscription.js';
@@ -43,9 +47,9 @@ const STOP_POLL_MS = 1_000;
 const OPERATION_TIMEOUT_MS = 48 * 3_600_000;
 
 const name = field.text.min(1);
-/** The reference of a row can name one copy of a shared volume, but backups belong to the volume. */
-const volume = name.transform((reference) => reference.replace(/^([^/:]+:[^/:]+)\/[\da-f]{8}$/, '$1'));
+const volume = name.transform(backupReferenceOf);
 const choice = { volume, backup: name, agent: name.optional() };
+const consent = { items: field.names, stop: field.names.default([]), start: field.names.default([]) };
 const flag = z.boolean().default(false);
 
 export const BACKUP_REQUESTS = [
@@ -55,16 +59,40 @@ export const BACKUP_REQUESTS = [
   ),
   defineRequest('planRestore', choice, async (context, request, signal) => {
     const { catalog, restore } = await openRestore(context, request, signal);
-    return describeRestore(restore, catalog);
+    return checkRestore(restore, catalog, context.clock.unixMs());
   }),
-  defineRequest('restoreBackup', { ...choice, items: field.names }, (context, request) =>
+  defineRequest('restoreBackup', { ...choice, ...consent }, (context, request) =>
     outliveTab(context, startRestore(context, request)),
   ),
-  defineRequest('volumeOperation', { volume }, async (context, request) => {
-    const rows = await (await openVolumeCatalog(context)).find(request.volume, NON_DESTRUCTIVE);
-    return { operation: findOperation(rows, context.clock.unixMs()) };
+  defineRequest('volumeOperation', { volume }, async (context, request) => ({
+    operation: (await readOperation(context, request.volume)).operation,
+  })),
+  defineRequest('startVolumeUsers', { volume }, async (context, request) => {
+    const { operation, users } = await readOperation(context, request.volume);
+    if (operation?.state === 'running')
+      throw new MesoError(
+        'REFUSED',
+        `a ${operation.kind} of ${request.volume} is still running: wait until it has finished`,
+      );
+    const stopped = operation?.stopped ?? [];
+    if (stopped.length === 0)
+      throw new MesoError(
+        'NOT_FOUND',
+        `this master knows of no app or project that a restore of ${request.volume} has left stopped`,
+      );
+    for (const user of stopped) await users.start(user);
+    return { started: stopped };
   }),
 ];
+
+/** Returns the latest operation. Once it has ended, its `stopped` has only the users that are still stopped. */
+async function readOperation(context: BrowserClientContext, reference: string) {
+  const catalog = await openVolumeCatalog(context);
+  const users = new VolumeUsers(catalog);
+  const operation = findOperation(await catalog.find(reference, NON_DESTRUCTIVE), context.clock.unixMs());
+  if (operation === undefined || operation.state === 'running') return { operation, users };
+  return { operation: { ...operation, stopped: await users.filterStopped(operation.stopped) }, users };
+}
 
 async function listBackups(
   context: BrowserClientContext,
@@ -94,7 +122,8 @@ async function startBackup(
 ): Promise<StartedOperation> {
   const catalog = await openVolumeCatalog(context);
   const scope = await resolveBackupScope(reference, catalog, NON_DESTRUCTIVE);
-  const command = `${sh`mesoctl volume backup ${reference}`}${init ? ' --init' : ''}${acceptShrink ? ' --accept-shrink' : ''}`;
+  await requireOperatorOf(scope, catalog);
+  const command = backupCommandOf(reference, { acceptShrink, init });
   return startOperation(context, { command, kind: 'backup', scope }, async (reporter) => {
     const failures: string[] = [];
     await runBackups({ reference, init, acceptShrink, isAttached: false }, scope, {
@@ -142,25 +171,30 @@ async function openRestore(
 
 async function startRestore(
   context: BrowserClientContext,
-  request: Fields<'restoreBackup'>,
+  { start = [], stop = [], ...request }: Fields<'restoreBackup'>,
 ): Promise<StartedOperation> {
   const signal = AbortSignal.timeout(OPERATION_TIMEOUT_MS);
   const { catalog, options, replan } = await openRestore(context, request, signal);
   const planned = await replan();
   requireConfirmedItems(planned, request.items);
-  const { command, mustStop, needsAgent } = await describeRestore(planned, catalog);
-  if (mustStop.length > 0) requireUnusedTargets(planned);
-  if (needsAgent)
-    throw new MesoError('REFUSED', `cannot restore ${request.volume}, because its agent is gone: choose another agent`);
-  return startOperation(context, { command, kind: 'restore', scope: planned.scope }, async (reporter) => {
+  const plan = await checkRestore(planned, catalog, context.clock.unixMs());
+  if (plan.needsAgent)
+    throw new MesoError(
+      'REFUSED',
+      `cannot restore ${request.volume}, because its agent is unavailable: choose another agent`,
+    );
+  if (plan.mustStop.some((user) => !stop.includes(user.name))) requireUnusedTargets(planned);
+  return startOperation(context, { command: plan.command, kind: 'restore', scope: planned.scope }, (reporter) => {
     const { begin, progress, report } = reporter;
     begin();
-    progress('Waiting for the tasks that use the volumes to exit.');
-    const restore = await untilUnused(context, replan, signal);
-    requireConfirmedItems(restore, request.items);
-    const repository = new JobRepository({ ...options, onProgress: progress });
-    await runRestore(restore, { catalog, report, repository, signal });
-    for (const warning of listRestoreWarnings(restore)) report(`Warning: ${warning}`);
+    return withUsersStopped({ plan, reporter, start, users: new VolumeUsers(catalog) }, async (onChange) => {
+      progress('Waiting for the tasks that use the volumes to exit.');
+      const restore = await untilUnused(context, replan, signal);
+      requireConfirmedItems(restore, request.items);
+      const repository = new JobRepository({ ...options, onChange, onProgress: progress });
+      await runRestore(restore, { catalog, report, repository, signal });
+      for (const warning of listRestoreWarnings(restore)) report(`Warning: ${warning}`);
+    });
   });
 }
 

@@ -1,6 +1,6 @@
 /** The confirmation that starts a backup. */
 import { useState } from 'react';
-import { sh } from '../../../../base/text/shell-word.js';
+import { backupCommandOf, backupReferenceOf } from '../../../fields/services/backup-commands.js';
 import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import type { VolumeListRow } from '../../volumes-protocol.js';
 import type { BackupListing } from './use-backup-list.js';
@@ -13,7 +13,9 @@ interface BackupDialogProps {
   readonly onClose: () => void;
 }
 
-export function BackupDialog({ volume: { backup, reference }, listing, activity, onClose }: BackupDialogProps) {
+export function BackupDialog({ volume, listing, activity, onClose }: BackupDialogProps) {
+  const { backup } = volume;
+  const reference = backupReferenceOf(volume.reference);
   const isFirst = backup?.lastAt === undefined;
   const isChecking = isFirst && listing.isLoading;
   // If the volume has had a backup, a repository that seems to be missing is more likely unreachable.
@@ -26,7 +28,7 @@ export function BackupDialog({ volume: { backup, reference }, listing, activity,
   return (
     <ConfirmDialog
       title={`Back up ${reference} now?`}
-      command={`${sh`mesoctl volume backup ${reference}`}${init ? ' --init' : ''}${acceptShrink ? ' --accept-shrink' : ''}`}
+      command={backupCommandOf(reference, { acceptShrink, init })}
       action="Back up"
       isNonDestructive
       isDisabled={isChecking}

@@ -1,12 +1,12 @@
 /** The confirmation of a restore. It shows the master's plan, and offers to stop and start the volume's users. */
 import { type ReactNode, useState } from 'react';
+import { backupReferenceOf, namesOf, startCommandOf, stopCommandOf } from '../../../fields/services/backup-commands.js';
 import type { BackupRow } from '../../backups-protocol.js';
 import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import { SeverityGlyph } from '../../components/state.js';
 import { formatRequestError, useRequest, useSubscription } from '../../live/hooks.js';
 import type { VolumeListRow } from '../../volumes-protocol.js';
 import type { VolumeActivity } from './use-volume-activity.js';
-import { namesOf, startCommandOf } from './volume-users.js';
 
 interface RestoreDialogProps {
   readonly volume: VolumeListRow;
@@ -28,7 +28,7 @@ export function RestoreDialog(props: RestoreDialogProps) {
     <PlannedRestore
       key={`${isWhole} ${agent}`}
       {...props}
-      target={isWhole ? owner : reference}
+      target={isWhole ? owner : backupReferenceOf(reference)}
       agent={agent}
       onAgentChange={setAgent}
     >
@@ -53,6 +53,7 @@ interface PlannedRestoreProps extends RestoreDialogProps {
 }
 
 function PlannedRestore({
+  volume: { reference },
   target: volume,
   backup,
   activity,
@@ -66,16 +67,21 @@ function PlannedRestore({
   const plan = planned.state === 'success' ? planned.value : undefined;
   const [restarts, setRestarts] = useState(true);
   const running = plan?.mustStop ?? [];
-  const stopped = running.length > 0 ? running : activity.stopped;
-  const isReady = plan !== undefined && (!plan.needsAgent || agent !== undefined);
+  const stopped = [...(plan?.leftStopped ?? []), ...running];
+  const otherCopy = plan?.targets.find(
+    (one) => one.reference !== reference && backupReferenceOf(one.reference) === backupReferenceOf(reference),
+  );
+  const isReady = plan !== undefined && !plan.needsAgent;
   const commands = plan && [
-    ...running.map(({ command }) => command),
+    ...running.map(stopCommandOf),
     plan.command,
     ...(restarts ? stopped.map(startCommandOf) : []),
   ];
   const confirm = async () => {
-    await activity.restore({ ...choice, items: plan?.items ?? [] }, running, restarts && stopped.length > 0);
-    return `The restore of ${volume} was requested.`;
+    const stop = running.map(({ name }) => name);
+    const start = restarts ? stopped.map(({ name }) => name) : [];
+    await activity.restore({ ...choice, items: plan?.items ?? [], start, stop });
+    return `The restore of ${volume} has begun.`;
   };
   return (
     <ConfirmDialog
@@ -93,6 +99,15 @@ function PlannedRestore({
         <p className="error" role="alert">
           <SeverityGlyph severity="bad" />
           {formatRequestError(planned.error)}
+        </p>
+      )}
+      {otherCopy && (
+        <p>
+          <SeverityGlyph severity="waiting" /> The restore replaces the current copy,{' '}
+          <b>
+            {otherCopy.reference} on {otherCopy.host}
+          </b>
+          , and not the copy on this page.
         </p>
       )}
       {plan?.warnings.map((warning) => (
