@@ -176,7 +176,7 @@ test('asks the master to stop a project, restore its volumes and start it again'
   const { errors, finish, page, requestsFor } = await openWithFakeBackups(web.browser, 'shop:data', list, SHOP);
   await page.getByText('3M of 64M').waitFor();
   await page.getByText('2026-01-02 05:30:00 +05:30').waitFor();
-  expect(await page.getByRole('columnheader', { name: /Instance|Volume/ }).count()).toBe(0);
+  expect(await page.getByRole('columnheader', { name: 'Source' }).count()).toBe(0);
   await checkAppearance(page, 'volume');
   await press(page, 'Restore…');
   const dialog = page.getByRole('dialog');
@@ -228,10 +228,8 @@ test('names the instance and the volume of backups that could be mistaken', asyn
   const backups = [{ ...own, id: '5e1f00d2', instance: 'bbbbbbbb' }, own, { ...own, volume: 'logs' }];
   const { page } = await openWithFakeBackups(web.browser, 'notes/', { backups }, NOTES);
   const rows = page.getByRole('region', { name: 'Backups' }).locator('tbody tr');
-  await rows.first().getByText('bbbbbbbb (another)').waitFor();
-  expect(await rows.last().getByRole('cell').allInnerTexts()).toEqual(
-    expect.arrayContaining([`${instance} (this one)`, 'logs']),
-  );
+  await rows.first().getByText('data of another instance, bbbbbbbb').waitFor();
+  await rows.last().getByText('logs of this instance').waitFor();
   await checkAppearance(page, 'volume-instances');
 });
 

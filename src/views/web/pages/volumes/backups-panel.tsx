@@ -97,7 +97,7 @@ function Backups({ volume, listing: { isLoading, result }, activity }: BackupsPa
     <>
       <Grid
         caption="Backups"
-        columns={[...COLUMNS, ...listSourceColumns(volume, backups), restore]}
+        columns={[...COLUMNS, ...listSourceColumn(volume, backups), restore]}
         rows={backups}
         keyOf={({ app, id, instance, volume: name }) => `${id} ${app} ${instance} ${name}`}
       />
@@ -108,23 +108,18 @@ function Backups({ volume, listing: { isLoading, result }, activity }: BackupsPa
   );
 }
 
-/** The list has the backups of all instances and volumes of an app, so it names the source of any that could be mistaken. */
-function listSourceColumns({ reference }: VolumeListRow, backups: readonly BackupRow[]): GridColumn<BackupRow>[] {
-  // A shared volume has the same data in all its copies.
+/** The list has the backups of all instances and volumes of an app, so it names their source if they could be mistaken. */
+function listSourceColumn({ reference }: VolumeListRow, backups: readonly BackupRow[]): GridColumn<BackupRow>[] {
+  // The copies of a shared volume have one history.
   const isForeign = ({ app, instance }: BackupRow) =>
     !app.includes(':') && reference.split(':')[0] !== `${app}/${instance}`;
-  const instance: GridColumn<BackupRow> = {
-    heading: 'Instance',
-    label: 'Instance',
-    cardSlot: 'detail',
-    cell: (backup) => `${backup.instance} (${isForeign(backup) ? 'another' : 'this one'})`,
-  };
-  const volume: GridColumn<BackupRow> = {
-    heading: 'Volume',
-    label: 'Volume',
-    cardSlot: 'detail',
-    cell: (backup) => backup.volume,
-  };
-  const hasSeveralVolumes = backups.some((backup) => backup.volume !== backups[0]?.volume);
-  return [...(backups.some(isForeign) ? [instance] : []), ...(hasSeveralVolumes ? [volume] : [])];
+  const showsInstance = backups.some(isForeign);
+  const showsVolume = backups.some(({ volume }) => volume !== backups[0]?.volume);
+  const cell = (backup: BackupRow) => (
+    <div className="backup-source">
+      {showsVolume && `${backup.volume}${showsInstance ? ' of ' : ''}`}
+      {showsInstance && (isForeign(backup) ? <b>another instance, {backup.instance}</b> : 'this instance')}
+    </div>
+  );
+  return showsInstance || showsVolume ? [{ heading: 'Source', cardSlot: 'detail', cell }] : [];
 }
