@@ -263,7 +263,11 @@ step('keeps the marks if the master dies during a restore', async () => {
   const { items } = await web.value('sam', { ask: 'planRestore', volume: 'shop', backup });
   await web.value('sam', { ask: 'restoreBackup', volume: 'shop', backup, items });
   const [agent] = agents as [Daemon];
-  const authorization = `Bearer ${await web.cluster.ticket({ principal: 'root', level: 'admin' }, await agentIdOf('shop'))}`;
+  // The agent revokes a ticket within seconds unless it belongs to an account.
+  const { ticket } = await web.cluster
+    .operator(web.accessOf('ada'))
+    .callExtension({ type: 'GET_TICKET', get_ticket: { agent_id: await agentIdOf('shop') } });
+  const authorization = `Bearer ${ticket?.ticket}`;
   const wal = (await volumesOf('shop')).find(({ name }) => name === 'wal');
   const isImporting = async () => {
     const { volumes } = JSON.parse((await web.cluster.ask(agent, '/volumes', { authorization })).text);
