@@ -13,11 +13,11 @@ import { createAgentClient } from '../../../client/agent-endpoint.js';
 import { type FileSource, LogFollower } from '../../../client/log-follower.js';
 import { findAgentAddress, RelocatingAgentClient } from '../../../client/relocating-agent-client.js';
 import { formatAddress } from '../../../net/address.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import { InterruptSignalListener } from '../../shared/input/interrupts.js';
 import { tailLogFile } from '../../shared/logs/last-lines.js';
 import { createTaskOutputWriter } from '../../shared/logs/task-output.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 

@@ -11,10 +11,10 @@ import {
   type MaintenanceMachine,
   type MaintenanceWindowInfo,
 } from '../../../views/fields/cluster/maintenance.js';
+import type { NameUse } from '../../../views/operations/deleted-names.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { machineKey } from '../../../wire/machine-key.js';
-import type { NameUse } from '../../shared/sessions/deleted-names.js';
 import { loadModel } from '../../shared/sessions/load-model.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';

@@ -1,7 +1,8 @@
 /** Shared implementation of `NOUN show ID`: resolves one object and prints it in the requested format. */
+
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import type { Response_Match } from '../../../wire/gen/mesoctl-api.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../../shared/output/output-format.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { findTask } from '../../shared/sessions/find-task.js';
 import { type ReferenceKind, resolveFrameworkId, resolveReference } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../../shared/sessions/session.js';

@@ -2,8 +2,8 @@
 
 import { findNearest } from '../../../base/text/nearest.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { Errors } from '../../oclif.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import {
   AGENT_REFERENCE_KIND,
   FRAMEWORK_REFERENCE_KIND,

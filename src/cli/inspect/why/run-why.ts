@@ -2,13 +2,13 @@
 import { MesoError } from '../../../base/error.js';
 import type { OperatorClient } from '../../../client/operator-client.js';
 import type { WhyExplanation } from '../../../views/fields/health/problems.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import type * as extension from '../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { validateRole } from '../../../wire/validation/roles.js';
 import { printExplanation } from '../../shared/logs/print-explanation.js';
 import { type OutputFormat, resolveOutputFormat } from '../../shared/output/output-format.js';
 import type { WhySubject } from '../../shared/output/why-output.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { findTask } from '../../shared/sessions/find-task.js';
 import {
   AGENT_REFERENCE_KIND,

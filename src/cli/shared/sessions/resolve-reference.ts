@@ -9,12 +9,12 @@ import { MesoError } from '../../../base/error.js';
 import { shortId, workloadName } from '../../../base/text/format.js';
 import { taskStateLabel } from '../../../views/fields/entities/task.js';
 import { taskOwner } from '../../../views/fields/entities/task-owner.js';
+import { deletedNameError, type NameUse } from '../../../views/operations/deleted-names.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type { Kind, Response_Deleted, Response_Match } from '../../../wire/gen/mesoctl-api.js';
 import { qualifiedMachineName } from '../../../wire/machine-name.js';
 import { isTerminalOrCompleted } from '../../../wire/task-state.js';
-import { deletedNameError, type NameUse } from './deleted-names.js';
 import type { ClusterClient, ClusterSession } from './session.js';
 
 type Liveness = 'alive' | 'unreachable' | 'terminated';

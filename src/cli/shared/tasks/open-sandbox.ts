@@ -14,10 +14,10 @@ import { isMemberTaskId, runIdFromTaskId, unitIdFromTaskId } from '../../../serv
 import { taskStateLabel } from '../../../views/fields/entities/task.js';
 import { taskSandboxPath } from '../../../views/fields/entities/task-detail.js';
 import { taskCauseLabel } from '../../../views/fields/health/health.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type { Response_Match, Task } from '../../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../../wire/task-state.js';
-import { NON_DESTRUCTIVE } from '../sessions/deleted-names.js';
 import { findTask, type TaskLookupClients } from '../sessions/find-task.js';
 import { resolveFrameworkId } from '../sessions/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../sessions/session.js';

@@ -4,7 +4,7 @@ import { workloadName } from '../../../base/text/format.js';
 import { readDeployRules } from '../../../compose/deploy-rules.js';
 import { withConflictAdvice } from '../../../services/api/services-error.js';
 import type { AppDocument, PodDocument } from '../../../services/formats/native/document-schema.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { type AppEditInput, parseAppEdit } from './app-edit.js';
 import { applyDocuments, applyOptionsOf, documentOfFlags, planDocuments, printChanges } from './apply-documents.js';
 import { type AppChangeFlags, changeAppAndWait } from './change-apps.js';

@@ -9,9 +9,9 @@ import { sh } from '../../../base/text/shell-word.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { instanceUuid } from '../../../views/fields/services/app-name.js';
 import { formatVolumeSizes, shortInstanceId } from '../../../views/fields/services/app-volumes.js';
+import { DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { resolveApp } from '../../../views/operations/resolve-app.js';
 import { confirmByName } from '../../shared/input/confirm.js';
-import { DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type ServicesSessionFlags, withServicesSession } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 

@@ -2,9 +2,9 @@
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { createAgentClient } from '../../../client/agent-endpoint.js';
 import { DEFAULT_AGENT_PORT } from '../../../net/address.js';
+import { type NameUse, NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import type * as extension from '../../../wire/gen/mesoctl-agent.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
-import { type NameUse, NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { loadModel } from '../../shared/sessions/load-model.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';

@@ -1,9 +1,9 @@
 /** Implements `image list`: prints the images that agents store and the containers that use them. */
 import { type Column, plainCellFormatContext } from '../../../views/fields/field.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { chooseColumns, type ListFlags } from '../../shared/list/list-options.js';
 import { ListTable } from '../../shared/list/list-table.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../../shared/output/output-format.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 import { callAgents, findAgents } from './call-agents.js';
 import { IMAGE_COLUMNS, type ImageRow, imageRows, imagesToJson } from './image-rows.js';

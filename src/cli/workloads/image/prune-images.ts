@@ -1,6 +1,6 @@
 /** Implements `image prune`: deletes images that no container uses. */
 import { formatCountWithNoun } from '../../../base/text/format.js';
-import { DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
+import { DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 import { callAgents, findAgents } from './call-agents.js';
 import { imageRows } from './image-rows.js';

@@ -2,10 +2,10 @@
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { formatBytes, formatCountWithNoun, formatPercent } from '../../../base/text/format.js';
 import { parseImageReference } from '../../../runtime/provision/reference.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
 import { readFlagFile } from '../../shared/input/flag-file.js';
 import { Progress } from '../../shared/output/progress.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 import { callAgent, callAgents, findAgents } from './call-agents.js';
 import { imageRows } from './image-rows.js';

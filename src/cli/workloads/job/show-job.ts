@@ -17,9 +17,9 @@ import {
   runProgressText,
   runStateLabel,
 } from '../../../views/fields/services/job.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { formatDetails } from '../../shared/output/format-details.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { type ServicesSession, withServicesSession } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 import type { AppShowFlags } from '../app/show-app.js';

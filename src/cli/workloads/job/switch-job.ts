@@ -8,7 +8,7 @@ import { dueTimeText } from '../../../services/api/messages/due-time.js';
 import type { JobReport } from '../../../services/api/reports.js';
 import { jobIdOfName } from '../../../services/spec/app-id.js';
 import { isRunActive, isSuspended, scheduleText } from '../../../views/fields/services/job.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { send, withServicesSession } from '../../shared/sessions/services-session.js';
 import { changeRuns } from './change-runs.js';
 import type { JobDeleteFlags } from './delete-jobs.js';

@@ -2,12 +2,12 @@
 import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { taskStateLabel } from '../../../views/fields/entities/task.js';
+import { DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import type { EntityReferenceArg } from '../../shared/input/references.js';
 import { openListView } from '../../shared/list/rows.js';
-import { DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { TASK_ENTITY_TYPE } from '../../shared/sessions/entity-types.js';
 import { loadModel } from '../../shared/sessions/load-model.js';
 import {

@@ -8,9 +8,9 @@ import { invalidFlagError, unwrapParsedFlag } from '../../../base/flags/bad-flag
 import { sh } from '../../../base/text/shell-word.js';
 import { outcomeUnknownError } from '../../../client/outcome-unknown.js';
 import { formatExactAmounts, parseAmount } from '../../../offers/resources/amount-text.js';
+import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
-import { NON_DESTRUCTIVE } from '../../shared/sessions/deleted-names.js';
 import { resolveFrameworkId, resolveReference, TASK_REFERENCE_KIND } from '../../shared/sessions/resolve-reference.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../../shared/sessions/session.js';
 

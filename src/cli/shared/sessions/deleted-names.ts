@@ -1,2 +1,0 @@
-/** The rule for deleted names, which the commands share with the web UI. */
-export * from '../../../views/operations/deleted-names.js';
