@@ -145,3 +145,26 @@ test('the page promotes, stops and starts a project, but never acts on a release
     await page.getByText(`Release ${result}`).waitFor();
   }
 });
+
+test('after an automatic rollback, the page names the running release, and says what Roll back would replace', async ({
+  web,
+}) => {
+  const news = (web: object) => ({ services: { db: serve('db'), web } });
+  await projects.deploy('news', news(serve('web-1')), '1 succeeded');
+  await projects.deploy('news', news(serve('web-2')), '2 succeeded');
+  const crashing = serve('', { cmd: 'echo "<b>unknown option</b> $((6 * 7))" >&2; exit 2' });
+  await projects.deploy('news', news(crashing), '3 rolled-back');
+  const { errors, page } = await visit(web.browser, `${cluster.master.url}/ui/projects/news`);
+  await page.getByText('Release 3 rolled back. Release 2 is running again.').waitFor();
+  expect(await page.locator('main').textContent()).not.toContain('Rollback to');
+
+  await button(page, 'Roll back…').click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByText('This would replace release 2 with release 1.').waitFor();
+  await dialog.getByText('mesoctl project rollback news 1').waitFor();
+  await checkAppearance(page, 'project-rollback-again');
+  await dialog.getByLabel('Restore release').selectOption({ label: '2 (running)' });
+  await dialog.getByText('mesoctl project rollback news 2').waitFor();
+  expect(await dialog.textContent()).not.toContain('This would replace');
+  expect(errors).toEqual([]);
+});

@@ -12,7 +12,7 @@ import { runRow } from '../fields/services/app-rows.js';
 import { appStatusLabel } from '../fields/services/headlines.js';
 import { MAX_FOLLOWED_TASKS, selectLogTasks } from '../fields/services/log-tasks.js';
 import { chosenRoleOf, printProjectDefinition, withoutDefaultRole } from '../fields/services/project-definition.js';
-import { causeOf, type ProjectService, toListedProject } from '../fields/services/project-rows.js';
+import { causeOf, findRestoredRelease, type ProjectService, toListedProject } from '../fields/services/project-rows.js';
 import type { ProjectDetail, ProjectUrl } from '../fields/services/service-rows.js';
 import { deepEqualIgnoringUndefined } from '../model/same-value.js';
 import type { ViewClock } from './ui-commands.js';
@@ -65,6 +65,7 @@ async function fetchDetail(
     },
     definition: printProjectDefinition(project).split('\n').slice(0, -1),
     history: historySection(releases),
+    restoredRelease: findRestoredRelease(project, releases),
     restorable: releases.flatMap(({ number, state }) =>
       state === 'succeeded' && number < project.release.number ? number : [],
     ),

@@ -70,6 +70,22 @@ export function causeOf({ release, verdict }: ProjectSummary): Verdict {
   return withJobName(cause, cause.subject);
 }
 
+/**
+ * Returns the release that runs again because the latest one was rolled back. `releases` is newest first. Returns
+ * undefined if the rollback returned to a mixture of releases, which an earlier, partial rollback left.
+ */
+export function findRestoredRelease(
+  { release, stopped }: ProjectSummary,
+  releases: readonly ReleaseResource[],
+): number | undefined {
+  if (release.state !== 'rolled-back' || stopped) return undefined;
+  const baseline = releases.find(
+    ({ number, services, state }) =>
+      number < release.number && (state === 'succeeded' || services.some((step) => step.state === 'kept')),
+  );
+  return baseline?.state === 'succeeded' ? baseline.number : undefined;
+}
+
 function changesOf({ release, rollback_to, services, stopped }: ProjectSummary): readonly ProjectChange[] {
   const { number: from, state } = release;
   const isActive = isReleaseActive(release);

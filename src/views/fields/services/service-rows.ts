@@ -105,6 +105,8 @@ export interface ProjectDetail extends WorkloadDetail {
   readonly row: ListedProject;
   readonly title: string;
   readonly history: DetailSection;
+  /** The release that runs after the latest one was rolled back. Undefined in every other state. */
+  readonly restoredRelease: number | undefined;
   /** The releases that a rollback can restore, newest first. */
   readonly restorable: readonly number[];
   /** The names of the services, in the order of the rows of the section `Services`. */

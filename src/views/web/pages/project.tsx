@@ -37,13 +37,14 @@ export default function Project({ params: { project: name = '' } }: PageProps) {
     );
   }
   const { found } = payload;
-  const { definition, explanation, history, logTasks, row } = found;
+  const { definition, explanation, history, logTasks, restoredRelease, row } = found;
+  const restored = restoredRelease === undefined ? '' : ` Release ${restoredRelease} is running again.`;
   return (
     <Page
       key={name}
       title={found.title}
       severity={row.severity}
-      lead={`Release ${row.release}. ${formatCount(row.ready)} of ${formatCountWithNoun(row.wanted, 'instance')} ready.`}
+      lead={`Release ${row.release}.${restored} ${formatCount(row.ready)} of ${formatCountWithNoun(row.wanted, 'instance')} ready.`}
       crumbs={crumbs}
       command={command}
       actions={<ProjectActions project={found} />}

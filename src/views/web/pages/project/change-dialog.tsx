@@ -4,7 +4,7 @@ import { projectChangeCommand, projectChangePrompt } from '../../../fields/servi
 import type { ProjectChange, ProjectDetail, ProjectRollback } from '../../../fields/services/service-rows.js';
 import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import { formatRequestError, sendRequest, useClusterName, useRequest } from '../../live/hooks.js';
-import { PlanLines } from './plan-lines.js';
+import { PlanLines, PlanMessage } from './plan-lines.js';
 
 interface ChangeDialogProps {
   readonly project: ProjectDetail;
@@ -13,7 +13,8 @@ interface ChangeDialogProps {
   readonly onClose: () => void;
 }
 
-export default function ChangeDialog({ project: { restorable, row }, initial, onClose }: ChangeDialogProps) {
+export default function ChangeDialog({ project, initial, onClose }: ChangeDialogProps) {
+  const { restorable, restoredRelease, row } = project;
   const cluster = useClusterName();
   const [change, setChange] = useState(initial);
   const { description, name, outcome, summary } = projectChangePrompt(row.key, change);
@@ -31,10 +32,19 @@ export default function ChangeDialog({ project: { restorable, row }, initial, on
       onConfirm={send}
       onClose={onClose}
     >
+      {change.action === 'rollback' && restoredRelease !== undefined && (
+        <PlanMessage severity="waiting">
+          <b>
+            The failed release has already been rolled back, and release {restoredRelease} is running.
+            {change.release !== restoredRelease &&
+              ` This would replace release ${restoredRelease} with release ${change.release}. To keep release ${restoredRelease}, cancel.`}
+          </b>
+        </PlanMessage>
+      )}
       <p>{description}</p>
       {change.action === 'rollback' && (
         <>
-          <RollbackFields change={change} restorable={restorable} onChange={setChange} />
+          <RollbackFields change={change} restorable={restorable} running={restoredRelease} onChange={setChange} />
           {/* The key removes the previous plan while the next one loads. */}
           <RollbackPlan key={JSON.stringify(change)} project={row.key} change={change} />
         </>
@@ -46,10 +56,11 @@ export default function ChangeDialog({ project: { restorable, row }, initial, on
 interface RollbackFieldsProps {
   readonly change: ProjectRollback;
   readonly restorable: readonly number[];
+  readonly running: number | undefined;
   readonly onChange: (change: ProjectRollback) => void;
 }
 
-function RollbackFields({ change, restorable, onChange }: RollbackFieldsProps) {
+function RollbackFields({ change, restorable, running, onChange }: RollbackFieldsProps) {
   return (
     <div className="fields">
       <label>
@@ -59,7 +70,9 @@ function RollbackFields({ change, restorable, onChange }: RollbackFieldsProps) {
           onChange={({ target }) => onChange({ ...change, release: Number(target.value) })}
         >
           {restorable.map((number) => (
-            <option key={number}>{number}</option>
+            <option key={number} value={number}>
+              {number === running ? `${number} (running)` : number}
+            </option>
           ))}
         </select>
       </label>

@@ -34,7 +34,14 @@ export function ProjectUrls({ urls }: { readonly urls: readonly ProjectUrl[] }) 
 }
 
 export function ProjectStatus({ project }: { readonly project: ProjectDetail }) {
-  const { fields, sections } = project.details;
+  const { details, restoredRelease } = project;
+  const { sections } = details;
+  // Next to a release that was rolled back, "Rollback to" would seem to name the release that was restored.
+  const fields = details.fields.map((field) =>
+    field.label === 'Rollback to' && restoredRelease !== undefined
+      ? { ...field, label: 'Running', value: `Release ${restoredRelease}` }
+      : field,
+  );
   const main = sections.filter(({ title }) => title !== 'Routes' && title !== 'Volumes');
   return (
     <div className="cols">
