@@ -111,6 +111,8 @@ test('shows the plan and the command for the chosen options, and hostile input a
 
   await dialog.getByLabel('Kill the tasks now').check();
   await dialog.getByText('1 task will be killed.').waitFor();
+  await dialog.getByText('will be down').waitFor();
+  await checkAppearance(page, 'drain-outage');
   await dialog.getByText(`mesoctl agent drain ${agentId} --now`, { exact: true }).waitFor();
   await dialog.getByRole('button', { name: 'Cancel' }).click();
   await page.getByRole('button', { name: 'Mark gone…' }).click();
@@ -129,6 +131,7 @@ test('stops the old instance only after the new one is ready, although the tab h
   await page.getByRole('heading', { level: 1, name: 'is being drained' }).waitFor();
   await page.getByText('Waiting for 1 instance to move.').waitFor();
   await page.getByText('web has no ready replacement').waitFor();
+  await page.getByRole('region', { name: 'Drain' }).getByText('Stay signed in until it has finished.').waitFor();
   await checkAppearance(page, 'drain-progress');
   expect(errors).toEqual([]);
   await close();

@@ -10,6 +10,7 @@ import { agentId, infoOf, mockupModel, NOW_MS } from './mockup-cluster.js';
 describe('the actions of an agent', () => {
   const preview = {
     name: 'node-20',
+    outages: ['db will be down.'],
     warnings: [],
     steps: ['2 tasks will be moved.'],
     waits: true,
@@ -32,7 +33,12 @@ describe('the actions of an agent', () => {
     const driver = choose('a d y');
     const request = requestOf(driver);
     driver.ui.onAgentPreview(request, preview);
-    for (const text of ['2 tasks will be moved.', 'If you quit top', `mesoctl agent drain ${agentId(20)}`])
+    for (const text of [
+      'OUTAGE: db will be down.',
+      '2 tasks will be moved.',
+      'If you quit top',
+      `mesoctl agent drain ${agentId(20)}`,
+    ])
       expect(driver.text()).toContain(text);
     expect(driver.press('y').takeCommands()).toEqual([
       { kind: 'change-agent', request: { agentId: agentId(20), kind: 'drain', acceptsUnmovedApps: false } },

@@ -18,14 +18,31 @@ export function describeConsequences({ agent, change, movesApps }: AgentChangePl
 const EFFECTS = {
   drain: 'The agent accepts no new tasks until it is reactivated.',
   deactivate: "The agent's resources will no longer be offered. Its tasks keep running.",
-  reactivate: "The agent's resources will be offered again. This cancels a drain that still waits for apps or jobs.",
+  reactivate:
+    "The agent's resources will be offered again. Instances that have moved do not move back. This cancels a drain that still waits for apps or jobs.",
 };
+
+const STAYS_AVAILABLE =
+  'Apps that move stay available: an instance stops only after its replacement is ready, or at the deadline.';
+
+/** Returns the downtime that a drain causes. */
+export function describePlannedOutages({
+  agent,
+  cannotMoveApps,
+  change,
+  evacuation,
+}: AgentChangePlan): readonly string[] {
+  if (change.kind !== 'drain' || (agent.usage?.tasks ?? 0) === 0) return [];
+  if (change.evacuation !== undefined && !cannotMoveApps) return evacuation?.outages ?? [];
+  return ['An app that runs only on this agent will be down until it has restarted.'];
+}
 
 /** Returns the plan as sentences for a dialog. `notes` are the lines that planning has reported. */
 export function describeSteps(plan: AgentChangePlan, notes: readonly string[]): readonly string[] {
   const { kind } = plan.change;
   return [
     ...describeConsequences(plan).map((text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`),
+    ...(plan.movesApps ? [STAYS_AVAILABLE] : []),
     ...notes.map((text) => (text.endsWith('.') ? text : `${text}.`)),
     ...(kind === 'gone' ? [] : [EFFECTS[kind]]),
   ];

@@ -10,7 +10,7 @@ import { withinTimeout } from '../../../client/within-timeout.js';
 import type { EvacuatedTask } from '../../../services/api/reports.js';
 import type { ServicesClient } from '../../../services/api/services-client.js';
 import { type AgentStateChange, applyAgentChange, checkAgentChange, planAgentChange } from './agent-change.js';
-import { describeOutcome, describeSteps } from './agent-change-text.js';
+import { describeOutcome, describePlannedOutages, describeSteps } from './agent-change-text.js';
 import { type AgentChangePreview, type AgentChangeRequest, DEFAULT_DRAIN_DEADLINE } from './agent-request.js';
 import { type AgentSession, fetchAgent, type Notice } from './agent-session.js';
 import { DrainCancelledError, type EvacuationMonitor } from './evacuation.js';
@@ -70,7 +70,14 @@ export async function previewAgentChange(
   const { name, notes, plan, warnings } = await planRequest(request, session);
   await checkAgentChange(plan, session);
   const { cannotMoveApps, evacuation } = plan;
-  return { name, warnings, steps: describeSteps(plan, notes), waits: evacuation !== undefined, cannotMoveApps };
+  return {
+    name,
+    outages: describePlannedOutages(plan),
+    warnings,
+    steps: describeSteps(plan, notes),
+    waits: evacuation !== undefined,
+    cannotMoveApps,
+  };
 }
 
 export class AgentChanger {

@@ -18,6 +18,8 @@ export interface AgentChangeRequest {
 /** The result of the command's `--dry-run`. */
 export interface AgentChangePreview {
   readonly name: string;
+  /** Full sentences about the apps that will be down. */
+  readonly outages: readonly string[];
   readonly warnings: readonly string[];
   /** Full sentences about what happens to the agent and its tasks. */
   readonly steps: readonly string[];

@@ -9,6 +9,26 @@ const STAY_TEXTS: Readonly<Record<StayReason, string>> = {
   'no-other-agent': 'cannot move: no other active agent meets its constraints',
 };
 
+const UNTIL_REACTIVATED = 'until the agent is reactivated';
+/** How long an instance that stays is down. One that runs on every agent is not missed on a drained agent. */
+const OUTAGE_ENDS: Readonly<Record<StayReason, string | undefined>> = {
+  'all-agents': undefined,
+  'persistent-volumes': UNTIL_REACTIVATED,
+  'stops-first': 'until it has restarted on another agent',
+  'no-other-agent': UNTIL_REACTIVATED,
+};
+
+/** Returns one sentence for each app whose instances the drain stops without a replacement. */
+export function describeOutages(tasks: readonly EvacuatedTask[]): readonly string[] {
+  const outages = tasks.flatMap((task) => {
+    const until = task.state === 'staying' ? OUTAGE_ENDS[task.reason] : undefined;
+    if (until === undefined) return [];
+    const name = task.id === undefined ? 'A hidden app' : workloadName(task.id);
+    return `${name} will be down ${until}, unless it also has instances elsewhere.`;
+  });
+  return [...new Set(outages)];
+}
+
 /** Returns one line for each app or job whose task is not going to move, or is delayed. */
 export function describeObstacles(tasks: readonly EvacuatedTask[]): readonly string[] {
   return [...new Set(tasks.flatMap((task) => obstacleOf(task) ?? []))];

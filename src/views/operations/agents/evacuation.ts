@@ -12,7 +12,7 @@ import type { ServicesClient } from '../../../services/api/services-client.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
 import { sendChange } from '../send-change.js';
 import { type AgentSession, fetchAgent, type Notice, type NoticeListener, note, warning } from './agent-session.js';
-import { describeObstacles, describePlan } from './evacuation-text.js';
+import { describeObstacles, describeOutages, describePlan } from './evacuation-text.js';
 
 type Scheduler = Pick<ServicesClient, 'evacuate' | 'evacuation'>;
 
@@ -102,6 +102,10 @@ export class Evacuation {
 
   get movesApps(): boolean {
     return this.tasks.some(({ state }) => state === 'movable' || state === 'moving');
+  }
+
+  get outages(): readonly string[] {
+    return describeOutages(this.tasks);
   }
 
   /** Resolves when the agent can be drained. Rejects with `DrainCancelledError` if it is reactivated meanwhile. */

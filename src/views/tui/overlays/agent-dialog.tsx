@@ -16,7 +16,8 @@ import { TABLE_SPECS } from '../screens/table-specs.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { clusterLabel } from './confirmations.js';
 
-const MAX_STEPS = 7;
+const MAX_STEPS = 6;
+const MAX_OUTAGES = 2;
 const QUIT_NOTE = 'If you quit top during the wait, the agent stays deactivated until you drain or reactivate it.';
 
 export function agentActionMenu(row: AgentRow, context: ScreenContext): ScreenEffect {
@@ -65,9 +66,13 @@ export function AgentDialog({ request, status }: { readonly request: AgentChange
   });
   const verb = request.kind === 'drain' ? 'Drain' : 'Reactivate';
   if (typeof preview !== 'object') return <NoPlan title={verb} failure={preview} status={status} />;
-  const { cannotMoveApps, name, steps, waits, warnings } = preview;
+  const { cannotMoveApps, name, outages, steps, waits, warnings } = preview;
   const omitted = steps.length - MAX_STEPS;
   const lines = [
+    ...outages.slice(0, MAX_OUTAGES).map((text) => `OUTAGE: ${text}`),
+    ...(outages.length > MAX_OUTAGES
+      ? [`OUTAGE: ${formatCount(outages.length - MAX_OUTAGES)} more will be down.`]
+      : []),
     ...warnings.map((text) => `Warning: ${text}`),
     ...steps.slice(0, MAX_STEPS),
     ...(omitted > 0 ? [`The command prints the rest of the plan (${formatCount(omitted)} more) with --dry-run.`] : []),

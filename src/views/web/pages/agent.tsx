@@ -122,7 +122,7 @@ function headOf(
     title: phrase === undefined ? name : `${name} ${phrase}${left}`,
     lead: (
       <>
-        {phrase === undefined ? 'Active for' : 'For'} <Age at={rfc3339ToUnixSeconds(since)} />. {meaning ?? runs}
+        {phrase === undefined ? 'Connected for' : 'For'} <Age at={rfc3339ToUnixSeconds(since)} />. {meaning ?? runs}
       </>
     ),
   };

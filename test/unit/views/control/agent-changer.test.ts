@@ -6,6 +6,7 @@ import {
   AgentChanger,
   type AgentChangerSession,
   type ConfirmedAgentChange,
+  previewAgentChange,
 } from '../../../../src/views/operations/agents/agent-changer.js';
 import { agentOf, FakeCluster } from '../../commands/support/fake-cluster.js';
 
@@ -37,8 +38,38 @@ function setUp() {
   const changer = new AgentChanger();
   const start = (more: Partial<ConfirmedAgentChange> = {}) =>
     changer.start({ agentId: agent_id.value, kind: 'drain', acceptsUnmovedApps: false, ...more }, session);
-  return { agent, calls, changer, cluster, exit, scheduler, start, drain: () => changer.drainOf(agent_id.value, 0) };
+  return {
+    agent,
+    calls,
+    changer,
+    cluster,
+    exit,
+    scheduler,
+    session,
+    start,
+    drain: () => changer.drainOf(agent_id.value, 0),
+  };
 }
+
+it('announces an outage only for apps that cannot move, or if the tasks are killed at once', async () => {
+  const { agent, scheduler, session } = setUp();
+  const request = { agentId: agent.agent_id.value, kind: 'drain' } as const;
+  const moving = await previewAgentChange(request, session);
+  expect(moving.outages).toEqual([]);
+  expect(moving.steps.join()).toContain('stay available');
+  const killing = await previewAgentChange({ ...request, now: true }, session);
+  expect(killing.outages).toHaveLength(1);
+  expect(killing.steps.join()).not.toContain('stay available');
+  scheduler.evacuation = async () => ({
+    tasks: [
+      { id: '/shop/db', state: 'staying', reason: 'persistent-volumes' },
+      { id: '/logs', state: 'staying', reason: 'all-agents' },
+    ],
+  });
+  expect((await previewAgentChange(request, session)).outages).toEqual([
+    'shop/db will be down until the agent is reactivated, unless it also has instances elsewhere.',
+  ]);
+});
 
 it('does not kill apps that cannot be moved, unless the user has seen that warning', async () => {
   const { calls, scheduler, start } = setUp();

@@ -55,9 +55,11 @@ export default function AgentDialog({ agentId, kind, onClose }: AgentDialogProps
 function Plan({ preview }: { readonly preview: RequestState<AgentChangePreview> }) {
   if (preview.state === 'pending') return <p className="muted">Checking what this change would do…</p>;
   if (preview.state === 'error') return <PlanLines errors={[formatRequestError(preview.error)]} />;
-  const { steps, waits, warnings } = preview.value;
-  const background = waits ? ['The drain continues if you close this tab. Reactivate cancels it.'] : [];
-  return <PlanLines warnings={warnings} lines={[...steps, ...background]} />;
+  const { outages, steps, waits, warnings } = preview.value;
+  const background = waits
+    ? ['The drain continues if you close this tab. Stay signed in until it has finished. Reactivate cancels it.']
+    : [];
+  return <PlanLines errors={outages} warnings={warnings} lines={[...steps, ...background]} />;
 }
 
 function DrainFields({ now = false, onChange }: DrainOptions & { readonly onChange: (changes: DrainOptions) => void }) {

@@ -35,7 +35,10 @@ export function DrainPanel({ progress, state }: { readonly progress: DrainProgre
           <Deadline at={drain.deadlineAt} />
         </p>
         <PlanLines warnings={drain.warnings} lines={obstacles} />
-        <p className="muted">Reactivate cancels the drain. To stop waiting, press Drain and kill the tasks now.</p>
+        <p className="muted">
+          The drain continues if you close this tab. Stay signed in until it has finished. Reactivate cancels the drain.
+          To stop waiting, press Drain and kill the tasks now.
+        </p>
       </Panel>
     );
   if (drain?.state === 'failed' && !isDraining)
