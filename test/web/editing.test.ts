@@ -148,7 +148,7 @@ test('a new app is validated, planned as by app deploy, and never replaces an ex
   await review('id: shop/web\ncmd: x', 'app shop/web already exists');
   await review(template, (await cluster.deploy(template, '--dry-run')).trim());
   expect(await cluster.services.app('/hello', signal())).toBeUndefined();
-  await press('Apply to prod');
+  await press('Deploy to prod');
   await page.waitForURL(`${cluster.url}/ui/apps/hello`);
   await expect.poll(() => auditOf('ann'), POLL).toMatch(/POST.*\/hello/);
   expect(unexpectedErrors()).toEqual([]);
@@ -163,7 +163,7 @@ test('an edit survives navigation and a lost connection, and does not overwrite 
   await follow('Edit');
   const original = await readEditor(page);
   await review(`${original}# A comment.`, 'web: no changes');
-  expect(await page.getByRole('button', { name: 'Apply' }).count()).toBe(0);
+  expect(await page.getByRole('button', { name: 'Deploy to' }).count()).toBe(0);
   await review(original.replace('name: shop/web', 'name: other'), 'the name must remain shop/web');
   const edited = original.replace('mem: 64', 'mem: 96');
   await editor.fill(edited);
@@ -189,13 +189,13 @@ test('an edit survives navigation and a lost connection, and does not overwrite 
   await see(warning.replace('shop/web: warning: ', ''));
   await checkAppearance(page, 'editor-plan');
   await cluster.run('app', 'scale', 'shop/web', '2');
-  await press('Apply to prod');
+  await press('Deploy to prod');
   await see(/was changed while you were editing.*-instances: 1 \+instances: 2/);
   expect(await stored()).toEqual({ ...before, instances: 2 });
   await checkAppearance(page, 'editor-conflict');
   await editor.fill(edited.replace('instances: 1', 'instances: 2'));
   await press('Compare with the current version');
-  await press('Apply to prod');
+  await press('Deploy to prod');
   await follow('Edit');
   await see('YAML or JSON');
   expect(await stored()).toEqual({ ...before, instances: 2, mem: 96 });
@@ -207,10 +207,10 @@ test('an edit replaces a paused deployment only with consent, and removes the ke
   await cluster.deploy(`{ ${app}, env: { A: b }, rollout: { canary: 1, min_healthy: 0s } }`);
   const { page, press, review, see } = await open(web.browser, '/ui/apps/stuck/edit');
   await review(`{ ${app} }`, '-rollout:');
-  expect(await page.getByRole('button', { name: 'Apply' }).isDisabled()).toBe(true);
+  expect(await page.getByRole('button', { name: 'Deploy to' }).isDisabled()).toBe(true);
   await page.getByLabel('Replace the deployment').check();
   await see('mesoctl app deploy FILE --force');
-  await press('Apply to prod');
+  await press('Deploy to prod');
   await expect.poll(() => cluster.services.app('/stuck', signal()), POLL).toMatchObject({ ready: 1, deployments: [] });
 });
 
@@ -222,7 +222,7 @@ test('a job is created and edited, and the scheduler rejects a write that is bas
   await editor.fill('kind: job\nname: report\nschedule: "0 3 * * *"\ncmd: date');
   await editor.press('Control+Enter');
   await see('report: new job, next at');
-  await press('Apply to prod');
+  await press('Save to prod');
   await follow('Edit');
   const first = await cluster.services.job('report', signal());
   const original = await readEditor(page);
@@ -235,7 +235,7 @@ test('a job is created and edited, and the scheduler rejects a write that is bas
   await see('report: no changes');
   await review(original.replace('cmd: date', 'cmd: uptime'), 'report: changed job');
   await checkAppearance(page, 'editor-job');
-  await press('Apply to prod');
+  await press('Save to prod');
   await page.waitForURL(/jobs\/report$/);
   const put = (if_version?: string | null) =>
     cluster.services.native.apply({ documents: [{ kind: 'job', name: 'report', cmd: 'true' }], if_version }, signal());
@@ -282,7 +282,7 @@ test('a secret is created, changed, rolled back and deleted, and its value is ne
   await checkAppearance(page, 'secret-new');
   await field(/^Name/).fill('api/key');
   await press('Save the secret');
-  await see('api/key: new, version 1');
+  await see('Created the secret api/key. Apps, jobs and projects in the default roles may use it.');
   await cluster.deploy('{ id: billing, cmd: sleep 1000, cpus: 0.1, env: { KEY: { secret: api/key } } }');
   await see('api/key 1 billing');
   await checkAppearance(page, 'secrets');
@@ -300,7 +300,7 @@ test('a secret is created, changed, rolled back and deleted, and its value is ne
   await press('Change…');
   await field(/^Roles/).fill('*, marathon, web');
   await press('Save the secret');
-  await see(/value unchanged, version 3, roles .* -> \S*web/);
+  await see(/The value of api\/key is unchanged\. Only .* in the roles \*, marathon, web may/);
   expect(await stored()).toEqual(value);
   await checkAppearance(page, 'secret');
 

@@ -68,7 +68,7 @@ async function open(browser: Browser, path: string) {
     },
     async deploy() {
       await press('Review changes');
-      await page.getByRole('button', { name: /^Apply to/ }).click();
+      await page.getByRole('button', { name: /^Deploy to/ }).click();
       await page.waitForURL(/\/apps\/[^/]+$/);
     },
   };
@@ -91,7 +91,7 @@ test('a team deploys the defaults of both forms', async ({ web }) => {
 test('the app form stores what app run stores, and an edit changes only its own keys', async ({ web }) => {
   const { deploy, errors, field, fill, page, press, see } = await open(web.browser, '/new-app');
   await fill({ Name: 'shop/form', Image: 'shop:1', Port: '8080', Instances: '2', URL: 'https://form.shop.test' });
-  await fill({ 'Volume path': '/data', 'Volume size': '2G' });
+  await fill({ 'Volume path': '/data', 'Volume size': '2G', CPUs: '0.5', Memory: '1G' });
   const variables = Object.entries({ NO: 'no', MODE: '010', PAGE: HOSTILE });
   for (const [index, [name, value]] of variables.entries()) {
     await press('Add a variable');
@@ -100,6 +100,9 @@ test('the app form stores what app run stores, and an edit changes only its own 
   }
   await press('Add a secret');
   await page.keyboard.type('PASSWORD');
+  await see(/Choose a secret for PASSWORD$/);
+  await press('Review changes');
+  await see('Choose a secret for PASSWORD, or remove its row.');
   await press('New secret 1');
   await page.getByRole('dialog').getByLabel(/^Name/).fill('shop/password');
   await page
@@ -113,7 +116,9 @@ test('the app form stores what app run stores, and an edit changes only its own 
   await deploy();
   await run(
     ...'app run shop/cli -d --image shop:1 --publish 8080 -n 2 --route https://cli.shop.test'.split(' '),
-    ...'--min-healthy 10s -v data:/data --volume-size 2G --secret PASSWORD=shop/password'.split(' '),
+    ...'--cpus 0.5 --mem 1G --min-healthy 10s -v data:/data --volume-size 2G --secret PASSWORD=shop/password'.split(
+      ' ',
+    ),
     ...variables.flatMap((pair) => ['--env', pair.join('=')]),
   );
   const ofCommand = await readStored('app', '/shop/cli');
@@ -137,7 +142,7 @@ test('the app form stores what app run stores, and an edit changes only its own 
   // The first deployment locks the app only until the scheduler regards it as failing for lack of agents.
   for (const consent of await field('Replace the deployment that is in progress').all()) await consent.check();
   await checkAppearance(page, 'form-edit');
-  await page.getByRole('button', { name: /^Apply to/ }).click();
+  await page.getByRole('button', { name: /^Deploy to/ }).click();
   await page.waitForURL(/apps\/shop%2Fform$/);
   const env = { MODE: '1.10', PAGE: HOSTILE, PASSWORD: { secret: 'shop/next' } };
   expect(await readStored('app', '/shop/form')).toEqual({ ...before, image: 'shop:2', env });

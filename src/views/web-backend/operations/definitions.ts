@@ -9,7 +9,6 @@ import { isMap, stringify } from '../../../base/text/yaml.js';
 import type { ParsedYamlDocument } from '../../../base/text/yaml-text.js';
 import type { ChangeResponse } from '../../../services/api/changes.js';
 import type { NativeClient } from '../../../services/api/native-client.js';
-import { withConflictAdvice } from '../../../services/api/services-error.js';
 import { withImageCheckKey } from '../../../services/formats/native/image-check.js';
 import {
   type LocatedDefinition,
@@ -24,6 +23,7 @@ import { defineRequest } from '../request-handler.js';
 import type { BrowserClientContext } from '../subscriptions/subscription.js';
 import { findScheduler, withDeadline } from './cluster-access.js';
 import { parseWithinLimits, requireOperateLevel, revisionOf } from './definition-input.js';
+import { explainLockedApp } from './locked-app.js';
 
 /** The name of the editor's text in messages. */
 const FILE = 'Definition';
@@ -103,7 +103,7 @@ async function deployDefinition(
           : native.apply({ documents, force, if_version: version }, signal),
       ),
     ).catch((error: unknown) => {
-      throw withConflictAdvice(error, 'locked', ['review the changes again']);
+      throw explainLockedApp(error, id, 'review the changes again to replace it');
     });
   const diff = diffLines(current?.text ?? '', toYaml(withImageCheckKey(planned.definition)));
   return { ...preview, outcome: isDryRun ? 'planned' : 'applied', diff };

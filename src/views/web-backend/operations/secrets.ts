@@ -3,13 +3,11 @@
 import { z } from 'zod';
 import { MesoError } from '../../../base/error.js';
 import { withinTimeout } from '../../../client/within-timeout.js';
-import { parseSecretName } from '../../../security/secrets/secret-rules.js';
+import { DEFAULT_SECRET_ROLES, parseSecretName } from '../../../security/secrets/secret-rules.js';
 import { findServicesClient } from '../../../services/api/connection/find-client.js';
 import type { SecretUse } from '../../../services/api/reports.js';
-import type { ListSecrets, SetSecret } from '../../../wire/gen/mesoctl-secrets.js';
+import type { ListSecrets, SetSecret, SetSecretResult } from '../../../wire/gen/mesoctl-secrets.js';
 import {
-  describeOmittedRoles,
-  describeSetResult,
   formatSecretUsers,
   secretChangeEffects,
   secretDetails,
@@ -105,11 +103,25 @@ async function setSecret(context: BrowserClientContext, request: Omit<SetSecretR
   const result = await send(false);
   const { lines } = secretChangeEffects(result, await fetchUses(context, name).catch(() => []));
   return [
-    `${name}: ${describeSetResult(change, result)}`,
-    ...[describeOmittedRoles(result) ?? []].flat(),
+    describeSavedValue(change, result),
+    describeAllowedRoles(result.secret.roles ?? []),
     ...lines,
     ...(result.unsealed === true ? [UNSEALED_WARNING] : []),
   ].join(' ');
+}
+
+function describeSavedValue({ from_version, name }: SetSecret, { previous, secret }: SetSecretResult): string {
+  if (previous === undefined) return `Created the secret ${name}.`;
+  if (previous.version === secret.version) return `The value of ${name} is unchanged.`;
+  const origin = from_version === undefined ? '' : `, with the value of version ${from_version}`;
+  return `Saved version ${secret.version} of ${name}${origin}.`;
+}
+
+function describeAllowedRoles(roles: readonly string[]): string {
+  const isDefault =
+    roles.length === DEFAULT_SECRET_ROLES.length && DEFAULT_SECRET_ROLES.every((role) => roles.includes(role));
+  if (isDefault) return 'Apps, jobs and projects in the default roles may use it.';
+  return `Only apps, jobs and projects in the ${roles.length === 1 ? 'role' : 'roles'} ${roles.join(', ')} may use it.`;
 }
 
 async function deleteSecret(

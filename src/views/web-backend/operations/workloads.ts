@@ -4,6 +4,7 @@ import { findServicesClient } from '../../../services/api/connection/find-client
 import { changeApp, changeJob } from '../../control/change-services.js';
 import { count, text } from '../read-message.js';
 import { defineRequest } from '../request-handler.js';
+import { explainLockedApp } from './locked-app.js';
 
 const force = z.boolean();
 const appChange = z.discriminatedUnion('action', [
@@ -20,7 +21,9 @@ const jobChange = z.discriminatedUnion('action', [
 
 export const WORKLOAD_REQUESTS = [
   defineRequest('changeApp', { app: text, change: appChange }, async (context, request, signal) => ({
-    warnings: await changeApp(await findServicesClient(context, signal), request, signal),
+    warnings: await changeApp(await findServicesClient(context, signal), request, signal).catch((error: unknown) => {
+      throw explainLockedApp(error, request.app, 'choose to replace it');
+    }),
   })),
   defineRequest('changeJob', { job: text, change: jobChange }, async (context, request, signal) => {
     await changeJob(await findServicesClient(context, signal), request, signal);

@@ -21,7 +21,9 @@ import { Link, navigate } from '../shell/router.js';
 import { servicePath } from './apps/app-links.js';
 import { DiffView } from './apps/service-panels.js';
 import { deployCommand, submitJobCommand } from './editor/editor-commands.js';
+import { lacksSecret } from './editor/form-keys.js';
 import { readForm } from './editor/form-text.js';
+import { ReplaceDeployment } from './editor/replace-deployment.js';
 import { ShortForm } from './editor/short-form.js';
 import { buildTemplate } from './editor/templates.js';
 import { useDraft } from './editor/use-draft.js';
@@ -105,6 +107,11 @@ function EditorForm({ kind, id, onReset }: EditorProps & { readonly onReset: () 
     );
 
   const submit = async ({ isDryRun = true, force = false, startsRun = false, from = base } = {}) => {
+    const unfinished = form.obstacle === undefined ? form.values.variables?.find(lacksSecret) : undefined;
+    if (unfinished !== undefined) {
+      setReview({ outcome: 'failed', errors: [`Choose a secret for ${unfinished.name}, or remove its row.`] });
+      return;
+    }
     setBusy(true);
     const request = {
       ask: 'deploy',
@@ -187,8 +194,8 @@ function EditorForm({ kind, id, onReset }: EditorProps & { readonly onReset: () 
             {review === undefined && (
               <p className="hint">
                 {isNewJob
-                  ? 'Review changes (Ctrl+Enter) validates the text. Applying its plan saves the job without starting a run.'
-                  : 'Review changes (Ctrl+Enter) validates the text and shows what would restart. Nothing changes until you apply the plan.'}
+                  ? 'Review changes (Ctrl+Enter) validates the text. You can then save the job without starting a run.'
+                  : `Review changes (Ctrl+Enter) validates the text and shows what would restart. Nothing changes until you ${kind === 'app' ? 'deploy' : 'save'} it.`}
               </p>
             )}
             <Messages severity="bad" texts={errors} onLine={goToLine} />
@@ -196,7 +203,12 @@ function EditorForm({ kind, id, onReset }: EditorProps & { readonly onReset: () 
               <Conflict before={base?.text ?? ''} current={review.current} onContinue={rebase} />
             )}
             {review !== undefined && 'summary' in review && (
-              <Plan preview={review} isBusy={isBusy} onApply={(force) => void submit({ isDryRun: false, force })}>
+              <Plan
+                kind={kind}
+                preview={review}
+                isBusy={isBusy}
+                onApply={(force) => void submit({ isDryRun: false, force })}
+              >
                 <Messages severity="waiting" texts={review.warnings} onLine={goToLine} />
               </Plan>
             )}
@@ -208,13 +220,14 @@ function EditorForm({ kind, id, onReset }: EditorProps & { readonly onReset: () 
 }
 
 interface PlanProps {
+  readonly kind: DefinitionKind;
   readonly preview: DeployPreview;
   readonly isBusy: boolean;
   readonly onApply: (force: boolean) => void;
   readonly children: ReactNode;
 }
 
-function Plan({ preview: { diff, isLocked, outcome, summary }, isBusy, onApply, children }: PlanProps) {
+function Plan({ kind, preview: { diff, isLocked, outcome, summary }, isBusy, onApply, children }: PlanProps) {
   const cluster = useClusterName();
   const [force, setForce] = useState(false);
   return (
@@ -226,12 +239,8 @@ function Plan({ preview: { diff, isLocked, outcome, summary }, isBusy, onApply, 
       {outcome === 'planned' && (
         <>
           <DiffView label="Planned changes" lines={diff} />
-          {isLocked && (
-            <label>
-              <input type="checkbox" checked={force} onChange={(event) => setForce(event.target.checked)} /> Replace the
-              deployment that is in progress
-            </label>
-          )}
+          <p className="hint">The plan shows the definition as it is stored, so keys with default values may differ.</p>
+          {isLocked && <ReplaceDeployment isChecked={force} onChange={setForce} />}
           <div className="actions">
             <button
               type="button"
@@ -239,7 +248,7 @@ function Plan({ preview: { diff, isLocked, outcome, summary }, isBusy, onApply, 
               disabled={isBusy || (isLocked && !force)}
               onClick={() => onApply(isLocked)}
             >
-              Apply to {cluster}
+              {kind === 'app' ? 'Deploy' : 'Save'} to {cluster}
             </button>
           </div>
           <EquivalentCommand command={isLocked ? deployCommand('--force') : deployCommand()} />

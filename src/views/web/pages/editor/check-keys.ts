@@ -81,6 +81,8 @@ function describeError(error: OutputUnit, schema: Schema, value: unknown, path: 
     const nearest = findNearest(path.at(-1) ?? '', [...known.keys()]);
     return `${prefix}unknown key${nearest === undefined ? '' : `. Did you mean "${nearest}"?`}`;
   }
+  if (path.at(-3) === 'env' && path.at(-1) === 'secret' && path.reduce(childOf, value) === '')
+    return `Choose a secret for ${path.at(-2)}`;
   if (error.keyword === 'required') return `${prefix}the key "${childOf(error.params, 'missingProperty')}" is missing`;
   const forms = MISMATCHES.has(error.keyword) ? listForms(findSchemasAt(schema, value, path)) : [];
   return prefix + (forms.length === 0 ? error.error : `expected ${forms.join(' or ')}`);

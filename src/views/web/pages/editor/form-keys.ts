@@ -13,6 +13,11 @@ export interface Variable {
   readonly isSecret: boolean;
 }
 
+/** Whether the row names a variable, but not yet the secret that it takes. */
+export function lacksSecret({ isSecret, name, value }: Variable): boolean {
+  return isSecret && name !== '' && value === '';
+}
+
 export interface Volume {
   readonly path: string;
   readonly size: string;

@@ -11,7 +11,7 @@ import { VariableFields } from './variable-fields.js';
 import './short-form.css';
 
 const FIELD_NAMES: Readonly<Record<DefinitionKind, readonly (keyof FormValues)[]>> = {
-  app: ['name', 'image', 'port', 'url', 'instances', 'variables', 'volume'],
+  app: ['name', 'image', 'port', 'url', 'instances', 'cpus', 'mem', 'variables', 'volume'],
   job: ['name', 'image', 'command', 'cpus', 'mem', 'gpus', 'arraySize', 'schedule'],
 };
 
@@ -82,6 +82,9 @@ function AppFields({ form, stored }: Pick<ShortFormProps, 'form' | 'stored'>) {
         />
         <TextField form={form} name="instances" label="Instances" inputMode="numeric" />
       </div>
+      <div className="form-row">
+        <ResourceFields form={form} />
+      </div>
       <TextField
         form={form}
         name="url"
@@ -112,6 +115,15 @@ function AppFields({ form, stored }: Pick<ShortFormProps, 'form' | 'stored'>) {
   );
 }
 
+function ResourceFields({ form }: Pick<ShortFormProps, 'form'>) {
+  return (
+    <>
+      <TextField form={form} name="cpus" label="CPUs" inputMode="decimal" placeholder="0.1" />
+      <TextField form={form} name="mem" label="Memory" placeholder={DEFAULT_MEM} />
+    </>
+  );
+}
+
 function JobFields({ form }: Pick<ShortFormProps, 'form'>) {
   return (
     <>
@@ -123,8 +135,7 @@ function JobFields({ form }: Pick<ShortFormProps, 'form'>) {
         hint="A shell runs it. If it is empty, the image's own command runs."
       />
       <div className="form-row">
-        <TextField form={form} name="cpus" label="CPUs" inputMode="decimal" placeholder="0.1" />
-        <TextField form={form} name="mem" label="Memory" placeholder={DEFAULT_MEM} />
+        <ResourceFields form={form} />
         <TextField form={form} name="gpus" label="GPUs" inputMode="numeric" placeholder="0" />
       </div>
       <TextField

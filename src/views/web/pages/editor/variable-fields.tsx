@@ -89,7 +89,7 @@ function SecretChoice({ label, names, chosen, onChoose }: SecretChoiceProps) {
       <select aria-label={`Source of ${label}`} value={chosen} onChange={(event) => onChoose(event.target.value)}>
         {[...new Set([chosen, ...names])].sort().map((name) => (
           <option key={name} value={name}>
-            {name || 'Choose…'}
+            {name || 'Choose a secret'}
           </option>
         ))}
       </select>
