@@ -82,8 +82,9 @@ async function changeApp(page: Page, services: FakeServices): Promise<void> {
   const dialog = page.getByRole('dialog');
   await dialog.getByLabel('Instances').fill('15');
   await dialog.getByRole('button', { name: 'Scale the app' }).click();
-  await dialog.getByText('shop/web is locked by deployment d-1').waitFor();
-  await dialog.getByRole('checkbox').check();
+  await dialog.getByText('A deployment of shop/web is in progress, so nothing was changed. Wait until').waitFor();
+  assert.doesNotMatch(await dialog.innerText(), /d-1/);
+  await dialog.getByLabel('Replace the deployment that is in progress').check();
   await dialog.getByRole('button', { name: 'Scale the app' }).click();
   await page.getByRole('status').getByText('scaling shop/web to 15').waitFor();
   await page.getByRole('button', { name: 'Versions' }).click();

@@ -130,7 +130,12 @@ test('the app form stores what app run stores, and an edit changes only its own 
 
   await run('secret', 'set', 'shop/next', '--generate');
   const before = await readStored('app', '/shop/form');
-  await page.getByRole('link', { name: 'Edit', exact: true }).click();
+  expect(await page.getByRole('link', { name: 'https://form.shop.test' }).first().getAttribute('target')).toBe(
+    '_blank',
+  );
+  await press('Configuration');
+  await checkAppearance(page, 'form-configuration');
+  await page.getByRole('link', { name: 'Edit the configuration' }).click();
   await see(/The definition also sets .*rollout/);
   expect(await field('Value of variable 3').inputValue()).toBe(HOSTILE);
   expect(await field('Volume path').isEditable()).toBe(false);
@@ -148,6 +153,16 @@ test('the app form stores what app run stores, and an edit changes only its own 
   expect(await readStored('app', '/shop/form')).toEqual({ ...before, image: 'shop:2', env });
   expect(await page.locator('main img').count()).toBe(0);
   expect(errors).toEqual([]);
+});
+
+test('the job form passes variables', async ({ web }) => {
+  const { fill, page, press, see } = await open(web.browser, '/new-job');
+  await press('Add a variable');
+  await fill({ Name: 'shop/migrate', 'Name of variable 1': 'MODE', 'Value of variable 1': HOSTILE });
+  await see('mesoctl app deploy FILE && mesoctl job run shop/migrate --detach');
+  await press('Run the job');
+  await page.waitForURL(/jobs\/shop.migrate$/);
+  expect(await readStored('job', 'shop/migrate')).toMatchObject({ env: { MODE: HOSTILE } });
 });
 
 test('the form follows the text, and says what it cannot show', async ({ web }) => {

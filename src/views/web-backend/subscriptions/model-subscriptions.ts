@@ -32,8 +32,10 @@ export function createModelSubscription<Value extends object>(
 
 export function buildClusterPayload({ model, servedBy }: BrowserClientContext): ClusterPayload {
   const { name, leader, visibility, term, info } = model.cluster;
+  // The model names an unnamed cluster by the start of its ID, which alone would look like a commit hash.
+  const isUnnamed = info !== undefined && !info.cluster_name && name === info.cluster_id.slice(0, 8);
   return {
-    name,
+    name: isUnnamed ? `cluster ${name}` : name,
     id: info?.cluster_id ?? '',
     leader,
     sight: visibility,

@@ -139,7 +139,7 @@ function linkTo(link: DetailLink, content: ReactNode): ReactNode {
   // The URL is untrusted, so no other scheme becomes a link.
   if ('url' in link)
     return /^https?:\/\//i.test(link.url) ? (
-      <a href={link.url} rel="noreferrer">
+      <a href={link.url} target="_blank" rel="noreferrer">
         {content}
       </a>
     ) : (

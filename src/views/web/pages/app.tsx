@@ -21,12 +21,13 @@ import { StatusLabel } from '../components/state.js';
 import { Age } from '../live/age.js';
 import { useSubscription } from '../live/hooks.js';
 import type { PageProps } from '../routes.js';
+import { ForOperators } from '../shell/account.js';
 import { Page } from '../shell/page.js';
 import { Link } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
 import { AppActions, RollbackButton, RolloutControlButtons } from './apps/app-actions.js';
-import { TaskLink, TaskLogAndShellLinks } from './apps/app-links.js';
+import { servicePath, TaskLink, TaskLogAndShellLinks } from './apps/app-links.js';
 import { AppTrafficPanel } from './apps/app-traffic.js';
 import { ServicesErrorBanner, ServicesPlaceholder } from './apps/no-services.js';
 
@@ -96,7 +97,7 @@ function KnownApp({ payload, row, cluster, command }: KnownAppProps) {
         tabs={{
           Status: () => <Status payload={payload} row={row} logsPath={logsPath} />,
           Logs: () => <AppLogs app={row.key} tasks={payload.logTasks} />,
-          Configuration: () => <Configuration payload={payload} />,
+          Configuration: () => <Configuration payload={payload} row={row} />,
           Versions: () => <Versions payload={payload} row={row} cluster={cluster} />,
         }}
       />
@@ -148,20 +149,42 @@ function Status({ payload, row, logsPath }: StatusProps) {
   );
 }
 
-function Configuration({ payload: { definition, details } }: { readonly payload: AppPayload }) {
+function Configuration({
+  payload: { definition, details },
+  row,
+}: {
+  readonly payload: AppPayload;
+  readonly row: AppRow;
+}) {
   const sections = details.sections.filter((section) => !STATUS_SECTIONS.has(section.title) && hasContent(section));
-  if (sections.length === 0) return <DefinitionPanel lines={definition} />;
-  return (
-    <div className="cols">
-      <div className="w7">
-        {sections.map((section) => (
-          <DetailPanel key={section.title} section={section} />
-        ))}
-      </div>
-      <div className="w5">
+  const editLink = row.state !== 'deleting' && (
+    <ForOperators>
+      <p>
+        <Link to={`${servicePath('app', row.key)}/edit`}>Edit the configuration</Link>
+      </p>
+    </ForOperators>
+  );
+  if (sections.length === 0)
+    return (
+      <>
+        {editLink}
         <DefinitionPanel lines={definition} />
+      </>
+    );
+  return (
+    <>
+      {editLink}
+      <div className="cols">
+        <div className="w7">
+          {sections.map((section) => (
+            <DetailPanel key={section.title} section={section} />
+          ))}
+        </div>
+        <div className="w5">
+          <DefinitionPanel lines={definition} />
+        </div>
       </div>
-    </div>
+    </>
   );
 }
 

@@ -5,6 +5,7 @@ import type { AccessResponses, JoinCommand } from '../../access-protocol.js';
 import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import { formatRequestError, sendRequest, useClusterName, useRequest } from '../../live/hooks.js';
 import { useSession } from '../../shell/account.js';
+import { manualUrl } from '../../shell/guide-link.js';
 import { SelectField } from './form-fields.js';
 import { Copyable, ResultDialog, useShownOnce } from './shown-once.js';
 import { flagWords } from './words.js';
@@ -78,7 +79,10 @@ function Instructions({ command, master }: JoinCommand) {
   return (
     <>
       <p>
-        Install mesoctl on the new machine, and run this command there as root. The machine then appears under Agents.
+        <a href={manualUrl('start/install')} target="_blank" rel="noreferrer">
+          Install mesoctl
+        </a>{' '}
+        on the new machine, and run this command there as root. The machine then appears under Agents.
       </p>
       <Copyable text={command} name="Copy command" />
       {LOOPBACK.test(master) && (

@@ -98,7 +98,8 @@ export function AddReceiverDialog({
         />
         {canAllow && (
           <CheckField isChecked={toAllow !== undefined} onCheck={(isOn) => setAllowed(isOn ? destination : undefined)}>
-            Allow the masters to send to {destination}. All teams can then post to it.
+            Allow the masters to send to {destination}. This is required, unless an allowed network includes it. All
+            teams can then post to it.
           </CheckField>
         )}
         <TextField

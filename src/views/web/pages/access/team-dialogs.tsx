@@ -60,7 +60,10 @@ export function TeamDialog({ team, onChange, onClose }: ChangeDialogProps & { re
             <TextField label="Operators" value={form.operators} onText={(operators) => edit({ operators })} />
             <TextField label="Viewers" value={form.viewers} onText={(viewers) => edit({ viewers })} />
           </div>
-          <span className="hint">Accounts or group:NAME, separated by commas. Missing accounts are created.</span>
+          <span className="hint">
+            Accounts or group:NAME, separated by commas. Missing accounts are created without a password. Set one under
+            Accounts.
+          </span>
         </div>
         <TextField
           label="Domains"

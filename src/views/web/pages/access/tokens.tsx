@@ -97,7 +97,13 @@ function NewTokenDialog({ onChange, onClose }: ChangeDialogProps) {
       <p>A token has all the rights of its account.</p>
       <div className="fields access-fields">
         {session?.level === 'admin' && (
-          <TextField label="Account" placeholder={session.user ?? ''} value={account} onText={setAccount} />
+          <TextField
+            label="Account"
+            hint="An existing account. For CI, first create one with only the rights that it needs, under Accounts or Teams."
+            placeholder={session.user ?? ''}
+            value={account}
+            onText={setAccount}
+          />
         )}
         <SelectField<string> label="Valid for" value={lifetime} options={LIFETIMES} onSelect={setLifetime} />
       </div>

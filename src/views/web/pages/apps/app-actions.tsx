@@ -9,6 +9,7 @@ import type { AppPayload } from '../../apps-protocol.js';
 import { ConfirmButton, DialogButton } from '../../components/confirm-button.js';
 import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import { sendRequest } from '../../live/hooks.js';
+import { ReplaceDeployment } from '../editor/replace-deployment.js';
 import { EditorLink } from './app-links.js';
 import { DiffView } from './service-panels.js';
 
@@ -93,12 +94,7 @@ function ForceConfirmDialog({ app, isLocked, changeOf, target, children, ...dial
     >
       <div className="fields">
         {children}
-        {isLocked && (
-          <label>
-            <input type="checkbox" checked={isForced} onChange={(event) => setForced(event.target.checked)} /> Cancel
-            the deployment in progress
-          </label>
-        )}
+        {isLocked && <ReplaceDeployment isChecked={isForced} onChange={setForced} />}
       </div>
     </ConfirmDialog>
   );

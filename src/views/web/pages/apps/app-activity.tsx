@@ -1,6 +1,7 @@
 /** The logs and the resource usage of an app's instances, which come from their agents. */
 
 import './apps.css';
+import { useEffect, useRef } from 'react';
 import { formatCountWithNoun } from '../../../../base/text/format.js';
 import type { AppLogTask } from '../../../fields/services/service-rows.js';
 import { LogView, OutputChoice, useOutputChoice } from '../../components/log-view.js';
@@ -15,10 +16,18 @@ const RECENT_LINES = 8;
 export function AppLogs({ app, tasks }: { readonly app: string; readonly tasks: readonly AppLogTask[] }) {
   const file = useOutputChoice();
   const payload = useSubscription({ part: 'appLog', app, tasks, file });
+  const view = useRef<HTMLDivElement>(null);
+  const hasLines = (payload?.rows.length ?? 0) > 0;
+  // The panels of a rollout or a problem can push the newest lines below the bottom of the window.
+  useEffect(() => {
+    if (hasLines) view.current?.scrollIntoView({ block: 'nearest' });
+  }, [hasLines]);
   return (
-    <LogView payload={payload} name="Logs of the instances">
-      <OutputChoice />
-    </LogView>
+    <div ref={view}>
+      <LogView payload={payload} name="Logs of the instances">
+        <OutputChoice />
+      </LogView>
+    </div>
   );
 }
 

@@ -12,7 +12,7 @@ import './short-form.css';
 
 const FIELD_NAMES: Readonly<Record<DefinitionKind, readonly (keyof FormValues)[]>> = {
   app: ['name', 'image', 'port', 'url', 'instances', 'cpus', 'mem', 'variables', 'volume'],
-  job: ['name', 'image', 'command', 'cpus', 'mem', 'gpus', 'arraySize', 'schedule'],
+  job: ['name', 'image', 'command', 'cpus', 'mem', 'gpus', 'arraySize', 'schedule', 'variables'],
 };
 
 interface ShortFormProps {
@@ -153,6 +153,8 @@ function JobFields({ form }: Pick<ShortFormProps, 'form'>) {
         placeholder="0 3 * * *"
         hint="Optional. A cron expression: minute, hour, day, month and weekday. The default time zone is UTC."
       />
+      <VariableFields form={form} isSecret={false} />
+      <VariableFields form={form} isSecret />
     </>
   );
 }

@@ -1,4 +1,4 @@
-/** The rows of an app's variables and secrets, which share the key `env`. */
+/** The rows of variables and secrets, which share the key `env`. */
 import { useRef, useState } from 'react';
 import { useSubscription } from '../../live/hooks.js';
 import { SetSecretDialog } from '../secrets/secret-dialogs.js';
