@@ -129,6 +129,7 @@ test("an app's page starts with its URL and instances, and links to its volumes"
   expect([headings[0], headings[1], headings.at(-1)]).toEqual(['Instances', 'Recent output', 'Usage']);
   const urls = await page.locator('.head .lead a').all();
   expect(await Promise.all(urls.map((url) => url.getAttribute('href')))).toEqual(['https://login.example.com/']);
+  expect(await urls[0]?.getAttribute('target')).toBe('_blank');
   expect(await linkOf(page, 'auth:data').getAttribute('href')).toBe('/ui/volumes/auth%3Adata');
   await checkAppearance(page, 'app-first');
 

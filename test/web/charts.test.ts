@@ -37,7 +37,7 @@ test('the bars of the overview have the lengths that their numbers and axes stat
   const { page } = await visit(web.browser, urlOf(await web.startLive()));
   const chart = page.locator('figure', { hasText: 'offers sent' });
   await until('the chart has bars', async () => (await chart.locator('.chart-bar').count()) > 1);
-  await page.getByRole('button', { name: 'Pause', exact: true }).click();
+  await page.getByRole('button', { name: 'Pause live view', exact: true }).click();
   const top = Number(await chart.locator('.y-axis span').first().textContent());
   const peak = Number(/peak ([\d.]+)/.exec(String(await chart.locator('figcaption').textContent()))?.[1]);
   const heights = await chart
@@ -59,7 +59,7 @@ test('the offers page charts shares beside fair shares, and filters recent offer
   await chart.locator('path.chart-allocated[d*=" "]').first().waitFor({ state: 'attached' });
   await page.getByRole('cell', { name: 'declined', exact: true }).first().waitFor();
   expect(await page.getByRole('cell', { name: 'held', exact: true }).count()).toBe(0);
-  await page.getByRole('button', { name: 'Pause', exact: true }).click();
+  await page.getByRole('button', { name: 'Pause live view', exact: true }).click();
   await checkAppearance(page, 'offer-shares');
   expect(errors).toEqual([]);
 });

@@ -130,9 +130,6 @@ test('the app form stores what app run stores, and an edit changes only its own 
 
   await run('secret', 'set', 'shop/next', '--generate');
   const before = await readStored('app', '/shop/form');
-  expect(await page.getByRole('link', { name: 'https://form.shop.test' }).first().getAttribute('target')).toBe(
-    '_blank',
-  );
   await press('Configuration');
   await checkAppearance(page, 'form-configuration');
   await page.getByRole('link', { name: 'Edit the configuration' }).click();

@@ -64,7 +64,7 @@ function OpenShell() {
       <NavSidebar problems={problems} session={session}>
         <GuideLink className="close">Guide for this page</GuideLink>
         <button type="button" className="close" aria-pressed={isPaused} onClick={() => setPaused(!isPaused)}>
-          {isPaused ? 'Resume updates' : 'Pause all updates'}
+          {isPaused ? 'Resume live view' : 'Pause live view'}
         </button>
         <AccountControls className="close" />
       </NavSidebar>
@@ -83,10 +83,10 @@ function OpenShell() {
             type="button"
             className="tool"
             aria-pressed={isPaused}
-            title="Pause all updates (p)"
+            title="Stop refreshing the pages in this tab. The cluster keeps running. (p)"
             onClick={() => setPaused(!isPaused)}
           >
-            {isPaused ? 'Paused' : 'Pause'}
+            {isPaused ? 'Live view paused' : 'Pause live view'}
           </button>
           <AccountControls className="tool" />
           <ThemeSwitch />

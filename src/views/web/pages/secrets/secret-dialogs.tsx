@@ -101,6 +101,10 @@ export function SetSecretDialog({ secret, onSaved, onClose }: SetSecretDialogPro
             onChange={(event) => setRoles(event.target.value)}
           />
         </label>
+        <p className="hint">
+          Apps and jobs run in their team’s role. Without a team, the default roles are <code>*</code>, and{' '}
+          <code>marathon</code> for projects and apps with a volume.
+        </p>
         {secret && secret.effects.length > 0 && (
           <p>
             <b>Effect of a new value.</b> {secret.effects.join(' ')}
