@@ -96,6 +96,10 @@ test('exact matches come first, then prefixes, and projects, apps and jobs lead 
   expect(page.url()).toContain('/ui/teams?filter=shop');
 });
 
+test("a route's host also finds its app and its project", async () => {
+  expect(await search('sam', 'www.shop.test')).toEqual(['project shop', 'app shop/web', 'route www.shop.test']);
+});
+
 test("a team finds its own objects and none of another team's", async () => {
   expect(await search('sam', 'shop')).toEqual(
     expect.arrayContaining([
@@ -110,7 +114,7 @@ test("a team finds its own objects and none of another team's", async () => {
     ]),
   );
   expect(await search('sam', tokenId)).toEqual(['token sam']);
-  for (const text of ['shop', 'sam', tokenId]) expect(await search('bob', text), text).toEqual([]);
+  for (const text of ['shop', 'www.shop.test', 'sam', tokenId]) expect(await search('bob', text), text).toEqual([]);
   const raw = await secured.askScheduler('bob', '/mesoctl/v1/search?text=data');
   expect(JSON.stringify(raw)).toContain('blog:data');
   expect(JSON.stringify(raw)).not.toContain('shop');

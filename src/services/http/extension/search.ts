@@ -1,7 +1,7 @@
 /** GET /mesoctl/v1/search: searches the names that the caller may see. It computes the state only of the best matches. */
 
 import { workloadName } from '../../../base/text/format.js';
-import { MAX_SEARCH_CHARS, NameSearch } from '../../../base/text/name-search.js';
+import { MATCH_RANKS, MAX_SEARCH_CHARS, NameSearch } from '../../../base/text/name-search.js';
 import { labelOfJob } from '../../../wire/job-label.js';
 import type { VolumeReport } from '../../api/reports.js';
 import type { SearchReport } from '../../api/search.js';
@@ -19,8 +19,8 @@ export async function searchNames(request: ApiRequest): Promise<Reply> {
   const text = request.query.get('text') ?? '';
   if (text.length > MAX_SEARCH_CHARS)
     return new ErrorReply(422, `"text" must have at most ${MAX_SEARCH_CHARS} characters`);
-  const projects = searchProjects(request, text);
-  const { apps, routes } = await searchApps(request, text);
+  const { apps, routedApps, routes } = await searchApps(request, text);
+  const projects = searchProjects(request, text, routedApps);
   const jobs = await searchJobs(request, text);
   const allVolumes = await collectVolumes(request);
   const volumes = await searchVolumes(allVolumes, text);
@@ -43,13 +43,22 @@ export async function searchNames(request: ApiRequest): Promise<Reply> {
   } satisfies SearchReport);
 }
 
-function searchProjects({ permissions, services: { jobs, view } }: ApiRequest, text: string) {
+function searchProjects(
+  { permissions, services: { jobs, view } }: ApiRequest,
+  text: string,
+  routedApps: readonly string[],
+) {
   const projects = new NameSearch<string>(text);
-  for (const [release] of listProjects(view, jobs))
-    if (permissions.maySeeOwner(ownerOfRelease(release))) projects.add(release.project, release.project);
+  for (const [release] of listProjects(view, jobs)) {
+    if (!permissions.maySeeOwner(ownerOfRelease(release))) continue;
+    const { project, steps } = release;
+    const isRouted = routedApps.some((id) => id in steps);
+    projects.addRanked(project, project, projects.rank(project) ?? (isRouted ? MATCH_RANKS.alias : undefined));
+  }
   return projects;
 }
 
+/** An app also matches through its route. `routedApps` has the IDs of the apps behind the best routes. */
 async function searchApps({ permissions, services: { view } }: ApiRequest, text: string) {
   const apps = new NameSearch<string>(text);
   const routes = new NameSearch<SearchReport['routes'][number]['item']>(text);
@@ -60,7 +69,10 @@ async function searchApps({ permissions, services: { view } }: ApiRequest, text:
     for (const { key } of routesOf(spec))
       routes.add({ key, app: spec.id }, key.replace(/^https?:\/\/|\/$/g, ''), [key, `${key}/`]);
   });
-  return { apps, routes };
+  const routedApps = [...new Set(routes.matches.map(({ item }) => item.app))];
+  for (const id of routedApps)
+    if (apps.rank(workloadName(id), [id]) === undefined) apps.addRanked(id, workloadName(id), MATCH_RANKS.alias);
+  return { apps, routes, routedApps };
 }
 
 async function searchJobs({ permissions, services }: ApiRequest, text: string) {
