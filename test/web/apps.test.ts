@@ -83,7 +83,7 @@ async function changeApp(page: Page, services: FakeServices): Promise<void> {
   await dialog.getByLabel('Instances').fill('15');
   await dialog.getByRole('button', { name: 'Scale the app' }).click();
   await dialog.getByText('A deployment of shop/web is in progress, so nothing was changed. Wait until').waitFor();
-  assert.doesNotMatch(await dialog.innerText(), /d-1/);
+  assert.equal(await dialog.getByText('d-1').count(), 0);
   await dialog.getByLabel('Replace the deployment that is in progress').check();
   await dialog.getByRole('button', { name: 'Scale the app' }).click();
   await page.getByRole('status').getByText('scaling shop/web to 15').waitFor();

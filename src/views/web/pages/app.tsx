@@ -159,7 +159,7 @@ function Configuration({
   const sections = details.sections.filter((section) => !STATUS_SECTIONS.has(section.title) && hasContent(section));
   const editLink = row.state !== 'deleting' && (
     <ForOperators>
-      <p>
+      <p className="configuration-edit">
         <Link to={`${servicePath('app', row.key)}/edit`}>Edit the configuration</Link>
       </p>
     </ForOperators>

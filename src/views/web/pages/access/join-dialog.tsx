@@ -79,7 +79,7 @@ function Instructions({ command, master }: JoinCommand) {
   return (
     <>
       <p>
-        <a href={manualUrl('start/install')} target="_blank" rel="noreferrer">
+        <a className="text-link" href={manualUrl('start/install')} target="_blank" rel="noreferrer">
           Install mesoctl
         </a>{' '}
         on the new machine, and run this command there as root. The machine then appears under Agents.
