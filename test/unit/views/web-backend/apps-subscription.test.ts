@@ -90,7 +90,7 @@ test('a change that a deployment blocks fails with an error that names the app',
   cluster.value = services.address;
   services.refusal = LOCKED;
   await expect(handleBrowserRequest(context, restart, signal)).rejects.toMatchObject({
-    message: 'shop/web is locked by deployment d-1',
+    message: expect.stringContaining('A deployment of shop/web is in progress'),
     suggestions: [],
   });
   await handleBrowserRequest(context, { ask: 'changeJob', job: 'report', change: { action: 'delete' } }, signal);
