@@ -191,6 +191,44 @@ configs:
   expect([await page.locator('img[src=x]').count(), errors]).toEqual([0, []]);
 });
 
+test('the plan for a Compose file shows the edits that the file would undo, and no other lines', async () => {
+  const text = `name: forum
+services:
+  web:
+    image: ${registry.name}/web:1
+    command: [serve, --port, "80"]
+    environment: {MODE: live, GREETING: hello, TOKEN: "\${TOKEN}"}
+    ports: ["80"]
+    depends_on: [db]
+    healthcheck: {test: [CMD, "true"], interval: 5s}
+    x-mesoctl: {routes: [http://forum.test]}
+  db: {image: "${registry.name}/web:1", volumes: ["data:/data"], secrets: [key], restart: always}
+volumes: {data: {}}
+secrets: {key: {environment: KEY}}
+`;
+  const options = { ...OPTIONS, force: true };
+  const release = async (request: DeployProjectRequest) =>
+    review({ ...request, reviewed: (await review(request)).digest });
+  const composeWith = (token: string) => requestOf('', { input: { text, env: `KEY=a\nTOKEN=${token}` }, options });
+  const changesOf = async (request: DeployProjectRequest) =>
+    (await review(request)).diff.filter((line) => /^[+-]/.test(line)).map((line) => line.replace(/^(.) */, '$1'));
+  await until('the scheduler plans projects', () => review(composeWith('first-token')).catch(() => undefined));
+  await release(composeWith('first-token'));
+  expect(await changesOf(composeWith('first-token'))).toEqual([]);
+
+  const base = await secured.value('sam', { ask: 'projectDefinition', project: 'forum' });
+  const edited = `${base.text.replace('GREETING: hello', 'GREETING: edited')}backup: {secret: forum/key}\n`;
+  await release(requestOf(edited, { base, options }));
+  expect((await changesOf(composeWith('second-token'))).sort()).toEqual([
+    '+GREETING: hello',
+    `+TOKEN: \${TOKEN}`,
+    '-GREETING: edited',
+    '-TOKEN: first-token',
+    '-backup:',
+    '-secret: forum/key',
+  ]);
+});
+
 test('New project shows that a project exists, also if it appears after the review', async ({ web }) => {
   const { page } = await secured.open(web.browser, 'sam', '/new-project');
   await editorOf(page).fill(documentOf('wiki', 'mine'));

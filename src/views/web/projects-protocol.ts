@@ -71,7 +71,7 @@ export interface ProjectPreview {
   readonly hasLeftOvers: boolean;
   /** The lines that `project deploy --dry-run` prints. */
   readonly lines: readonly PlanLine[];
-  /** The changes of a project document. Empty for a Compose file and for a new project. */
+  /** The changes to the stored definition. Empty for a new project. */
   readonly diff: readonly string[];
   /** Identifies the plan and the release on which it is based. It is not derived from any secret's value. */
   readonly digest: string;

@@ -27,6 +27,7 @@ import type {
   StoredProject,
 } from '../../web/projects-protocol.js';
 import type { BrowserClientContext } from '../subscriptions/subscription.js';
+import { diffConvertedProject } from './compose-diff.js';
 import { requireOperateLevel, revisionOf } from './definition-input.js';
 import { createEnvMask } from './env-mask.js';
 import { readPastedEnv, readPastedProject } from './pasted-project.js';
@@ -48,7 +49,8 @@ export async function deployProject(context: BrowserClientContext, request: Requ
   try {
     const result = await release(readPastedProject(input, env), request, session);
     if (result.outcome === 'conflict') return result;
-    return { ...result, lines: result.lines.map((line) => ({ ...line, text: mask(line.text) })) };
+    const lines = result.lines.map((line) => ({ ...line, text: mask(line.text) }));
+    return { ...result, lines, diff: result.diff.map(mask) };
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
     throw new MesoError(error.code, mask(error.message), { suggestions: error.suggestions.map(mask) });
@@ -102,7 +104,7 @@ async function releaseIfReviewed(
     prepared.secrets.source.value as ProjectDocument,
     session.catalog,
   );
-  const planned = toPreview(prepared, response, stored, request.input.text);
+  const planned = toPreview(prepared, response, request.input.text);
   const preview = { ...planned, lines: [...planned.lines, ...hidden] };
   if (reviewed === undefined) return preview;
   if (reviewed !== preview.digest) return { ...preview, outcome: 'outdated' };
@@ -111,13 +113,8 @@ async function releaseIfReviewed(
   return { ...preview, outcome: 'applied', release: plan.release };
 }
 
-function toPreview(
-  prepared: PreparedRelease,
-  response: ReleaseResponse,
-  stored: StoredProject | undefined,
-  text: string,
-): ProjectPreview {
-  const { current, project, secrets } = prepared;
+function toPreview(prepared: PreparedRelease, response: ReleaseResponse, text: string): ProjectPreview {
+  const { current, secrets } = prepared;
   const { plan, warnings } = response;
   const general = warnings.flatMap(({ message, path }) => (path === undefined ? warningLine(message) : []));
   const effects = plan.services.map(({ change, keys, name }) => [name, change, keys]);
@@ -131,10 +128,16 @@ function toPreview(
     isUpdate: current !== undefined,
     hasLeftOvers: plan.left_over.length > 0,
     lines: [...general, ...describeRelease(prepared, response, { isDryRun: true, keepsIds: false })],
-    // A converted Compose file spells its keys differently from the stored definition.
-    diff: stored === undefined || project.composeName !== undefined ? [] : diffLines(stored.text, text),
+    diff: diffDefinition(prepared, response, text),
     digest: revisionOf(JSON.stringify(state)),
   };
+}
+
+function diffDefinition({ current, project, secrets }: PreparedRelease, { plan }: ReleaseResponse, text: string) {
+  if (current === undefined) return [];
+  return project.composeName === undefined
+    ? diffLines(printProjectDefinition(current), text)
+    : diffConvertedProject(current, secrets.source.value, plan);
 }
 
 function toStoredProject(project: ProjectResource): StoredProject {

@@ -1,0 +1,57 @@
+/** Compares a converted Compose file with a project's stored definition. Pure. */
+import { isJsonObject } from '../../../base/json-object.js';
+import { diffLines } from '../../../base/text/line-diff.js';
+import type { ProjectChangeResponse } from '../../../services/api/changes.js';
+import type { ProjectResource } from '../../../services/api/projects.js';
+import type { ProjectDocument } from '../../../services/formats/native/document-schema.js';
+import { compact, type Json } from '../../../services/formats/native/draft-builder.js';
+import { withImagePorts } from '../../../services/formats/native/image-ports.js';
+import { toProjectDocument } from '../../../services/formats/native/print-project.js';
+import { readNativeDocument } from '../../../services/formats/native/read-document.js';
+import { expandService, readProjectDocument, toProjectSpec } from '../../../services/formats/native/read-project.js';
+import type { ServiceSpec } from '../../../services/spec/project-spec.js';
+import { isSpecErrors } from '../../../services/spec/spec-errors.js';
+import { printProjectDefinition } from '../../fields/services/project-definition.js';
+
+/** The keys that the scheduler completes from the image, the account or the running service. */
+const COMPLETED_KEYS = ['host_user', 'instances', 'ports'];
+
+/** Returns the changes to the definition of `current`. `plan` is the scheduler's plan for `converted`. */
+export function diffConvertedProject(
+  current: ProjectResource,
+  converted: Json,
+  plan: ProjectChangeResponse,
+): readonly string[] {
+  const stored = current.definition as ProjectDocument;
+  const next = toStoredForm(converted);
+  const services = plan.services.map(({ keys, name }) => {
+    const before: Json | undefined = stored.services[name];
+    const unchanged = COMPLETED_KEYS.filter((key) => !keys.some((changed) => changed.startsWith(key)));
+    const completed = before && Object.fromEntries(unchanged.map((key) => [key, before[key]]));
+    return [name, compact({ ...next.services[name], ...completed })];
+  });
+  const definition = inOrderOf(stored, { ...next, services: Object.fromEntries(services) }) as Json;
+  return diffLines(printProjectDefinition(current), printProjectDefinition({ ...current, definition }));
+}
+
+/** Spells a document as the scheduler prints it, without defaults. What this master cannot read stays as written. */
+function toStoredForm(value: Json): ProjectDocument {
+  const { document } = readProjectDocument(value);
+  if (document === undefined) return value as ProjectDocument;
+  const specs = Object.entries(document.services).flatMap(([name, service]) => {
+    const spec = readNativeDocument(withImagePorts(expandService(document, name, service), undefined));
+    if (isSpecErrors(spec)) return [];
+    const { irreversible, needs = {} }: Json = service;
+    const kind = service.kind === 'job' ? 'job' : 'app';
+    return [[name, { kind, spec, needs, isIrreversible: irreversible || undefined } as ServiceSpec] as const];
+  });
+  const printed = toProjectDocument(toProjectSpec(document, Object.fromEntries(specs)));
+  return { ...printed, services: { ...(value as ProjectDocument).services, ...printed.services } };
+}
+
+/** Sorts the keys of `value` like those of `model`, at every level, so that their order is not a difference. */
+function inOrderOf(model: unknown, value: unknown): unknown {
+  if (!isJsonObject(model) || !isJsonObject(value)) return value;
+  const keys = new Set([...Object.keys(model).filter((key) => Object.hasOwn(value, key)), ...Object.keys(value)]);
+  return Object.fromEntries(Array.from(keys, (key) => [key, inOrderOf(model[key], value[key])]));
+}
