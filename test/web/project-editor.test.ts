@@ -166,6 +166,7 @@ configs:
   await planOf(page)
     .getByText(/note: .*logging/)
     .waitFor();
+  await planOf(page).getByText('URLs: http://www.shop.test').waitFor();
   await planOf(page).getByText('secret my-site/key: new').waitFor();
   await planOf(page).getByText('mesoctl project deploy -f compose.yaml --project My_Site').waitFor();
   await checkAppearance(page, 'project-new-plan');

@@ -73,6 +73,8 @@ export interface ProjectPreview {
   readonly lines: readonly PlanLine[];
   /** The changes to the stored definition. Empty for a new project. */
   readonly diff: readonly string[];
+  /** The HTTP routes of the services. */
+  readonly urls: readonly string[];
   /** Identifies the plan and the release on which it is based. It is not derived from any secret's value. */
   readonly digest: string;
 }

@@ -50,7 +50,7 @@ export async function deployProject(context: BrowserClientContext, request: Requ
     const result = await release(readPastedProject(input, env), request, session);
     if (result.outcome === 'conflict') return result;
     const lines = result.lines.map((line) => ({ ...line, text: mask(line.text) }));
-    return { ...result, lines, diff: result.diff.map(mask) };
+    return { ...result, lines, diff: result.diff.map(mask), urls: result.urls.map(mask) };
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
     throw new MesoError(error.code, mask(error.message), { suggestions: error.suggestions.map(mask) });
@@ -129,8 +129,14 @@ function toPreview(prepared: PreparedRelease, response: ReleaseResponse, text: s
     hasLeftOvers: plan.left_over.length > 0,
     lines: [...general, ...describeRelease(prepared, response, { isDryRun: true, keepsIds: false })],
     diff: diffDefinition(prepared, response, text),
+    urls: listUrls(secrets.source.value as ProjectDocument),
     digest: revisionOf(JSON.stringify(state)),
   };
+}
+
+function listUrls({ services }: ProjectDocument): readonly string[] {
+  const routes = Object.values(services).flatMap((service) => ('routes' in service && service.routes) || []);
+  return [...new Set(routes.flatMap((route) => (typeof route === 'string' ? route : (route.url ?? []))))];
 }
 
 function diffDefinition({ current, project, secrets }: PreparedRelease, { plan }: ReleaseResponse, text: string) {

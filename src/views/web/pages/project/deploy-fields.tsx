@@ -102,12 +102,16 @@ async function readUpload(file: File) {
   );
 }
 
+const SECRET_EXAMPLE = `secrets: {password: {environment: DB_PASSWORD}}
+services:
+  db: {secrets: [password], ...}`;
+
 export function EnvField({ text, onChange }: { readonly text: string; readonly onChange: (text: string) => void }) {
   const id = useId();
   return (
     <div className="env-field">
       <UploadButton name="Upload .env" onText={onChange}>
-        <label htmlFor={id}>.env</label> is optional, and is not saved.
+        <label htmlFor={id}>.env</label> is optional, and supplies the file's variables.
       </UploadButton>
       <textarea
         {...VERBATIM}
@@ -119,10 +123,20 @@ export function EnvField({ text, onChange }: { readonly text: string; readonly o
         onChange={({ target }) => onChange(target.value)}
       />
       <p className="hint">
-        A value that the file uses becomes part of the project's definition. To encrypt a password instead, name its
-        variable with <code>environment</code> in the file's <code>secrets</code>.
+        A value that the file uses as <code>{`\${NAME}`}</code> or with <code>env_file</code> is stored in the project's
+        definition, where everyone who may view the project can read it. Make a password a secret instead. This example
+        stores <code>DB_PASSWORD</code> as one, which the service reads from <code>/run/secrets/password</code>:
       </p>
+      <pre className="example">{SECRET_EXAMPLE}</pre>
     </div>
+  );
+}
+
+export function RouteHint() {
+  return (
+    <p className="hint">
+      To give a service a URL, add this to it: <code>{'x-mesoctl: {routes: [https://shop.example.com]}'}</code>
+    </p>
   );
 }
 

@@ -11,7 +11,7 @@ import { showActionResult } from '../../shell/page.js';
 import { detailPath, navigate, useQueryParam } from '../../shell/router.js';
 import { YamlInput, type YamlInputHandle } from '../editor/yaml-input.js';
 import { createDraft, type DraftChange, deployCommand, toInput } from './deploy-draft.js';
-import { DeployOptions, EnvField, NameFields, UploadButton } from './deploy-fields.js';
+import { DeployOptions, EnvField, NameFields, RouteHint, UploadButton } from './deploy-fields.js';
 import { DeployReview, type Review } from './deploy-review.js';
 import { PlanLines } from './plan-lines.js';
 import { VariablesEditor } from './variables-editor.js';
@@ -104,6 +104,7 @@ export function DeployForm({ stored: loaded, onReset }: DeployFormProps) {
               />
             </div>
           )}
+          {isCompose && <RouteHint />}
           {isCompose && <EnvField text={draft.env} onChange={(env) => change({ env })} />}
           <DeployOptions draft={draft} isCompose={isCompose} isSuggested={suggestsOptions === true} onChange={change} />
           <div className="actions">

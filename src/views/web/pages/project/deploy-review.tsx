@@ -61,7 +61,7 @@ export function DeployReview(props: DeployReviewProps) {
 
 function Plan({ preview, stored, command, isBusy, onLine, onDeploy }: DeployReviewProps & { preview: ProjectPreview }) {
   const cluster = useClusterName();
-  const { diff, digest, isUpdate, lines, name, outcome, release, role } = preview;
+  const { diff, digest, isUpdate, lines, name, outcome, release, role, urls } = preview;
   const isUnexpectedUpdate = isUpdate && stored === undefined;
   return (
     <>
@@ -86,6 +86,7 @@ function Plan({ preview, stored, command, isBusy, onLine, onDeploy }: DeployRevi
         {role !== undefined && `, in role ${role}`}
       </p>
       <PlanLines lines={lines} onLine={onLine} />
+      {urls.length > 0 && <p>URLs: {urls.join(', ')}</p>}
       {diff.length > 0 && <DiffView label="Planned changes" lines={diff} />}
       {outcome !== 'unchanged' && (
         <>
