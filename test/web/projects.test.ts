@@ -146,7 +146,7 @@ test('the page promotes, stops and starts a project, but never acts on a release
   }
 });
 
-test('after an automatic rollback, the page names the running release, and says what Roll back would replace', async ({
+test('after an automatic rollback, the page shows the running release, the failed log and what Roll back replaces', async ({
   web,
 }) => {
   const news = (web: object) => ({ services: { db: serve('db'), web } });
@@ -157,6 +157,13 @@ test('after an automatic rollback, the page names the running release, and says 
   const { errors, page } = await visit(web.browser, `${cluster.master.url}/ui/projects/news`);
   await page.getByText('Release 3 rolled back. Release 2 is running again.').waitFor();
   expect(await page.locator('main').textContent()).not.toContain('Rollback to');
+
+  const banner = region(page, 'Cause and remedy');
+  await banner.getByText('<b>unknown option</b> 42').waitFor();
+  await checkAppearance(page, 'project-rolled-back');
+  await banner.getByRole('link', { name: 'Open the logs' }).click();
+  await page.getByRole('log').getByText('<b>unknown option</b> 42').first().waitFor();
+  expect(new URL(page.url()).searchParams.get('service')).toBe('web');
 
   await button(page, 'Roll back…').click();
   const dialog = page.getByRole('dialog');

@@ -71,6 +71,7 @@ async function fetchDetail(
     ),
     services: project.services.map(({ name }) => name),
     urls: project.services.flatMap((service) => listUrls(service, apps.get(service.name))),
+    cause: locateCause(project, frameworkId),
     logTasks: frameworkId === undefined ? [] : await fetchLogTasks(services, { project, apps, frameworkId }, signal),
   };
 }
@@ -90,6 +91,15 @@ function listUrls({ name: service, routes }: ProjectService, app: AppReport | un
     const problem = first === undefined ? '' : `${withoutDefaultRole(first.message)} ${first.remedy}`;
     return (urls.length > 0 ? urls : [key]).map((url) => ({ service, url, problem }));
   });
+}
+
+/** The service is empty if the cause is the project as a whole. */
+function locateCause(project: ProjectResource, frameworkId: string | undefined): ProjectDetail['cause'] {
+  const { name, task } = causeOf(project).subject;
+  return {
+    service: name.slice(project.name.length + 1),
+    task: task && frameworkId ? taskRowKey(frameworkId, task) : undefined,
+  };
 }
 
 interface LogSources {
@@ -124,9 +134,7 @@ async function fetchLogTasks(
     .slice(0, MAX_FOLLOWED_TASKS)
     .map(([, task]) => task);
   // Add the task that the verdict names if it is missing, for example because a rollback removed its service.
-  const { name, task } = causeOf(project).subject;
-  const key = task && taskRowKey(frameworkId, task);
-  const service = name.slice(project.name.length + 1);
+  const { service, task: key } = locateCause(project, frameworkId);
   if (key && !tasks.some((one) => one.key === key)) tasks.unshift({ key, service, label: service, isLive: false });
   return tasks.slice(0, MAX_FOLLOWED_TASKS);
 }

@@ -112,6 +112,8 @@ export interface ProjectDetail extends WorkloadDetail {
   /** The names of the services, in the order of the rows of the section `Services`. */
   readonly services: readonly string[];
   readonly urls: readonly ProjectUrl[];
+  /** The service that the explanation is about, with the key of the task that it names. */
+  readonly cause: { readonly service: string; readonly task: string | undefined };
   readonly logTasks: readonly (AppLogTask & { readonly service: string })[];
 }
 

@@ -3,13 +3,13 @@ import './problem-list.css';
 import { type ReactNode, useState } from 'react';
 import { formatLocalDateTime } from '../../../base/text/format.js';
 import type { Problem, ViewLink } from '../../fields/rows.js';
-import { excerptLog } from '../../text/log-excerpt.js';
 import { Age } from '../live/age.js';
-import { masterNowSeconds, useSubscription } from '../live/hooks.js';
+import { masterNowSeconds } from '../live/hooks.js';
 import { detailPath, Link } from '../shell/router.js';
 import { AdviceButtons } from './advice-buttons.js';
 import { CopyButton } from './copy.js';
 import { entityPath } from './entity-link.js';
+import { useLastLines } from './last-lines.js';
 import { PropertyList } from './panel.js';
 import { SeverityGlyph } from './state.js';
 
@@ -93,14 +93,6 @@ function Actions({ actions = [], failedTask }: Problem) {
       )}
     </AdviceButtons>
   );
-}
-
-/** Renders the end of a task's log. Returns undefined if it is empty, or if the user cannot read it. */
-function useLastLines(task: string | undefined): ReactNode {
-  const stdout = useSubscription(task === undefined ? undefined : { part: 'log', task, file: 'stdout' });
-  const stderr = useSubscription(task === undefined ? undefined : { part: 'log', task, file: 'stderr' });
-  const lines = excerptLog([stdout?.rows ?? [], stderr?.rows ?? []]);
-  return task === undefined || lines.length === 0 ? undefined : <pre>{lines.join('\n')}</pre>;
 }
 
 function Affected({ affected, hasMoreAffected, impact }: Problem) {

@@ -16,7 +16,7 @@ import { Page } from '../shell/page.js';
 import { detailPath, Link } from '../shell/router.js';
 import { ServicesErrorBanner, ServicesPlaceholder } from './apps/no-services.js';
 import { DefinitionPanel, ExplanationBox } from './apps/service-panels.js';
-import { ProjectLogs, ProjectStatus, ProjectUrls } from './project/project-panels.js';
+import { CauseLogs, ProjectLogs, ProjectStatus, ProjectUrls } from './project/project-panels.js';
 
 const ChangeDialog = loadOnDemand(() => import('./project/change-dialog.js'), null);
 const DeleteDialog = loadOnDemand(() => import('./project/delete-dialog.js'), null);
@@ -52,7 +52,7 @@ export default function Project({ params: { project: name = '' } }: PageProps) {
       <ServicesErrorBanner error={payload.error} />
       <ProjectUrls urls={found.urls} />
       <ExplanationBox explanation={explanation} severity={row.severity}>
-        {logTasks.length > 0 && <Link to={`${detailPath('projects', name)}?tab=logs`}>Open the logs</Link>}
+        {logTasks.length > 0 && <CauseLogs project={found} />}
       </ExplanationBox>
       <Tabs
         tabs={{

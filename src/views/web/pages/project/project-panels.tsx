@@ -2,7 +2,8 @@
 import type { DetailRow, DetailSection } from '../../../fields/details/details.js';
 import type { ProjectDetail, ProjectUrl } from '../../../fields/services/service-rows.js';
 import { DetailPanel, DetailPanels, DetailText } from '../../components/details.js';
-import { Panel } from '../../components/panel.js';
+import { useLastLines } from '../../components/last-lines.js';
+import { Panel, PropertyList } from '../../components/panel.js';
 import { SegmentedControl } from '../../components/segmented-control.js';
 import { StatusLabel } from '../../components/state.js';
 import { buildPathWithQuery, detailPath, Link, useQueryParam } from '../../shell/router.js';
@@ -31,6 +32,23 @@ export function ProjectUrls({ urls }: { readonly urls: readonly ProjectUrl[] }) 
       ))}
     </section>
   );
+}
+
+/** The end of the failed task's log, and a link to the logs of its service. */
+export function CauseLogs({ project: { cause, row } }: { readonly project: ProjectDetail }) {
+  const lastLines = useLastLines(cause.task);
+  return (
+    <div className="cause-logs">
+      {lastLines && <PropertyList items={[['Last lines', lastLines]]} />}
+      <Link className="btn" to={logsPath(row.key, cause.service)}>
+        Open the logs
+      </Link>
+    </div>
+  );
+}
+
+function logsPath(project: string, service: string): string {
+  return buildPathWithQuery(detailPath('projects', project), { tab: 'logs', service });
 }
 
 export function ProjectStatus({ project }: { readonly project: ProjectDetail }) {
@@ -82,11 +100,7 @@ function ServicesPanel({ project: { row, services }, section: { columns, rows, t
     isHeadingHidden: true,
     cardSlot: 'status',
     cell: (one) => (
-      <Link
-        to={buildPathWithQuery(detailPath('projects', row.key), { tab: 'logs', service: serviceOf(one) })}
-        className="service-logs"
-        aria-label={`Logs of ${serviceOf(one)}`}
-      >
+      <Link to={logsPath(row.key, serviceOf(one))} className="service-logs" aria-label={`Logs of ${serviceOf(one)}`}>
         Logs
       </Link>
     ),
@@ -98,7 +112,10 @@ function ServicesPanel({ project: { row, services }, section: { columns, rows, t
   );
 }
 
-export function ProjectLogs({ project: { logTasks, row, services } }: { readonly project: ProjectDetail }) {
+export function ProjectLogs({ project }: { readonly project: ProjectDetail }) {
+  const { logTasks, row } = project;
+  // A rollback may have removed the service whose task failed.
+  const services = [...new Set([...project.services, ...logTasks.map(({ service }) => service)])].filter(Boolean);
   const [chosen, setChosen] = useQueryParam('service');
   const service = services.includes(chosen) ? chosen : '';
   const tasks = logTasks.filter((task) => service === '' || task.service === service);
