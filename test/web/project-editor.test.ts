@@ -112,6 +112,7 @@ test('a variable changes without loss of secrets or volumes, and the project is 
 
   await button(page, 'Delete…').click();
   await page.getByLabel('Also delete its secrets').check();
+  await page.getByRole('dialog').getByText('these secrets: store/key').waitFor();
   await page.getByRole('dialog').getByText('volume store:data').waitFor();
   await page.getByRole('dialog').getByText('mesoctl project delete store --volumes').waitFor();
   expect(await button(page, 'Delete with all data').isDisabled()).toBe(true);
@@ -228,6 +229,8 @@ secrets: {key: {environment: KEY}}
     '-backup:',
     '-secret: forum/key',
   ]);
+  const deletion = await secured.value('sam', { ask: 'planProjectDeletion', project: 'forum' });
+  expect(deletion).toMatchObject({ secrets: ['forum/key'], backupSecret: 'forum/key' });
 });
 
 test('New project shows that a project exists, also if it appears after the review', async ({ web }) => {

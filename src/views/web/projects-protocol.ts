@@ -83,6 +83,10 @@ export interface DeletionPreview {
   readonly services: readonly string[];
   /** The volumes and secrets, which only `volumes` deletes. */
   readonly data: readonly string[];
+  /** The names of the secrets in `data`. */
+  readonly secrets: readonly string[];
+  /** The secret that gives access to the project's backups. Undefined if it makes none. */
+  readonly backupSecret: string | undefined;
   readonly digest: string;
 }
 

@@ -152,7 +152,7 @@ export function projectChangePrompt(
   switch (change.action) {
     case 'rollback': {
       const description = change.accept_data_risk
-        ? 'Also restores services whose data may have been upgraded (--accept-data-risk). The data stays as it is, and the old version may fail on it or corrupt it.'
+        ? 'Also restores services whose data may have been upgraded. The data stays as it is, and the old version may fail on it or corrupt it.'
         : `Restores the services of release ${change.release}, but no data. A service whose data may have been upgraded keeps its version, unless you accept the data risk.`;
       return prompt('Roll back', 'rolling back', `${project} to release ${change.release}`, description);
     }
@@ -165,7 +165,7 @@ export function projectChangePrompt(
         'Restart',
         'restarting',
         project,
-        'Replaces the tasks of all services in the order of their needs, as a new release. Images stay at their pinned digests.',
+        'Restarts every service with the same image and data. Expect a short outage: by default, a service from a Compose file or with a volume stops before it starts again.',
       );
     case 'stop':
       return prompt('Stop', 'stopping', project, 'Stops all instances and schedules. The data stays.');

@@ -1,6 +1,9 @@
 /** Handles the editor and the buttons of projects. */
 import { z } from 'zod';
 import { MesoError } from '../../../base/error.js';
+import { isRejection } from '../../../base/rejection.js';
+import { parseSecretReference } from '../../../security/secrets/secret-rules.js';
+import type { ProjectDocument } from '../../../services/formats/native/document-schema.js';
 import { changeProject } from '../../control/change-services.js';
 import {
   applyProjectDeletion,
@@ -78,7 +81,15 @@ export const PROJECT_REQUESTS = [
 
 function toDeletionPreview(deletion: ProjectDeletion): DeletionPreview {
   const items = listDeletedItems(deletion);
-  return { ...items, digest: revisionOf(JSON.stringify([items, deletion.project.release.created_at])) };
+  const { backup } = deletion.project.definition as ProjectDocument;
+  const reference = backup && parseSecretReference(backup.secret);
+  const backupSecret = reference === undefined || isRejection(reference) ? undefined : reference.name;
+  return {
+    ...items,
+    secrets: deletion.secrets,
+    backupSecret,
+    digest: revisionOf(JSON.stringify([items, deletion.project.release.created_at])),
+  };
 }
 
 async function deleteProject(

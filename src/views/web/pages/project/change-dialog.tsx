@@ -82,7 +82,7 @@ function RollbackFields({ change, restorable, running, onChange }: RollbackField
           checked={change.keep_secrets === true}
           onChange={({ target }) => onChange({ ...change, keep_secrets: target.checked || undefined })}
         />{' '}
-        Keep the current versions of the secrets (--keep-secrets)
+        Keep the current versions of the secrets
       </label>
       <label>
         <input
@@ -90,7 +90,7 @@ function RollbackFields({ change, restorable, running, onChange }: RollbackField
           checked={change.accept_data_risk}
           onChange={({ target }) => onChange({ ...change, accept_data_risk: target.checked })}
         />{' '}
-        Accept the data risk (--accept-data-risk)
+        Accept the data risk
       </label>
     </div>
   );

@@ -11,7 +11,13 @@ export default function DeleteDialog({ project, onClose }: { readonly project: s
   const [volumes, setVolumes] = useState(false);
   const preview = useRequest({ ask: 'planProjectDeletion', project });
   if (preview.state === 'pending') return null;
-  const { data = [], digest = '', services = [] } = preview.state === 'success' ? preview.value : {};
+  const {
+    backupSecret,
+    data = [],
+    digest = '',
+    secrets = [],
+    services = [],
+  } = preview.state === 'success' ? preview.value : {};
   const send = async () => {
     const { messages } = await sendRequest({ ask: 'deleteProject', project, volumes, reviewed: digest });
     navigate('/projects');
@@ -32,9 +38,17 @@ export default function DeleteDialog({ project, onClose }: { readonly project: s
         Stops and deletes its services, and deletes its releases.{' '}
         {data.length > 0 &&
           (volumes
-            ? 'The data in its volumes and its secrets are deleted too. This cannot be undone.'
+            ? `The data in its volumes is deleted too, ${secrets.length > 0 ? `and so are these secrets: ${secrets.join(', ')}` : 'but no secret is'}. This cannot be undone.`
             : 'Its volumes and secrets stay, and the next deployment of the project uses them again.')}
       </p>
+      {backupSecret !== undefined && (
+        <p>
+          Its backups stay in their repository.{' '}
+          {volumes && secrets.includes(backupSecret)
+            ? `Their secret ${backupSecret} is deleted, and you cannot restore them without a copy of it.`
+            : `Their secret ${backupSecret} stays too.`}
+        </p>
+      )}
       {preview.state === 'error' && <PlanLines lines={[{ kind: 'error', text: formatRequestError(preview.error) }]} />}
       {data.length > 0 && (
         <div className="fields">

@@ -163,12 +163,12 @@ export function DeployOptions({ draft, isCompose, isSuggested, onChange }: Deplo
       {FLAGS.map(([key, label]) => (
         <label key={key}>
           <input type="checkbox" checked={draft[key]} onChange={({ target }) => onChange({ [key]: target.checked })} />{' '}
-          {label} <code>--{key}</code>
+          {label}
         </label>
       ))}
       {isCompose && (
         <label>
-          Profiles to enable <code>--profile</code>
+          Profiles to enable
           <input {...VERBATIM} value={draft.profiles} onChange={({ target }) => onChange({ profiles: target.value })} />
         </label>
       )}

@@ -89,8 +89,10 @@ function ServicesPanel({ project: { row, services }, section: { columns, rows, t
   const serviceOf = (one: DetailRow) => services[rows.indexOf(one)] ?? '';
   const grid = columns.map(
     ({ heading }, index): GridColumn<DetailRow> => ({
-      heading,
-      ...(index === 0 ? { cardSlot: 'title' } : { cardSlot: 'detail', label: heading.toLowerCase() }),
+      heading: heading === 'Verdict' ? 'Status' : heading,
+      ...(index === 0
+        ? { cardSlot: 'title' }
+        : { cardSlot: 'detail', label: heading === 'Verdict' ? 'status' : heading.toLowerCase() }),
       style: heading === 'Image' ? 'name' : '',
       cell: ({ cells }) => <DetailText value={cells[index] ?? ''} />,
     }),
