@@ -203,7 +203,7 @@ services:
     ports: ["80"]
     depends_on: [db]
     healthcheck: {test: [CMD, "true"], interval: 5s}
-    x-mesoctl: {routes: [http://forum.test]}
+    x-mesoctl: {routes: [http://forum.shop.test]}
   db: {image: "${registry.name}/web:1", volumes: ["data:/data"], secrets: [key], restart: always}
 volumes: {data: {}}
 secrets: {key: {environment: KEY}}
@@ -214,7 +214,7 @@ secrets: {key: {environment: KEY}}
   const composeWith = (token: string) => requestOf('', { input: { text, env: `KEY=a\nTOKEN=${token}` }, options });
   const changesOf = async (request: DeployProjectRequest) =>
     (await review(request)).diff.filter((line) => /^[+-]/.test(line)).map((line) => line.replace(/^(.) */, '$1'));
-  await until('the scheduler plans projects', () => review(composeWith('first-token')).catch(() => undefined));
+  await until('the scheduler plans projects', () => review(requestOf(documentOf('forum'))).catch(() => undefined));
   await release(composeWith('first-token'));
   expect(await changesOf(composeWith('first-token'))).toEqual([]);
 

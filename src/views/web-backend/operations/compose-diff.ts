@@ -5,7 +5,8 @@ import type { ProjectChangeResponse } from '../../../services/api/changes.js';
 import type { ProjectResource } from '../../../services/api/projects.js';
 import type { ProjectDocument } from '../../../services/formats/native/document-schema.js';
 import { compact, type Json } from '../../../services/formats/native/draft-builder.js';
-import { withImagePorts } from '../../../services/formats/native/image-ports.js';
+import { IMAGE_PORTS_LABEL, withImagePorts } from '../../../services/formats/native/image-ports.js';
+import { withPrivateDefault } from '../../../services/formats/native/ports.js';
 import { toProjectDocument } from '../../../services/formats/native/print-project.js';
 import { readNativeDocument } from '../../../services/formats/native/read-document.js';
 import { expandService, readProjectDocument, toProjectSpec } from '../../../services/formats/native/read-project.js';
@@ -13,8 +14,8 @@ import type { ServiceSpec } from '../../../services/spec/project-spec.js';
 import { isSpecErrors } from '../../../services/spec/spec-errors.js';
 import { printProjectDefinition } from '../../fields/services/project-definition.js';
 
-/** The keys that the scheduler completes from the image, the account or the running service. */
-const COMPLETED_KEYS = ['host_user', 'instances', 'ports'];
+/** The keys that the scheduler completes from the account or the running service. */
+const COMPLETED_KEYS = ['host_user', 'instances'];
 
 /** Returns the changes to the definition of `current`. `plan` is the scheduler's plan for `converted`. */
 export function diffConvertedProject(
@@ -23,7 +24,7 @@ export function diffConvertedProject(
   plan: ProjectChangeResponse,
 ): readonly string[] {
   const stored = current.definition as ProjectDocument;
-  const next = toStoredForm(converted);
+  const next = toStoredForm(converted, stored);
   const services = plan.services.map(({ keys, name }) => {
     const before: Json | undefined = stored.services[name];
     const unchanged = COMPLETED_KEYS.filter((key) => !keys.some((changed) => changed.startsWith(key)));
@@ -35,11 +36,14 @@ export function diffConvertedProject(
 }
 
 /** Spells a document as the scheduler prints it, without defaults. What this master cannot read stays as written. */
-function toStoredForm(value: Json): ProjectDocument {
+function toStoredForm(value: Json, stored: ProjectDocument): ProjectDocument {
   const { document } = readProjectDocument(value);
   if (document === undefined) return value as ProjectDocument;
   const specs = Object.entries(document.services).flatMap(([name, service]) => {
-    const spec = readNativeDocument(withImagePorts(expandService(document, name, service), undefined));
+    // Only the scheduler reads images, so assume that the image exposes the same ports as before.
+    const exposed = stored.services[name]?.labels?.[IMAGE_PORTS_LABEL]?.split(',').filter(Boolean) ?? [];
+    const expanded = withImagePorts(expandService(document, name, service), exposed);
+    const spec = readNativeDocument(withPrivateDefault(expanded, document.private_ports));
     if (isSpecErrors(spec)) return [];
     const { irreversible, needs = {} }: Json = service;
     const kind = service.kind === 'job' ? 'job' : 'app';
