@@ -1,10 +1,9 @@
 /** Compares a converted Compose file with a project's stored definition. Pure. */
 import { isJsonObject } from '../../../base/json-object.js';
 import { diffLines } from '../../../base/text/line-diff.js';
-import type { ProjectChangeResponse } from '../../../services/api/changes.js';
 import type { ProjectResource } from '../../../services/api/projects.js';
 import type { ProjectDocument } from '../../../services/formats/native/document-schema.js';
-import { compact, type Json } from '../../../services/formats/native/draft-builder.js';
+import type { Json } from '../../../services/formats/native/draft-builder.js';
 import { IMAGE_PORTS_LABEL, withImagePorts } from '../../../services/formats/native/image-ports.js';
 import { withPrivateDefault } from '../../../services/formats/native/ports.js';
 import { toProjectDocument } from '../../../services/formats/native/print-project.js';
@@ -14,22 +13,17 @@ import type { ServiceSpec } from '../../../services/spec/project-spec.js';
 import { isSpecErrors } from '../../../services/spec/spec-errors.js';
 import { printProjectDefinition } from '../../fields/services/project-definition.js';
 
-/** The keys that the scheduler completes from the account or the running service. */
-const COMPLETED_KEYS = ['host_user', 'instances'];
+/** An existing service keeps these settings if the document omits them. */
+const RETAINED_KEYS = ['host_user', 'instances'];
 
-/** Returns the changes to the definition of `current`. `plan` is the scheduler's plan for `converted`. */
-export function diffConvertedProject(
-  current: ProjectResource,
-  converted: Json,
-  plan: ProjectChangeResponse,
-): readonly string[] {
+/** Returns the changes that deploying `converted` makes to the definition of `current`. */
+export function diffConvertedProject(current: ProjectResource, converted: Json): readonly string[] {
   const stored = current.definition as ProjectDocument;
   const next = toStoredForm(converted, stored);
-  const services = plan.services.map(({ keys, name }) => {
-    const before: Json | undefined = stored.services[name];
-    const unchanged = COMPLETED_KEYS.filter((key) => !keys.some((changed) => changed.startsWith(key)));
-    const completed = before && Object.fromEntries(unchanged.map((key) => [key, before[key]]));
-    return [name, compact({ ...next.services[name], ...completed })];
+  const services = Object.entries(converted.services as Record<string, Json>).map(([name, written]) => {
+    const before: Json = stored.services[name] ?? {};
+    const retained = RETAINED_KEYS.filter((key) => written[key] === undefined && key in before);
+    return [name, { ...next.services[name], ...Object.fromEntries(retained.map((key) => [key, before[key]])) }];
   });
   const definition = inOrderOf(stored, { ...next, services: Object.fromEntries(services) }) as Json;
   return diffLines(printProjectDefinition(current), printProjectDefinition({ ...current, definition }));

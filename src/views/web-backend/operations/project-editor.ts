@@ -128,7 +128,7 @@ function toPreview(prepared: PreparedRelease, response: ReleaseResponse, text: s
     isUpdate: current !== undefined,
     hasLeftOvers: plan.left_over.length > 0,
     lines: [...general, ...describeRelease(prepared, response, { isDryRun: true, keepsIds: false })],
-    diff: diffDefinition(prepared, response, text),
+    diff: diffDefinition(prepared, text),
     urls: listUrls(secrets.source.value as ProjectDocument),
     digest: revisionOf(JSON.stringify(state)),
   };
@@ -139,11 +139,11 @@ function listUrls({ services }: ProjectDocument): readonly string[] {
   return [...new Set(routes.flatMap((route) => (typeof route === 'string' ? route : (route.url ?? []))))];
 }
 
-function diffDefinition({ current, project, secrets }: PreparedRelease, { plan }: ReleaseResponse, text: string) {
+function diffDefinition({ current, project, secrets }: PreparedRelease, text: string) {
   if (current === undefined) return [];
   return project.composeName === undefined
     ? diffLines(printProjectDefinition(current), text)
-    : diffConvertedProject(current, secrets.source.value, plan);
+    : diffConvertedProject(current, secrets.source.value);
 }
 
 function toStoredProject(project: ProjectResource): StoredProject {
