@@ -193,46 +193,6 @@ configs:
   expect([await page.locator('img[src=x]').count(), errors]).toEqual([0, []]);
 });
 
-test('the plan for a Compose file shows the edits that the file would undo, and no other lines', async () => {
-  const text = `name: forum
-services:
-  web:
-    image: ${registry.name}/web:1
-    command: [serve, --port, "80"]
-    environment: {MODE: live, GREETING: hello, TOKEN: "\${TOKEN}"}
-    ports: ["80"]
-    depends_on: [db]
-    healthcheck: {test: [CMD, "true"], interval: 5s}
-    x-mesoctl: {routes: [http://forum.shop.test]}
-  db: {image: "${registry.name}/web:1", volumes: ["data:/data"], secrets: [key], restart: always}
-volumes: {data: {}}
-secrets: {key: {environment: KEY}}
-`;
-  const options = { ...OPTIONS, force: true };
-  const release = async (request: DeployProjectRequest) =>
-    review({ ...request, reviewed: (await review(request)).digest });
-  const composeWith = (token: string) => requestOf('', { input: { text, env: `KEY=a\nTOKEN=${token}` }, options });
-  const changesOf = async (request: DeployProjectRequest) =>
-    (await review(request)).diff.filter((line) => /^[+-]/.test(line)).map((line) => line.replace(/^(.) */, '$1'));
-  await until('the scheduler plans projects', () => review(requestOf(documentOf('forum'))).catch(() => undefined));
-  await release(composeWith('first-token'));
-  expect(await changesOf(composeWith('first-token'))).toEqual([]);
-
-  const base = await secured.value('sam', { ask: 'projectDefinition', project: 'forum' });
-  const edited = `${base.text.replace('GREETING: hello', 'GREETING: edited')}backup: {secret: forum/key}\n`;
-  await release(requestOf(edited, { base, options }));
-  expect((await changesOf(composeWith('second-token'))).sort()).toEqual([
-    '+GREETING: hello',
-    `+TOKEN: \${TOKEN}`,
-    '-GREETING: edited',
-    '-TOKEN: first-token',
-    '-backup:',
-    '-secret: forum/key',
-  ]);
-  const deletion = await secured.value('sam', { ask: 'planProjectDeletion', project: 'forum' });
-  expect(deletion).toMatchObject({ secrets: ['forum/key'], backupSecret: 'forum/key' });
-});
-
 test('New project shows that a project exists, also if it appears after the review', async ({ web }) => {
   const { page } = await secured.open(web.browser, 'sam', '/new-project');
   await editorOf(page).fill(documentOf('wiki', 'mine'));
@@ -324,4 +284,44 @@ test('the master refuses a viewer and another team, and a deletion that its user
   const { messages } = await secured.value('sam', { ask: 'deleteProject', project, volumes: false, reviewed: digest });
   expect(messages.join()).toContain('Kept for its next deployment: volume crm:data, secret crm/key');
   expect([await readProject(project), await secretVersions('crm/key')]).toEqual([undefined, [1]]);
+});
+
+test('the plan for a Compose file shows the edits that the file would undo, and no other lines', async () => {
+  const text = `name: forum
+services:
+  web:
+    image: ${registry.name}/web:1
+    command: [serve, --port, "80"]
+    environment: {MODE: live, GREETING: hello, TOKEN: "\${TOKEN}"}
+    ports: ["80"]
+    depends_on: [db]
+    healthcheck: {test: [CMD, "true"], interval: 5s}
+    x-mesoctl: {routes: [http://forum.shop.test]}
+  db: {image: "${registry.name}/web:1", volumes: ["data:/data"], secrets: [key], restart: always}
+volumes: {data: {x-mesoctl: {size: 16M}}}
+secrets: {key: {environment: KEY}}
+`;
+  const options = { ...OPTIONS, force: true };
+  const release = async (request: DeployProjectRequest) =>
+    review({ ...request, reviewed: (await review(request)).digest });
+  const composeWith = (token: string) => requestOf('', { input: { text, env: `KEY=a\nTOKEN=${token}` }, options });
+  const changesOf = async (request: DeployProjectRequest) =>
+    (await review(request)).diff.filter((line) => /^[+-]/.test(line)).map((line) => line.replace(/^(.) */, '$1'));
+  await until('the scheduler plans projects', () => review(requestOf(documentOf('forum'))).catch(() => undefined));
+  await release(composeWith('first-token'));
+  expect(await changesOf(composeWith('first-token'))).toEqual([]);
+
+  const base = await secured.value('sam', { ask: 'projectDefinition', project: 'forum' });
+  const edited = `${base.text.replace('GREETING: hello', 'GREETING: edited')}backup: {secret: forum/key}\n`;
+  await release(requestOf(edited, { base, options }));
+  expect((await changesOf(composeWith('second-token'))).sort()).toEqual([
+    '+GREETING: hello',
+    `+TOKEN: \${TOKEN}`,
+    '-GREETING: edited',
+    '-TOKEN: first-token',
+    '-backup:',
+    '-secret: forum/key',
+  ]);
+  const deletion = await secured.value('sam', { ask: 'planProjectDeletion', project: 'forum' });
+  expect(deletion).toMatchObject({ secrets: ['forum/key'], backupSecret: 'forum/key' });
 });
