@@ -3,6 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser as Chromium, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { findInvalidCommands } from '../harness/parse-commands.js';
 import type { StreamMasterOptions } from '../harness/stream-master.js';
 import { startWebCluster, type WebCluster } from '../harness/web-cluster.js';
 import {
@@ -72,8 +73,15 @@ export async function saveScreenshot(page: Page, name: string): Promise<void> {
   await page.screenshot({ path: join(directory, `${name}.png`) });
 }
 
-/** Checks the accessibility and the width of the page in both themes and at the size of a phone. */
+/** Checks that the command line accepts the commands that the page's dialogs and forms show. */
+export async function checkCommands(page: Page): Promise<void> {
+  for (const script of await page.locator('.equivalent-command code').allTextContents())
+    expect.soft(await findInvalidCommands(script)).toEqual([]);
+}
+
+/** Checks the page's commands, and its accessibility and width in both themes and at the size of a phone. */
 export async function checkAppearance(page: Page, name: string): Promise<void> {
+  await checkCommands(page);
   const desktop = { width: 1440, height: 900 };
   await page.mouse.move(0, 0);
   for (const variant of ['phone', 'dark', 'light'] as const) {
