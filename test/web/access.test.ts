@@ -7,7 +7,7 @@ import { bearer } from '../../src/client/index.js';
 import type { BrowserRequest } from '../../src/views/web/protocol.js';
 import { MockReceiver } from '../harness/notifications.js';
 import { until, visit } from './browser.js';
-import { checkAppearance, createWebTest, urlOf } from './fixture.js';
+import { checkAppearance, checkCommands, createWebTest, urlOf } from './fixture.js';
 import { PASSWORD, signIn } from './real-apps.js';
 import { createSecuredWeb } from './secured-web.js';
 
@@ -27,6 +27,7 @@ const rowOf = (page: Page, name: string) =>
 
 /** Submits the open dialog, and waits until it has closed. */
 async function submit(page: Page, action: string): Promise<void> {
+  await checkCommands(page);
   await click(dialogOf(page), action);
   const error = dialogOf(page).locator('.error');
   await until(
@@ -93,6 +94,7 @@ test('an administrator adds a colleague to a team, changes the account and delet
   expect(await submitRefused(page, 'Create the account')).toContain('Choose a team');
   await select(page, 'shop', 'operate');
   expect(await commandOf(page)).toContain(`user create '${HOSTILE}' `);
+  expect(await submitRefused(page, 'Create the account')).toContain('1 to 128 letters');
   await fill(page, 'Name', 'cleo');
   await fill(page, 'Password', PASSWORD);
   await click(dialogOf(page), 'Create the account');
@@ -230,6 +232,22 @@ test('a viewer creates its own token, which is shown once and not stored, and re
   expect(errors.filter((error) => !/status of 401|WebSocket connection to .* failed/.test(error))).toEqual([]);
 });
 
+test("an administrator creates another account's token, and a hostile account name stays text", async ({ web }) => {
+  const { errors, page } = await secured.open(web.browser, 'ada', '/tokens');
+  await click(page, 'New token…');
+  await fill(page, 'Account', HOSTILE);
+  expect(await commandOf(page)).toBe(`mesoctl token create --user '${HOSTILE}'`);
+  expect(await submitRefused(page, 'Create the token')).toContain(HOSTILE);
+  await fill(page, 'Account', 'sam');
+  await select(page, 'Valid for', 'never');
+  await checkCommands(page);
+  await click(dialogOf(page), 'Create the token');
+  const token = await takeShownOnce(page, 'token-of-another');
+  expect(await retainedBy(page)).not.toContain(token);
+  expect(await whoAmI(token)).toMatchObject({ principal: 'sam' });
+  expect(errors).toEqual([]);
+});
+
 test('an administrator adds, tests and removes a receiver, whose URL is never shown', async ({ web }) => {
   const receiver = await listenAsReceiver();
   const { errors, messages, page } = await secured.open(web.browser, 'ada', '/notifications');
@@ -315,6 +333,7 @@ test('the masters refuse each change to a viewer and to the operator of another 
       { ask: 'createToken', user: 'sam' },
       { ask: 'revokeToken', id: secret },
       { ask: 'createJoinToken' },
+      { ask: 'setSecret', name: 'shop/other-url', isNew: true, base64: 'eA==', roles: ['shop'] },
       { ask: 'addReceiver', name: 'other', role: 'shop', ...settings },
       { ask: 'testReceiver', ...chat },
       { ask: 'removeReceiver', ...chat },
@@ -324,6 +343,8 @@ test('the masters refuse each change to a viewer and to the operator of another 
       expect
         .soft((await secured.request(account, request)).error?.code, `${account}: ${JSON.stringify(request)}`)
         .toBe('NOT_ALLOWED');
+    const tokens = await secured.value(account, { ask: 'listTokens', text: '' });
+    expect(new Set(tokens?.rows.map(({ purpose }) => purpose.split(' ')[0]))).toEqual(new Set([account]));
   }
   // The masters do not reveal another team.
   const change = { ask: 'changeTeam', name: 'shop', force: true, member: ['bob'] } as const;

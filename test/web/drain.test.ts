@@ -13,8 +13,10 @@ import { until } from '../harness/process.mjs';
 import { checkAppearance, createWebTest } from './fixture.js';
 import { createSecuredWeb } from './secured-web.js';
 
+const HOSTILE = '<img src=x onerror=alert(1)>';
+
 const test = createWebTest();
-const secured = createSecuredWeb({ services: true, agents: 2 });
+const secured = createSecuredWeb({ services: true, agents: 2, agentArgs: ['--hostname', HOSTILE] });
 const WAIT = { deadlineMs: 90_000 };
 
 const folder = mkdtempSync(join(tmpdir(), 'mesoctl-drain-'));
@@ -93,7 +95,7 @@ test('refuses a viewer and the operator of a team, and changes nothing', async (
   expect(readFileSync(journal, 'utf8')).toBe('ready\n');
 });
 
-test('shows the plan and the command for the chosen options, and hostile input as text', async ({ web }) => {
+test('shows the plan and the command for the chosen options, and hostile names and input as text', async ({ web }) => {
   const agentId = await settledAgent();
   const { page, errors } = await secured.open(web.browser, 'ada', `/agents/${agentId}?dialog=drain`);
   const dialog = page.getByRole('dialog');
@@ -101,10 +103,15 @@ test('shows the plan and the command for the chosen options, and hostile input a
   await dialog.getByText(`mesoctl agent drain ${agentId}`, { exact: true }).waitFor();
   await checkAppearance(page, 'drain-dialog');
 
-  const hostile = '<img src=x onerror=alert(1)>';
-  await dialog.getByLabel('Deadline').fill(hostile);
-  await dialog.getByText(`Invalid deadline: "${hostile}" is not a duration`).waitFor();
-  await dialog.getByText(`--deadline '${hostile}'`).waitFor();
+  await dialog.getByRole('heading', { name: `Drain ${HOSTILE}` }).waitFor();
+  await dialog.getByRole('button', { name: `Drain ${HOSTILE}` }).waitFor();
+  await dialog.getByLabel('grace period').fill(HOSTILE);
+  await dialog.getByText(`"${HOSTILE}" is not a duration`).waitFor();
+  await dialog.getByText(`--max-grace '${HOSTILE}'`).waitFor();
+  await dialog.getByLabel('grace period').fill('');
+  await dialog.getByLabel('Deadline').fill(HOSTILE);
+  await dialog.getByText(`Invalid deadline: "${HOSTILE}" is not a duration`).waitFor();
+  await dialog.getByText(`--deadline '${HOSTILE}'`).waitFor();
   expect(await page.locator('img[src=x]').count()).toBe(0);
   await dialog.getByLabel('Deadline').fill('2days');
   await dialog.getByText('The deadline must not exceed').waitFor();

@@ -223,6 +223,28 @@ test('the master refuses a job from a viewer or another team, and never runs an 
   expect(await run('job', 'list')).not.toMatch(/shop.new|intruder/);
 });
 
+test('the master refuses an app, and the buttons of a job, to a viewer and another team', async () => {
+  const deploy = (kind: DefinitionKind, keys: string) =>
+    ({ ask: 'deploy', kind, text: `{ kind: ${kind}, image: tool, ${keys} }`, isDryRun: false, force: true }) as const;
+  await secured.value('sam', deploy('app', 'name: shop/kept, instances: 0'));
+  await secured.value('sam', deploy('job', 'name: shop/idle'));
+  const readBoth = () => Promise.all([readStored('app', '/shop/kept'), readStored('job', 'shop.idle')]);
+  const before = await readBoth();
+  const requests = [
+    ...['name: shop/kept', 'name: shop/added', 'name: intruder, role: shop'].map((keys) => deploy('app', keys)),
+    ...(['run', 'delete'] as const).map(
+      (action) => ({ ask: 'changeJob', job: 'shop.idle', change: { action } }) as const,
+    ),
+  ];
+  for (const account of ['vic', 'bob'] as const)
+    for (const request of requests) {
+      const { error } = await secured.request(account, request);
+      expect.soft(error?.code, `${account}: ${JSON.stringify(request)}`).toMatch(/^(NOT_ALLOWED|NOT_FOUND|REFUSED)$/);
+    }
+  expect([await readBoth(), await countRuns('shop/idle')]).toEqual([before, 0]);
+  expect(await run('app', 'list')).not.toMatch(/shop.added|intruder/);
+});
+
 test('the editor completes and checks keys with the keyboard alone, within the security policy', async ({ web }) => {
   const { errors, page, see } = await open(web.browser, '/new-app');
   const { keyboard } = page;

@@ -5,7 +5,7 @@ import type { ProjectResource } from '../../src/services/api/projects.js';
 import type { DeployProjectRequest, ProjectPreview } from '../../src/views/web/projects-protocol.js';
 import { until } from '../harness/process.mjs';
 import { FakeRegistry } from '../unit/images/fake-registry.js';
-import { checkAppearance, createWebTest } from './fixture.js';
+import { checkAppearance, checkCommands, createWebTest } from './fixture.js';
 import { type AccountName, createSecuredWeb } from './secured-web.js';
 
 const test = createWebTest();
@@ -107,6 +107,7 @@ test('a variable changes without loss of secrets or volumes, and the project is 
   await page.getByText('Release 2 succeeded.').waitFor();
   await button(page, 'Restart…').click();
   await page.getByRole('dialog').getByText('mesoctl project restart store').waitFor();
+  await checkCommands(page);
   await button(page, 'Restart').click();
   expect((await untilSucceeded('store', 3)).release.action).toBe('restart');
 
@@ -261,7 +262,10 @@ test('the master refuses a viewer and another team, and a deletion that its user
     { ask: 'planProjectRollback', project, change: rollback },
     { ask: 'changeProject', project, change: rollback },
     { ask: 'changeProject', project, change: { action: 'restart', from: 2, force: true } },
+    { ask: 'changeProject', project, change: { action: 'stop', from: 2, force: true } },
+    { ask: 'changeProject', project, change: { action: 'start', from: 2, force: true } },
     { ask: 'changeProject', project, change: { action: 'promote', from: 2 } },
+    { ask: 'changeProject', project, change: { action: 'abort', from: 2 } },
     { ask: 'deleteProject', project, volumes: true, reviewed: digest },
   ] as const;
   for (const account of ['vic', 'bob'] as const)
@@ -302,8 +306,13 @@ volumes: {data: {x-mesoctl: {size: 16M}}}
 secrets: {key: {environment: KEY}}
 `;
   const options = { ...OPTIONS, force: true };
-  const release = async (request: DeployProjectRequest) =>
-    review({ ...request, reviewed: (await review(request)).digest });
+  // A plan becomes outdated if the previous release starts another service between the review and the deployment.
+  const release = (request: DeployProjectRequest) =>
+    until(
+      'the release is applied',
+      async () => (await review({ ...request, reviewed: (await review(request)).digest })).outcome === 'applied',
+      { deadlineMs: 110_000, pollMs: 250 },
+    );
   const composeWith = (token: string) => requestOf('', { input: { text, env: `KEY=a\nTOKEN=${token}` }, options });
   const changesOf = async (request: DeployProjectRequest) =>
     (await review(request)).diff.filter((line) => /^[+-]/.test(line)).map((line) => line.replace(/^(.) */, '$1'));

@@ -174,6 +174,24 @@ test('a slow source hides no other results, and "No matches" waits for it', asyn
   expect(await page.locator('search img').count()).toBe(0);
 });
 
+test("markup in an object's name and detail stays text", async ({ web }) => {
+  const cluster = await web.startStatic({ agents: 0, tasks: 0, frameworks: 0 });
+  const { errors, page } = await visit(web.browser, urlOf(cluster));
+  // The master sends a published event only to those who have subscribed by then.
+  await page.getByRole('banner').getByText(/^Live/).waitFor();
+  const [time, agent_id, framework_id] = [Date.now() / 1000, { value: 'a1' }, { value: 'f1' }];
+  const agents = [{ agent_id, hostname: HOSTILE, state: 'ACTIVE' as const }];
+  const tasks = [{ agent_id, framework_id, task_id: { value: 't1' }, name: HOSTILE, state: 'TASK_RUNNING' as const }];
+  cluster.master.publish({ type: 'AGENTS_UPDATED', time, agents_updated: { reason: 'REGISTERED', agents } });
+  cluster.master.publish({ type: 'TASKS_UPDATED', time, tasks_updated: tasks });
+  const findAgain = () =>
+    box(page)
+      .clear()
+      .then(() => find(page, 'onerror'));
+  await expect.poll(findAgain, POLL).toEqual([`agent ${HOSTILE} active`, `task ${HOSTILE} running on ${HOSTILE}, t1`]);
+  expect([await page.locator('img').count(), errors]).toEqual([0, []]);
+});
+
 test('a failing source is named, hides no other results, and prevents "No matches"', async ({ web }) => {
   const [cluster, earlierScheduler] = await Promise.all([web.startStatic(), FakeServices.start()]);
   try {

@@ -11,6 +11,7 @@ import type { VolumesReport } from '../../src/services/api/reports.js';
 import { shortInstanceId } from '../../src/views/fields/services/app-volumes.js';
 import type { VolumeUser } from '../../src/views/fields/services/backup-commands.js';
 import type { BackupList, BackupRequest, RestorePlan, VolumeOperation } from '../../src/views/web/backups-protocol.js';
+import type { RequestErrorInfo } from '../../src/views/web/protocol.js';
 import { serve } from '../harness/project-cluster.js';
 import { type Browser, CASE_MS, until } from './browser.js';
 import { checkAppearance, createWebTest } from './fixture.js';
@@ -25,6 +26,7 @@ const BACKUP = {
   volume: 'data',
   bytes: 5e6,
 };
+const RESTORE = `mesoctl volume restore shop ${BACKUP.id} --replace`;
 const SHOP: VolumeUser = { kind: 'project', name: 'shop' };
 const NOTES: VolumeUser = { kind: 'app', name: 'notes', instances: 1 };
 
@@ -69,7 +71,7 @@ beforeAll(async () => {
   writeFileSync(join(workDir, 'volumes/roles/shop', id, 'file'), randomBytes(3 * 1024 ** 2));
 }, CASE_MS);
 
-/** Opens a volume's page as its team's operator, and answers the page's requests for backups. */
+/** Opens a volume's page as its team's operator, and answers the page's requests for backups, or fails them after `fail`. */
 async function openWithFakeBackups(
   browser: Browser,
   reference: string,
@@ -79,6 +81,7 @@ async function openWithFakeBackups(
 ) {
   const { errors, page } = await secured.open(browser, 'sam', '/volumes', { timezoneId: 'Asia/Kolkata' });
   const requests: BackupRequest[] = [];
+  const failures = new Map<string, RequestErrorInfo>();
   let operation: VolumeOperation | undefined;
   const begin = (kind: VolumeOperation['kind']) => {
     const id = String(requests.length);
@@ -94,7 +97,7 @@ async function openWithFakeBackups(
     mustStop: [user],
     leftStopped: [],
     needsAgent: false,
-    command: 'mesoctl volume restore',
+    command: RESTORE,
     ...planned,
   };
   const responses: Readonly<Record<string, () => unknown>> = {
@@ -112,7 +115,8 @@ async function openWithFakeBackups(
       const respond = responses[question?.ask];
       if (respond === undefined) return server.send(message);
       requests.push(question);
-      socket.send(JSON.stringify({ type: 'answer', id, value: respond() }));
+      const error = failures.get(question.ask);
+      socket.send(JSON.stringify(error ? { type: 'refusal', id, error } : { type: 'answer', id, value: respond() }));
     });
   });
   await page.reload();
@@ -121,6 +125,9 @@ async function openWithFakeBackups(
     errors,
     page,
     requestsFor: (name: BackupRequest['ask']) => requests.filter(({ ask }) => ask === name),
+    fail(name: BackupRequest['ask'], message: string) {
+      failures.set(name, { code: 'INTERNAL', message, suggestions: [] });
+    },
     finish(outcome: Partial<VolumeOperation>) {
       operation = operation && { ...operation, ...outcome };
     },
@@ -181,7 +188,7 @@ test('asks the master to stop a project, restore its volumes and start it again'
   await press(page, 'Restore…');
   const dialog = page.getByRole('dialog');
   await dialog.getByText(`A warning ${HOSTILE}`).waitFor();
-  await dialog.getByText('mesoctl project stop shop && mesoctl volume restore && mesoctl project start shop').waitFor();
+  await dialog.getByText(`mesoctl project stop shop && ${RESTORE} && mesoctl project start shop`).waitFor();
   await dialog.getByLabel('saved with it: shop:wal').click();
   expect(await dialog.getByRole('button', { name: 'Stop and restore' }).isDisabled()).toBe(true);
   await dialog.getByLabel('to confirm').fill('the-name');
@@ -220,6 +227,20 @@ test('offers to start an app that a failed restore has left stopped, even after 
   await press(page, 'Start notes');
   await activityOf(page).getByText('notes was started again.').waitFor();
   expect(errors).toEqual([]);
+});
+
+test("shows markup in restic's errors as text", async ({ web }) => {
+  const { errors, fail, page } = await openWithFakeBackups(web.browser, 'shop:data', { backups: [BACKUP] }, SHOP);
+  const message = `restic snapshots failed: ${HOSTILE}`;
+  fail('planRestore', message);
+  await press(page, 'Restore…');
+  await page.getByRole('dialog').getByText(message).waitFor();
+  await press(page, 'Cancel');
+  fail('listBackups', message);
+  await press(page, 'Refresh');
+  await page.getByText('Cannot list the backups').waitFor();
+  await page.getByRole('region', { name: 'Backups' }).getByText(message).waitFor();
+  expect([await page.locator('img').count(), errors]).toEqual([0, []]);
 });
 
 test('names the instance and the volume of backups that could be mistaken', async ({ web }) => {
