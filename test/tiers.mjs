@@ -213,7 +213,8 @@ export const SYSTEM_TIERS = [
     needs: [
       ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'curl', 'jq', 'procps', 'openssl'],
       ...['micromamba', 'restic', 'podman', 'docker-registry', 'prometheus', 'rsyslog', 'lxc', 'bind9-dnsutils'],
-      ...['openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'sqlite3', 'python3-cloudpickle', ...SERVERS],
+      ...['openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'sqlite3', 'python3-cloudpickle', 'socat'],
+      ...SERVERS,
     ],
     conda: { traefik: 3, 'minio-server': 2025 },
     hasPrivateNetwork: true,

@@ -60,6 +60,7 @@ const PACKAGES = {
   shellcheck: 'shellcheck',
   skopeo: 'skopeo',
   slirp4netns: 'slirp4netns',
+  socat: 'socat',
   podman: '/usr/bin/podman',
   postgresql: 'pg_createcluster',
   procps: 'pgrep',
