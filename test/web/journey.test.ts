@@ -133,7 +133,7 @@ step('deploys a Compose file with PostgreSQL and its .env', async () => {
 
 step("opens the project's URL, and writes a row", async () => {
   const link = region('URLs').getByRole('link', { name: new URL(SITE_URL).host });
-  [site] = await Promise.all([page.context().waitForEvent('page'), link.click({ modifiers: ['Control'] })]);
+  [site] = await Promise.all([page.context().waitForEvent('page'), link.click()]);
   await site.waitForURL(SITE_URL);
   await expectSite('Welcome', []);
   await addEntry('first entry');
