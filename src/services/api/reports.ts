@@ -331,7 +331,7 @@ export interface ClusterImageUse {
   readonly id: string;
   /** False if the image is referenced only by an earlier version, a release or a finished run. */
   readonly isCurrent: boolean;
-  /** True if an instance or an unfinished deployment can still start this earlier image. */
+  /** True if an instance, an unfinished deployment or a rollback to the default target can start this earlier image. */
   readonly isNeeded?: true;
   /** True if only the history of a deleted app names the image. */
   readonly isDeleted?: true;

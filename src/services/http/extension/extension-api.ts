@@ -4,8 +4,9 @@ import { isRejection } from '../../../base/rejection.js';
 import { parseSecretName } from '../../../security/secrets/secret-rules.js';
 import { isClusterImage } from '../../../wire/cluster-images.js';
 import type { ClusterImageUse, SecretUse, WorkloadNeeds } from '../../api/reports.js';
+import { rollbackTargetOf } from '../../core/model/releases.js';
 import { appSecretStatuses, jobSecretStatuses } from '../../core/read/secret-reports.js';
-import { findLastHealthyVersion } from '../../records/app-versions.js';
+import { findLastHealthyVersion, previousReleaseOf } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
 import { isRunFinished, type Job } from '../../records/jobs.js';
 import { isReleaseActive, type Release } from '../../records/projects.js';
@@ -173,9 +174,13 @@ async function listImageUses({ permissions, services: { jobs, view } }: ApiReque
   await forEachInTimeSlices([...view.apps.keys()], (id) => {
     const versions = view.versionsOf(id);
     const configIds = new Set(Array.from(view.instancesOf(id).values(), ({ configId }) => configId));
-    const fallback = findLastHealthyVersion(versions);
+    const targets = [findLastHealthyVersion(versions), previousReleaseOf(versions)];
     for (const app of versions)
-      if (app === fallback || configIds.has(app.lastConfigChangeAt)) add(app, { isNeeded: true });
+      if (targets.includes(app) || configIds.has(app.lastConfigChangeAt)) add(app, { isNeeded: true });
+  });
+  await forEachInTimeSlices([...view.projects.values()], (project) => {
+    for (const service of Object.values(rollbackTargetOf(project)?.plan.spec.services ?? {}))
+      add(service, { isNeeded: true });
   });
   for (const service of releases.filter(isReleaseActive).flatMap(servicesOf)) add(service, { isNeeded: true });
   await forEachInTimeSlices(current, (definition) => add(definition, { isCurrent: true }));

@@ -1,6 +1,7 @@
 /** How `plan` and `apply` pin images, and what later changes do with the pins. */
 import { describe, expect, it, vi } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
+import type { ClusterImageUse } from '../../../../src/services/api/reports.js';
 import type { ApiRequest } from '../../../../src/services/http/api-request.js';
 import { type PinOptions, pinImages } from '../../../../src/services/http/native/pin-images.js';
 import { ImageCalls } from '../../../../src/services/shell/image-calls.js';
@@ -17,6 +18,7 @@ const ALWAYS = { image: { name: 'web:1', pull: 'always' } };
 const found = (digest?: string): ResolvedImage => ({ outcome: 'FOUND', digest });
 const DOWN = { outcome: 'UNAVAILABLE', message: 'the registry is down' } as const;
 const REFUSED = { outcome: 'REFUSED', message: 'not found (404)' } as const;
+const pushedImage = (build: number) => `cluster.internal/web@sha256:${String(build).repeat(64)}`;
 
 async function start() {
   const resolve = vi.fn(async (_: ResolveImage) => found(A));
@@ -42,8 +44,47 @@ async function start() {
   };
 }
 
+describe('the images that pruning must keep', () => {
+  async function startPushed() {
+    const fixture = await start();
+    fixture.resolve.mockImplementation(async ({ name }) => found(name.split('@')[1]));
+    const findNeeded = async () => {
+      const { json } = await fixture.port.ask('GET', '/mesoctl/v1/image-uses', undefined, { authorization: 'ops' });
+      return (json.uses as ClusterImageUse[]).flatMap(({ image, isNeeded }) => (isNeeded ? image : []));
+    };
+    return { ...fixture, findNeeded };
+  }
+
+  it("include an app's rollback target, and not the later version that never ran", async () => {
+    const { act, apply, converge, deploy, findNeeded, launched } = await startPushed();
+    for (const build of [1, 2]) await deploy({ ...WEB, image: pushedImage(build) });
+    await apply([{ ...WEB, image: pushedImage(3) }]);
+    await deploy({ ...WEB, image: pushedImage(4) }, { force: true });
+    expect(await findNeeded()).toEqual([pushedImage(2)]);
+    await act('app', 'web', 'rollback');
+    converge();
+    expect(launched().at(-1)).toBe(pushedImage(2));
+  });
+
+  it("include a project's rollback target for a job and for a removed service", async () => {
+    const { act, converge, deploy, findNeeded, launched } = await startPushed();
+    const project = (services: object) => ({ kind: 'project', name: 'shop', role: ROLE, services });
+    for (const build of [1, 3])
+      await deploy(
+        project({ web: { image: pushedImage(build) }, report: { kind: 'job', image: pushedImage(build + 1) } }),
+      );
+    await deploy(project({ api: { image: pushedImage(5) }, report: { kind: 'job', image: pushedImage(6) } }), {
+      prune: true,
+    });
+    expect((await findNeeded()).sort()).toEqual([pushedImage(3), pushedImage(4)]);
+    await act('project', 'shop', 'rollback');
+    converge();
+    expect(launched().at(-1)).toBe(pushedImage(3));
+  });
+});
+
 describe('an app', () => {
-  it('needs its earlier pushed image until an update has succeeded', async () => {
+  it('needs its earlier pushed image until it is no longer the rollback target', async () => {
     const { apply, converge, deploy, port, put } = await start();
     const [first, second] = [A, B].map((digest) => ({ ...WEB, image: `cluster.internal/web@${digest}` }));
     const findUses = async () =>
@@ -55,6 +96,8 @@ describe('an app', () => {
     await apply([{ ...second }]);
     expect(await findUses()).toEqual(earlier({ isNeeded: true }));
     converge();
+    expect(await findUses()).toEqual(earlier({ isNeeded: true }));
+    await deploy({ ...WEB, image: pushedImage(3) });
     expect(await findUses()).toEqual(earlier({}));
     await put('/v2/apps/web', {}, 'DELETE');
     expect(await findUses()).toEqual(earlier({ isDeleted: true }));
