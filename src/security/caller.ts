@@ -4,7 +4,7 @@
  */
 
 /** Account access levels. Each includes the previous one, except `framework`, which is separate. */
-export const ACCESS_LEVELS = ['view', 'operate', 'admin', 'framework'] as const;
+export const ACCESS_LEVELS = ['view', 'deploy', 'operate', 'admin', 'framework'] as const;
 export type AccessLevel = (typeof ACCESS_LEVELS)[number];
 
 /** How a caller was authenticated. */

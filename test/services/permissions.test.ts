@@ -20,12 +20,17 @@ const BOUND = { roles: { names: ['a'] } };
 const ACCOUNTS = [
   { name: 'view', level: 'VIEW' },
   { name: 'view-bound', level: 'VIEW', ...BOUND },
+  { name: 'deploy', level: 'VIEW', deploy: true },
+  { name: 'deploy-bound', level: 'VIEW', deploy: true, ...BOUND },
   { name: 'operate', level: 'OPERATE' },
   { name: 'operate-bound', level: 'OPERATE', ...BOUND },
   { name: 'framework', level: 'FRAMEWORK' },
   { name: 'framework-bound', level: 'FRAMEWORK', ...BOUND },
   { name: 'admin', level: 'ADMIN' },
 ] as const;
+/** These requests delete or overwrite data, return or delete a secret, or run a command in a container. */
+const DENIED_TO_DEPLOY =
+  /DESTROY_VOLUMES|destroy-volumes|SHRINK_VOLUME|volumes\/(import|restores|reservations)|DELETE .*ORPHAN|(READ|DELETE)_SECRET|(ADD|TEST)_RECEIVER|LAUNCH_\w*CONTAINER|ATTACH_CONTAINER_INPUT|MARK_AGENT_GONE/;
 const CALLERS = ['anonymous', ...ACCOUNTS.map(({ name }) => name)];
 /** These responses refuse a caller with another status than 401 or 403. */
 const REFUSALS =
@@ -248,7 +253,7 @@ function formatTable(rows: ReadonlyMap<Probe, readonly string[]>): string {
   return `\n${sections.join('\n\n')}\n\n`;
 }
 
-test('every route and call allows what the table in the manual says', { timeout: 240_000 }, async () => {
+test('every route and call allows what the table in the manual says', { timeout: 300_000 }, async () => {
   const rows = new Map<Probe, string[]>();
   const broken = new Set<string>();
   const helpOf = async (server: Probe['server']) =>
@@ -281,6 +286,7 @@ test('every route and call allows what the table in the manual says', { timeout:
     );
     const isWrong =
       cells.includes('OTHER ROLES ONLY') ||
+      (DENIED_TO_DEPLOY.test(name) && (cellOf('deploy') !== '-' || cellOf('deploy-bound') !== '-')) ||
       (damages !== undefined && (mayChange || (cellOf('operate-bound') === 'yes' && name !== 'DELETE /v2/leader'))) ||
       (server === 'services' && !isOpen && cellOf('framework') !== '-');
     return isWrong ? [`${server} ${name}: ${cells.join(', ')}`] : [];

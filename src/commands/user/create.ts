@@ -11,9 +11,10 @@ import { clientFlagsWithTimeout } from '../../cli/shared/args/client-flags.js';
 export default class UserCreate extends BaseCommand {
   static override summary = 'Create a user and an initial token in a secured cluster.';
   static override description = [
-    'Levels: view can read everything; operate can also launch, kill and drain; admin can also manage users,',
-    'tokens, masters and certificates; framework can register, run tasks and read its own objects; ingress is view,',
-    'and its request counts can fail updates. Only the token is printed to stdout.',
+    'Levels: view can read everything; deploy can also launch and kill; operate can also exec, drain, delete volumes',
+    'and reveal secrets; admin can also manage users, tokens, masters and certificates; framework can register, run',
+    'tasks and read its own objects; ingress is view, and its request counts can fail updates. Only the token is',
+    'printed to stdout.',
   ].join('\n');
   static override examples = [
     'mesoctl user create ann --level operate --run-as www',

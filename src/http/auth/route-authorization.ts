@@ -10,6 +10,7 @@ const REQUIRED_LEVELS: Partial<Record<Action, AccessLevel>> = {
   administer: 'admin',
   reveal_secrets: 'operate',
   change_secrets: 'operate',
+  manage_secrets: 'operate',
 };
 
 /** Returns a rejection if the caller lacks the permission. `operation` names the call or path for the message. */

@@ -91,9 +91,13 @@ export const MESOS_ACTIONS: Readonly<Record<MesosActionName, MesosAction>> = TAB
  *   needs.
  * - `pull_images`: make an agent pull an image. It follows the ACL of `prune_images`, but a role-restricted account may
  *   do it, because launching a task pulls too.
- * - `view_secrets`, `reveal_secrets`, `change_secrets`: list secrets, read their values, and set or delete them.
+ * - `import_volumes`: fill a volume from an archive or a backup, in addition to the Mesos actions on that volume.
+ * - `view_secrets`, `reveal_secrets`, `change_secrets`: list secrets, read their values, and set them.
  *   The object has the roles of the secret. Without an object, only the caller's level is checked.
- *   The same actions list, reuse and change the images that the masters store.
+ * - `manage_secrets`: delete secrets, and manage notification receivers, which send a secret's value to a URL. It
+ *   depends only on the level, and is required in addition to `change_secrets`.
+ * - `reuse_images`: push an image without uploading the layers of a stored one. Stored images are otherwise listed and
+ *   changed like secrets.
  */
 export type MesoctlActionName =
   | 'view_masters'
@@ -101,14 +105,18 @@ export type MesoctlActionName =
   | 'view_apps'
   | 'change_apps'
   | 'pull_images'
+  | 'import_volumes'
+  | 'manage_secrets'
   | SecretAction;
 
-export type SecretAction = 'view_secrets' | 'reveal_secrets' | 'change_secrets';
+export type SecretAction = 'view_secrets' | 'reveal_secrets' | 'change_secrets' | 'reuse_images';
 
 export type Action = MesosActionName | MesoctlActionName;
 
 export function isSecretAction(action: Action): action is SecretAction {
-  return action === 'view_secrets' || action === 'reveal_secrets' || action === 'change_secrets';
+  return (
+    action === 'view_secrets' || action === 'reveal_secrets' || action === 'change_secrets' || action === 'reuse_images'
+  );
 }
 
 export function isMesosAction(name: string): name is MesosActionName {

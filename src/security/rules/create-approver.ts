@@ -42,6 +42,7 @@ const ROLE_ACTIONS: Readonly<Record<SecretAction, readonly MesosActionName[]>> =
   view_secrets: ['view_roles', 'register_frameworks'],
   reveal_secrets: ['register_frameworks'],
   change_secrets: ['register_frameworks'],
+  reuse_images: ['register_frameworks'],
 };
 
 /** Returns the action whose ACL applies, if any. */

@@ -10,6 +10,24 @@ import { matchesRolePattern } from './matching.js';
 /** A caller that has an account. */
 export type AccountCaller = Caller & { readonly level: AccessLevel };
 
+/**
+ * Actions that the `deploy` level has in addition to those of `view`. None of them deletes or overwrites a volume,
+ * returns a secret's value, or enters a running container.
+ */
+const DEPLOY_ACTIONS: ReadonlySet<Action> = new Set<Action>([
+  'change_apps',
+  'register_frameworks',
+  'run_tasks',
+  'teardown_frameworks',
+  'reserve_resources',
+  'create_volumes',
+  'access_sandboxes',
+  'attach_containers_output',
+  'change_secrets',
+  'pull_images',
+  'reuse_images',
+]);
+
 /** Actions of the `framework` level, within the account's restrictions. */
 const FRAMEWORK_ACTIONS: ReadonlySet<Action> = new Set<Action>([
   'register_frameworks',
@@ -19,6 +37,7 @@ const FRAMEWORK_ACTIONS: ReadonlySet<Action> = new Set<Action>([
   'create_volumes',
   'resize_volumes',
   'destroy_volumes',
+  'import_volumes',
   'create_block_disks',
   'destroy_block_disks',
   'create_mount_disks',
@@ -101,6 +120,8 @@ function isOfLevel({ level, principal }: AccountCaller, action: Action, { owner,
       return true;
     case 'operate':
       return action !== 'administer';
+    case 'deploy':
+      return DEPLOY_ACTIONS.has(action) || onlyReads(action, value);
     case 'view':
       return onlyReads(action, value);
     case 'framework':

@@ -245,7 +245,9 @@ class AppChecks {
           ...(shared?.set?.apps ?? []),
           ...(shared?.set?.jobs ?? []),
         ];
+        const isImport = change.type === 'create-reservation' || change.type === 'finish-import';
         return [
+          isImport ? permissions.whyNotImportVolumes() : undefined,
           shared && permissions.whyNotCreateVolumes(shared.role),
           ...users.map((one) => permissions.whyNotRun(one)),
         ];

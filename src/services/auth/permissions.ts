@@ -116,7 +116,7 @@ export class Permissions {
   whyNotEnter(isChange: boolean): string | undefined {
     if (this.#may(isChange ? 'change_apps' : 'view_apps')) return undefined;
     const [verb, needed] = isChange ? ['change', 'operate'] : ['read', 'view or operate'];
-    return `${this.#name} may not ${verb} apps and jobs: level ${needed} is required, but the account has level ${levelNameOf(this.caller)}`;
+    return this.#describeLevel(`${verb} apps and jobs`, needed);
   }
 
   /** Authorizes moving all instances off an agent. A caller who may drain it could kill them anyway. */
@@ -274,8 +274,18 @@ export class Permissions {
   }
 
   whyNotDestroyVolumes(role: string): string | undefined {
-    const object = { value: SERVICES_PRINCIPAL, roles: [role] };
-    return this.#whyNot(['destroy_volumes', 'unreserve_resources'], object, `destroy volumes in role ${role}`);
+    const [object, what] = [{ value: SERVICES_PRINCIPAL, roles: [role] }, `destroy volumes in role ${role}`];
+    const reason = this.#whyNot(['destroy_volumes', 'unreserve_resources'], object, what);
+    return reason !== undefined && this.caller.level === 'deploy' ? this.#describeLevel(what, 'operate') : reason;
+  }
+
+  /** Authorizes the steps of an import, a move or a restore, which change the data on which a service starts. */
+  whyNotImportVolumes(): string | undefined {
+    return this.#may('import_volumes') ? undefined : this.#describeLevel('import or restore volumes', 'operate');
+  }
+
+  #describeLevel(what: string, needed: string): string {
+    return `${this.#name} may not ${what}: level ${needed} is required, but the account has level ${levelNameOf(this.caller)}`;
   }
 
   /**

@@ -79,7 +79,7 @@ function callerOf(whoami: WhoAmI | undefined): AuthenticationOutcome {
   return {
     proof: level === undefined ? 'credentials' : 'token',
     principal,
-    level: ACCESS_LEVELS.find((name) => name === level?.toLowerCase()),
+    level: whoami?.deploy === true ? 'deploy' : ACCESS_LEVELS.find((name) => name === level?.toLowerCase()),
     roles: roles.length === 0 ? undefined : roles,
     runAs: runAs.length === 0 ? undefined : runAs,
     viewRoles: whoami?.view_roles?.length ? whoami.view_roles : undefined,

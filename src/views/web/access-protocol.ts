@@ -4,7 +4,7 @@
  */
 import type { ListPayload, ListRow } from './operations-protocol.js';
 
-export const ACCOUNT_LEVELS = ['member', 'view', 'operate', 'admin', 'framework', 'ingress'] as const;
+export const ACCOUNT_LEVELS = ['member', 'view', 'deploy', 'operate', 'admin', 'framework', 'ingress'] as const;
 export type AccountLevel = (typeof ACCOUNT_LEVELS)[number];
 
 /** An account's level in one team. */

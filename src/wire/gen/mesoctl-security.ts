@@ -41,6 +41,11 @@ export interface User {
    * releases still accept the account.
    */
   ingress?: boolean | undefined;
+  /**
+   * With level VIEW: the account has the level `deploy`. It is not a Level, so that daemons of earlier releases give
+   * the account only the rights of VIEW.
+   */
+  deploy?: boolean | undefined;
 }
 export const User: MessageType<User> = messageType('mesoctl.security.v1.User', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -54,6 +59,7 @@ export const User: MessageType<User> = messageType('mesoctl.security.v1.User', (
   { no: 9, name: "view_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 10, name: "external", label: 'optional', kind: 'message', message: ExternalIdentity },
   { no: 11, name: "ingress", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 12, name: "deploy", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** The person or the CI jobs behind an account (docs/operate/sso.md). */
@@ -292,6 +298,8 @@ export interface WhoAmI {
   view_roles?: string[] | undefined;
   /** as in User */
   ingress?: boolean | undefined;
+  /** as in User */
+  deploy?: boolean | undefined;
 }
 export const WhoAmI: MessageType<WhoAmI> = messageType('mesoctl.security.v1.WhoAmI', () => [
   { no: 1, name: "principal", label: 'optional', kind: 'scalar', scalar: 'string' },
@@ -303,6 +311,7 @@ export const WhoAmI: MessageType<WhoAmI> = messageType('mesoctl.security.v1.WhoA
   { no: 7, name: "ruled", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 8, name: "view_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 9, name: "ingress", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 10, name: "deploy", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Requests a ticket that authenticates the caller at one agent. */
@@ -336,6 +345,8 @@ export interface SetUser {
   member?: boolean | undefined;
   /** as in User; needs level VIEW, and a level without it clears it */
   ingress?: boolean | undefined;
+  /** like `ingress`, which it excludes */
+  deploy?: boolean | undefined;
 }
 export const SetUser: MessageType<SetUser> = messageType('mesoctl.security.v1.SetUser', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -346,6 +357,7 @@ export const SetUser: MessageType<SetUser> = messageType('mesoctl.security.v1.Se
   { no: 6, name: "password", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 7, name: "member", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 8, name: "ingress", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 9, name: "deploy", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface DeleteUser {

@@ -19,6 +19,11 @@ export interface Team {
    * SET_TEAM, the current quota is kept.
    */
   quota?: Quota | undefined;
+  /**
+   * The rules of `ci` that have `level: deploy`. They are a separate field, because masters of earlier releases give
+   * level `operate` to every job that a rule in `ci` admits.
+   */
+  deploy_ci?: CiRule[] | undefined;
 }
 export const Team: MessageType<Team> = messageType('mesoctl.teams.v1.Team', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -29,6 +34,7 @@ export const Team: MessageType<Team> = messageType('mesoctl.teams.v1.Team', () =
   { no: 6, name: "listen", label: 'repeated', kind: 'message', message: PortRange },
   { no: 7, name: "share", label: 'optional', kind: 'scalar', scalar: 'double', default: 10 },
   { no: 8, name: "quota", label: 'optional', kind: 'message', message: Quota },
+  { no: 9, name: "deploy_ci", label: 'repeated', kind: 'message', message: CiRule },
 ]);
 
 /** What a team's containers may use. */
@@ -90,7 +96,7 @@ export const Members: MessageType<Members> = messageType('mesoctl.teams.v1.Membe
   { no: 2, name: "view", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** The CI jobs that may operate the team. */
+/** The CI jobs that may log in for the team. */
 export interface CiRule {
   issuer: string;
   /** all must match; one is repository_id, project_id or sub */

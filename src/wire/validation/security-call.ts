@@ -32,6 +32,7 @@ export function validateSecurityCall(call: api.Call): Rejection | undefined {
 
 function validateUser({
   create,
+  deploy,
   ingress,
   level,
   member,
@@ -44,6 +45,8 @@ function validateUser({
     return invalid('set_user.name', 'to be 1 to 128 letters, digits and . _ @ + / -, starting with a letter or digit');
   if (level === 'UNKNOWN_LEVEL') return invalid('set_user.level', 'to be VIEW, OPERATE, ADMIN or FRAMEWORK');
   if (ingress === true && level !== 'VIEW') return invalid('set_user.level', 'to be VIEW for an ingress');
+  if (deploy === true && (level !== 'VIEW' || ingress === true))
+    return invalid('set_user.deploy', 'to be set only with level VIEW, and without ingress');
   if (member === true && (level ?? roles ?? run_as) !== undefined)
     return reject('invalid', 'A member gets its level, roles and users from teams: omit them');
   if (create === true && member !== true && level === undefined) return missingFieldError('set_user.level');

@@ -31,7 +31,7 @@ export function validateTeam(team: Team): Rejection | undefined {
 }
 
 export function findTeamError(team: Team): TeamError | undefined {
-  const { ci = [], domains, listen = [], members, name, policy, quota, share } = team;
+  const { ci = [], deploy_ci = [], domains, listen = [], members, name, policy, quota, share } = team;
   if (Buffer.byteLength(JSON.stringify(team)) > MAX_TEAM_BYTES)
     return { key: 'members', why: `the team has more than ${MAX_TEAM_BYTES} bytes: list groups instead of accounts` };
   if (share !== undefined && !(share > 0 && share <= 100))
@@ -47,7 +47,7 @@ export function findTeamError(team: Team): TeamError | undefined {
     matchAll('name', [name], NAME, 'a top-level role of up to 63 letters, digits, ".", "_" and "-"') ??
     matchAll('members', accounts, USER_NAME, `an account name or ${GROUP_PREFIX}NAME`) ??
     matchAll('domains', domains, DOMAIN, 'a lowercase domain without "*". It includes its subdomains') ??
-    ci.map(validateCiRule).find(Boolean) ??
+    [...ci, ...deploy_ci].map(validateCiRule).find(Boolean) ??
     validatePolicy(policy) ??
     (quotaError && { key: 'quota', why: quotaError.message })
   );

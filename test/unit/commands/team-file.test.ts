@@ -28,7 +28,10 @@ const exampleOf = (page: string) =>
 const EXAMPLE = exampleOf('docs/operate/teams.md');
 
 test("the manual's file for CI is valid", async () => {
-  expect(await read(exampleOf('docs/apps/from-ci.md'))).toMatchObject({ name: 'shop', ci: [{ issuer: 'github' }] });
+  const team = await read(exampleOf('docs/apps/from-ci.md'));
+  // Masters of earlier releases give level operate to every rule in `ci`.
+  expect(team).toMatchObject({ name: 'shop', ci: [], deploy_ci: [{ issuer: 'github' }] });
+  expect(await read(await formatJsonOrYaml('yaml', toTeamDocument(team)))).toEqual(team);
 });
 
 test("the manual's file and all other keys survive printing", async () => {

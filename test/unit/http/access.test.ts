@@ -99,7 +99,7 @@ test('every agent route has the expected realm and permission', () => {
     '/volumes': 'readonly: filtered',
     '/volumes/export': 'readwrite: by object access_sandboxes',
     '/volumes/file': 'readonly: by object access_sandboxes',
-    '/volumes/import': 'readwrite: by object access_sandboxes create_volumes destroy_volumes',
+    '/volumes/import': 'readwrite: by object access_sandboxes create_volumes import_volumes destroy_volumes',
     '/volumes/usage': 'readonly: by object view_roles',
   });
 });

@@ -108,6 +108,15 @@ describe('access tokens', () => {
     expect(accounts.checkToken(secret, nowMs)).toMatchObject({ level: 'view', roles: undefined, runAs: ['www'] });
   });
 
+  test('have level deploy, which is stored as VIEW, until the account gets another level', async () => {
+    await addUser('ci', { level: 'VIEW', deploy: true });
+    const { secret } = await create({ user: 'ci' });
+    expect(await accounts.setUser({ name: 'ci', roles: { names: ['web'] } }, 'root')).toMatchObject({ level: 'VIEW' });
+    expect(accounts.checkToken(secret, nowMs)).toMatchObject({ level: 'deploy' });
+    await accounts.setUser({ name: 'ci', level: 'VIEW' }, 'root');
+    expect(accounts.checkToken(secret, nowMs)).toMatchObject({ level: 'view' });
+  });
+
   test('are those of an ingress until the account gets another level', async () => {
     await addUser('edge', { level: 'VIEW', ingress: true });
     const { secret } = await create({ user: 'edge' });

@@ -110,6 +110,13 @@ it("needs neither the size nor the bytes of the caller's layers, but treats thos
     expect(await announce(BLOG, 'new', layer)).toEqual({ missing_layers: [digestOf(layer)] });
 });
 
+it('lets level deploy reuse the layers of its roles, although it may not reveal their secrets', async () => {
+  const { announce, push } = start();
+  await push(SHOP, 'web:1', A);
+  expect(await announce({ ...SHOP, principal: 'ci', level: 'deploy' }, 'api:1', A)).toHaveProperty('image');
+  expect(await announce({ ...BLOG, level: 'deploy' }, 'new', A)).toEqual({ missing_layers: [digestOf(A)] });
+});
+
 it("counts uncommitted uploads against a team's share, and deletes them after an hour", async () => {
   const { announce, files, pass, push, upload } = start();
   const [first, second] = [layerOf('1', 6000), layerOf('2', 6000)];

@@ -2,7 +2,13 @@
 import { beforeEach, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { readTeams, USER_RECORD_TABLE } from '../../../src/daemon/master/accounts/account-records.js';
-import { findProvider, PROVIDER_ID, PROVIDER_RECORDS } from '../../../src/daemon/master/accounts/external-rights.js';
+import {
+  ciRuleDigest,
+  findProvider,
+  PROVIDER_ID,
+  PROVIDER_RECORDS,
+  rightsOfExternal,
+} from '../../../src/daemon/master/accounts/external-rights.js';
 import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import { TeamRecords } from '../../../src/daemon/master/accounts/team-records.js';
 import { REPOSITORY_RECORDS } from '../../../src/daemon/master/images/image-records.js';
@@ -101,6 +107,20 @@ test('in a team that it only views, an operator has exactly the rights of a view
   const viewer: Caller = { proof: 'token', level: 'view', roles: ['b', 'b/%'] };
   for (const role of ['b', 'b/web', 'c']) expect(allowed(pat, role)).toEqual(allowed(viewer, role));
   expect(allowed({ ...pat, viewRoles: [ALL_ROLES] }, 'c')).toEqual(allowed(viewer, 'b'));
+});
+
+test('a CI job has the level of the rule that admitted it', () => {
+  const ruleOf = (ref: string) => ({ issuer: 'github', claims: { repository_id: '1', ref } });
+  const team = { name: 'a', policy: {}, ci: [ruleOf('admin')], deploy_ci: [ruleOf('main')] };
+  const user = { name: 'ci/a', level: 'UNKNOWN_LEVEL', external: { issuer: 'ci', subject: 'a' } } as const;
+  const levelOf = (ref: string) =>
+    rightsOfExternal(user, { id: 't', ci_rule: ciRuleDigest(ruleOf(ref)) }, [team], undefined)?.level;
+  expect(['admin', 'main', 'other'].map(levelOf)).toEqual(['operate', 'deploy', undefined]);
+});
+
+test('listing an account of level deploy in a team does not make it an operator', async () => {
+  await accounts.setUser({ name: 'ci', create: true, level: 'VIEW', deploy: true, roles: { names: ['a'] } }, 'root');
+  expect(await set('a', { members: { operate: ['ci'] } })).toContain('ci has rights of its own');
 });
 
 function addExternal(name: string, issuer: string, subject: string): void {

@@ -179,6 +179,7 @@ describe('a transfer', () => {
     ['its role', { roles: ['db'] }, {}, 'view export import replace'],
     ['another role', { roles: ['web'] }, {}, ''],
     ['level view', { level: 'view' }, {}, 'view'],
+    ['level deploy', { level: 'deploy' }, {}, 'view export'],
     ['the framework that created it', { level: 'framework', principal: 'creator' }, {}, 'view export import replace'],
     ['another framework', { level: 'framework' }, {}, 'view'],
     ['no view_roles', {}, deny('view_roles', 'roles', 'db'), 'export import replace'],

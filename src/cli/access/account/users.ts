@@ -2,6 +2,7 @@
 import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import {
+  accessLevelName,
   formatAllowedNames,
   formatExpiry,
   formatLevel,
@@ -53,7 +54,7 @@ export async function createUser(
     `Created ${name} (${formatLevel(user)}). The token is shown only once (expires ${formatExpiry(token, session.nowMs() / 1000)}).`,
   );
   await console.print(`${secret}\n`);
-  noteIfMayBeRoot(user, access);
+  await noteIfMayBeRoot(user, access);
   const login = `To log in as ${name}, run: ${sh`mesoctl login ${formatMasterAddress(client)}`}    and paste the token`;
   console.printMessage(token.driver === true ? driverTokenInstructions(token) : login);
 }
@@ -69,7 +70,7 @@ export async function changeUser(settings: UserSettings, session: AccountSession
   await session.console.print(
     json ? await formatJsonOrYaml('json', userToJson(user)) : `Changed ${sentenceOf(user)}\n`,
   );
-  if (!json && role !== undefined && role !== '') noteIfMayBeRoot(user, access);
+  if (!json && role !== undefined && role !== '') await noteIfMayBeRoot(user, access);
 }
 
 /** Replaces the password flag by the password, for which it prompts. */
@@ -80,9 +81,9 @@ async function withPassword<Settings extends UserSettings>(settings: Settings, {
 }
 
 function sentenceOf(user: User): string {
-  const { level, member, name, roles, run_as } = user;
+  const { member, name, roles, run_as } = user;
   if (member === true) return `${name}: has only the rights that teams give it`;
-  const runs = level === 'VIEW' ? 'cannot run tasks' : `runs tasks as ${formatAllowedNames(run_as)}`;
+  const runs = accessLevelName(user) === 'view' ? 'cannot run tasks' : `runs tasks as ${formatAllowedNames(run_as)}`;
   return `${name}: ${formatLevel(user)}, roles ${formatAllowedNames(roles)}, ${runs}`;
 }
 
@@ -131,7 +132,7 @@ function tableOf(users: readonly User[], now: number): string {
     replaceControlChars(user.name),
     formatLevel(user),
     formatRoles(user),
-    user.level === 'VIEW' || user.level === 'UNKNOWN_LEVEL' ? '' : formatAllowedNames(user.run_as),
+    accessLevelName(user) === 'view' || user.level === 'UNKNOWN_LEVEL' ? '' : formatAllowedNames(user.run_as),
     user.has_password === true ? 'yes' : '',
     user.created_at === undefined ? '' : formatRelativeTime(user.created_at, now),
   ]);

@@ -36,13 +36,14 @@ export async function whoAmI(format: OutputFormat, session: AccountSession): Pro
 }
 
 function cellsOf(
-  { expires_at, level, principal = '', roles, run_as, view_roles }: WhoAmI,
+  { deploy, expires_at, level, principal = '', roles, run_as, view_roles }: WhoAmI,
   now: number,
 ): readonly string[] {
-  const runAs = level === 'VIEW' ? '' : formatAllowedNames(run_as);
+  const levelName = accessLevelName({ deploy, level });
+  const runAs = levelName === 'view' ? '' : formatAllowedNames(run_as);
   return [
     replaceControlChars(principal),
-    accessLevelName(level) ?? '',
+    levelName ?? '',
     formatRoles({ level, roles, view_roles }),
     runAs,
     formatRelativeTime(expires_at, now),

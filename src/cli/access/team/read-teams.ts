@@ -68,7 +68,9 @@ async function adoptRole(name: string, session: TeamSession): Promise<Team> {
   const users = await fetchUsers(session);
   const accountsWith = (wanted: Level) =>
     users
-      .filter(({ level, roles = [] }) => level === wanted && roles.includes(name) && roles.every(isOwn))
+      .filter(
+        ({ deploy, level, roles = [] }) => level === wanted && !deploy && roles.includes(name) && roles.every(isOwn),
+      )
       .map((user) => user.name);
   const workloads = await readWorkloads(session);
   const team = {

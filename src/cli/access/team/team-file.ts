@@ -57,7 +57,15 @@ const teamSchema = fields({
     account_limit: amounts.optional(),
   }).optional(),
   members: fields({ operate: names, view: names }).optional(),
-  ci: z.array(fields({ issuer: z.string(), claims: mapSchema(z.string()) })).optional(),
+  ci: z
+    .array(
+      fields({
+        issuer: z.string(),
+        claims: mapSchema(z.string()),
+        level: z.enum(['operate', 'deploy']).default('operate'),
+      }),
+    )
+    .optional(),
   domains: z.array(z.string().toLowerCase()).optional(),
   listen: z.array(portRange).optional(),
   host_user: z.string().optional(),
@@ -74,7 +82,9 @@ const teamSchema = fields({
     .optional(),
 }).transform(
   ({ ci, domains, driver_volumes, host_paths, kind: _, listen, members, name, quota, share, ...policy }): Team => ({
-    ...{ name, members, ci, domains, listen, share },
+    ...{ name, members, domains, listen, share },
+    ci: ci?.flatMap(({ level, ...rule }) => (level === 'operate' ? rule : [])),
+    deploy_ci: ci?.flatMap(({ level, ...rule }) => (level === 'deploy' ? rule : [])),
     quota: {
       guarantees: quota?.guarantee,
       limits: quota?.limit,

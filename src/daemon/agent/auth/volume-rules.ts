@@ -6,8 +6,8 @@ import type { Action } from '../../../security/rules/actions.js';
 export const VOLUME_ACTIONS = {
   view: ['view_roles'],
   export: ['access_sandboxes'],
-  import: ['access_sandboxes', 'create_volumes'],
-  replace: ['access_sandboxes', 'create_volumes', 'destroy_volumes'],
+  import: ['access_sandboxes', 'create_volumes', 'import_volumes'],
+  replace: ['access_sandboxes', 'create_volumes', 'import_volumes', 'destroy_volumes'],
 } as const satisfies Readonly<Record<string, readonly Action[]>>;
 
 export type VolumeAccess = keyof typeof VOLUME_ACTIONS;
@@ -20,7 +20,7 @@ export function findDeniedVolumeAction(
 ): Action | undefined {
   // `access_sandboxes` is checked without a Unix user, so it matches only --acls rules that cover all users. The
   // volume's user is known only from the disk, so the transfer checks it later.
-  const values = { view_roles: role, create_volumes: role, destroy_volumes: creator, access_sandboxes: undefined };
+  const values: Partial<Record<Action, string>> = { view_roles: role, create_volumes: role, destroy_volumes: creator };
   return VOLUME_ACTIONS[access].find(
     (action) => !exchange.approves(action, { value: values[action], owner: creator, roles: [role], users: [] }),
   );

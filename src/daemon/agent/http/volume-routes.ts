@@ -209,8 +209,9 @@ function findVolume(context: AgentHandlerContext, exchange: Exchange, access: Vo
   // Authorization comes first, so that the status does not reveal the volumes of other roles.
   const denied = findDeniedVolumeAction(exchange, access, volume ?? { role });
   const caller = exchange.caller.principal ?? 'An anonymous client';
-  if (denied !== undefined)
-    return reject('forbidden', `${caller} may not ${access} volumes in role ${role}: ${denied} is required`);
+  const needed = denied === 'import_volumes' ? 'level operate' : denied;
+  if (needed !== undefined)
+    return reject('forbidden', `${caller} may not ${access} volumes in role ${role}: ${needed} is required`);
   return volume ?? reject('not-found', `this agent has no ${describeVolume({ role, id })}`);
 }
 

@@ -28,13 +28,15 @@ const LEVEL_OF: Readonly<Record<security.Level, AccessLevel | undefined>> = {
 
 const WIRE_LEVEL_OF: Readonly<Record<AccessLevel, security.Level>> = {
   view: 'VIEW',
+  deploy: 'VIEW',
   operate: 'OPERATE',
   admin: 'ADMIN',
   framework: 'FRAMEWORK',
 };
 
-export function toWireAccessLevel(level: AccessLevel | undefined): security.Level | undefined {
-  return level && WIRE_LEVEL_OF[level];
+/** Returns the fields of `User` and `WhoAmI` that state a level. */
+export function toWireAccessLevel(level: AccessLevel): Pick<security.User, 'deploy' | 'level'> {
+  return { level: WIRE_LEVEL_OF[level], ...(level === 'deploy' && { deploy: true }) };
 }
 
 export const USER_RECORD_TABLE = new TypedRecords('user', security.StoredUser);
@@ -117,7 +119,7 @@ function rightsOf(records: Records, { user }: security.StoredUser, token?: secur
   if (user.external !== undefined)
     return rightsOfExternal(user, token, TEAM_RECORD_TABLE.all(records), findProvider(records));
   if (user.member === true) return rightsOfMember(TEAM_RECORD_TABLE.all(records), user.name);
-  const level = LEVEL_OF[user.level];
+  const level = user.level === 'VIEW' && user.deploy === true ? 'deploy' : LEVEL_OF[user.level];
   if (level === undefined) return undefined;
   return {
     // Treat a restricted admin as level `operate`, because an admin could lift its own restrictions. Only earlier
@@ -138,7 +140,7 @@ export function publicUser(records: Records, stored: security.StoredUser): secur
   const rights = user.member === true || user.external !== undefined ? rightsOf(records, stored) : undefined;
   if (rights === undefined) return user;
   const { level, roles = [], runAs = [], viewRoles = [] } = rights;
-  return { ...user, level: WIRE_LEVEL_OF[level], roles: [...roles], run_as: [...runAs], view_roles: [...viewRoles] };
+  return { ...user, ...toWireAccessLevel(level), roles: [...roles], run_as: [...runAs], view_roles: [...viewRoles] };
 }
 
 /**
@@ -146,5 +148,13 @@ export function publicUser(records: Records, stored: security.StoredUser): secur
  * support rejects its logins.
  */
 export function asMember(user: Omit<security.User, 'level'>): security.User {
-  return { ...user, member: true, ingress: undefined, level: 'UNKNOWN_LEVEL', roles: [], run_as: [] };
+  return {
+    ...user,
+    member: true,
+    deploy: undefined,
+    ingress: undefined,
+    level: 'UNKNOWN_LEVEL',
+    roles: [],
+    run_as: [],
+  };
 }

@@ -44,7 +44,8 @@ export function rightsOfExternal(
   if (external?.issuer === CI_ISSUER) {
     const team = teams.find((one) => one.name === external.subject);
     const admits = (rule: CiRule) => token === undefined || token.ci_rule === ciRuleDigest(rule);
-    return team?.ci?.some(admits) ? rightsToOperate([team]) : undefined;
+    if (team?.ci?.some(admits)) return rightsToOperate([team]);
+    return team?.deploy_ci?.some(admits) ? { ...rightsToOperate([team]), level: 'deploy' } : undefined;
   }
   if (provider === undefined || external?.issuer !== provider.issuer) return undefined;
   const { groups = [] } = external;

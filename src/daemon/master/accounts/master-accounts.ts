@@ -462,6 +462,7 @@ function changeRights(before: security.User, wanted: security.SetUser): security
     level: level ?? before.level,
     member: level === undefined ? before.member : undefined,
     ingress: level === undefined ? before.ingress : wanted.ingress || undefined,
+    deploy: level === undefined ? before.deploy : wanted.deploy || undefined,
     roles: roles === undefined ? before.roles : (roles.names ?? []),
     run_as: run_as === undefined ? before.run_as : (run_as.names ?? []),
   };

@@ -145,7 +145,7 @@ export class TeamRecords implements TeamPlanner {
 
   /**
    * Returns the local accounts to store as team members: a new account for each unknown name, and each listed
-   * non-framework account that is bound only to this team's roles. Returns `conflict` for a reserved name, a non-admin
+   * account of level `view` or `operate` that is bound only to this team's roles. Returns `conflict` for a reserved name, a non-admin
    * with other rights of its own, or too many accounts.
    */
   #planAccounts(team: Team, origin: AccountOrigin): readonly StoredUser[] | Rejection {
@@ -174,8 +174,13 @@ function isAdmin(user: User): boolean {
   return user.level === 'ADMIN' && !isRestrictedUser(user);
 }
 
-function isBoundWithin({ level, roles = [] }: User, team: Team): boolean {
-  return level !== 'FRAMEWORK' && roles.length > 0 && roles.every((role) => isBoundTo(rolesOfTeam(team), role));
+function isBoundWithin({ deploy, level, roles = [] }: User, team: Team): boolean {
+  return (
+    level !== 'FRAMEWORK' &&
+    deploy !== true &&
+    roles.length > 0 &&
+    roles.every((role) => isBoundTo(rolesOfTeam(team), role))
+  );
 }
 
 function describeOverlap(team: Team, others: readonly Team[]): string | undefined {

@@ -326,7 +326,7 @@ export class ImageStore {
     const reservation = this.#reservations.get(reservationKey(imageIdOf({ repository, digest }), caller));
     if (reservation?.state === 'uploaded') return reservation.size;
     const { repositories = [], size } = this.catalog.blobs.get(digest) ?? {};
-    return [...repositories].some((other) => this.#allows(caller, 'reveal_secrets', other)) ? size : undefined;
+    return [...repositories].some((other) => this.#allows(caller, 'reuse_images', other)) ? size : undefined;
   }
 
   /** Reserves space for the missing blobs, and stores the config blob from the call. Throws like `BlobStore.write`. */

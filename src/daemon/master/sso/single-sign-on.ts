@@ -94,7 +94,8 @@ export class SingleSignOn {
   async #logInJob(team: string, idToken: string, audience: string): Promise<SsoResult> {
     const { clock, records } = this.deps;
     this.#ciTokens ??= import('./ci-tokens.js').then(({ CiTokenVerifier }) => new CiTokenVerifier(clock));
-    const job = await (await this.#ciTokens).verify(idToken, TEAM_RECORD_TABLE.find(records, team)?.ci ?? [], audience);
+    const { ci = [], deploy_ci = [] } = TEAM_RECORD_TABLE.find(records, team) ?? {};
+    const job = await (await this.#ciTokens).verify(idToken, [...ci, ...deploy_ci], audience);
     if (isRejection(job)) return job;
     const login = await commitRecordsWithRetry(records, () => planCiLogin(records, team, job, clock.now().unixMs));
     return isRejection(login) ? login : { ...login, repository: job.repository, run: job.run };

@@ -7,25 +7,27 @@ import { toJsonTimestamp } from '../json.js';
 
 export type AccessLevelName = (typeof ACCESS_LEVELS)[number];
 
-const LEVELS: Readonly<Record<AccessLevelName, Level>> = {
+const LEVELS: Readonly<Record<Exclude<AccessLevelName, 'deploy'>, Level>> = {
   view: 'VIEW',
   operate: 'OPERATE',
   admin: 'ADMIN',
   framework: 'FRAMEWORK',
 };
 
-export function parseAccessLevel(word: AccessLevelName): Level {
-  return LEVELS[word];
+/** Returns the fields of `SetUser` that select a level. */
+export function parseAccessLevel(word: AccessLevelName): Pick<User, 'deploy' | 'level'> {
+  return word === 'deploy' ? { level: 'VIEW', deploy: true } : { level: LEVELS[word] };
 }
 
 /** Returns the CLI name of an access level, or null for a level that only a newer release defines. */
-export function accessLevelName(level: Level | undefined): string | null {
-  return ACCESS_LEVELS.find((word) => LEVELS[word] === level) ?? null;
+export function accessLevelName({ deploy, level }: Pick<WhoAmI, 'deploy' | 'level'>): AccessLevelName | null {
+  if (deploy === true) return 'deploy';
+  return ACCESS_LEVELS.find((word) => word !== 'deploy' && LEVELS[word] === level) ?? null;
 }
 
 /** Formats the caller's name and access level, such as `ann (operate)`. */
-export function formatCaller({ ingress, level, principal = '' }: WhoAmI): string {
-  const word = ingress === true ? 'ingress' : accessLevelName(level);
+export function formatCaller({ deploy, ingress, level, principal = '' }: WhoAmI): string {
+  const word = ingress === true ? 'ingress' : accessLevelName({ deploy, level });
   return word === null ? principal : `${principal} (${word})`;
 }
 
@@ -38,7 +40,7 @@ export function userToJson(user: User) {
   const { external } = user;
   return {
     name: user.name,
-    level: accessLevelName(user.level),
+    level: accessLevelName(user),
     roles: user.roles ?? [],
     run_as: user.run_as ?? [],
     ...(user.member === true && { member: true, view_roles: user.view_roles ?? [] }),
@@ -79,7 +81,7 @@ export function tokenToJson(token: Token) {
 export function callerToJson(caller: WhoAmI) {
   return {
     name: caller.principal ?? null,
-    level: accessLevelName(caller.level),
+    level: accessLevelName(caller),
     roles: caller.roles ?? [],
     run_as: caller.run_as ?? [],
     ...(caller.view_roles?.length ? { view_roles: caller.view_roles } : {}),
@@ -120,9 +122,9 @@ export function formatRelativeTime(at: number | undefined, now: number): string 
   return at > now ? `in ${formatAgeSince(2 * now - at, now)}` : `${formatAgeSince(at, now)} ago`;
 }
 
-export function formatLevel({ ingress, level, member }: User): string {
-  if (ingress === true) return 'ingress';
-  return accessLevelName(level) ?? (member === true ? 'member' : '');
+export function formatLevel(user: User): string {
+  if (user.ingress === true) return 'ingress';
+  return accessLevelName(user) ?? (user.member === true ? 'member' : '');
 }
 
 export function formatExpiry({ expires_at, renewal_seconds }: Token, now: number): string {

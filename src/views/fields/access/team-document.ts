@@ -2,13 +2,23 @@
 import { formatExactAmounts } from '../../../offers/resources/amount-text.js';
 import { DEFAULT_TEAM_SHARE_PERCENT } from '../../../security/rules/shares.js';
 import { DURATION } from '../../../services/formats/native/units.js';
-import type { Quota, Team } from '../../../wire/gen/mesoctl-teams.js';
+import type { CiRule, Quota, Team } from '../../../wire/gen/mesoctl-teams.js';
 import { formatPortRange } from '../details/role.js';
 
 export const DEFAULT_NETWORK = 'bridge';
 
 /** Returns the canonical document, without defaults. Teams with the same meaning have equal documents. */
-export function toTeamDocument({ ci, domains, listen, members, name, policy, quota, share }: Team) {
+export function toTeamDocument({
+  ci = [],
+  deploy_ci = [],
+  domains,
+  listen,
+  members,
+  name,
+  policy,
+  quota,
+  share,
+}: Team) {
   const { driver_volumes = [], host_paths = [], networks } = policy;
   const { account_limit, default_timeout, max_priority, max_timeout } = quota?.run_limits ?? {};
   const formatAmounts = (of: Quota['limits'] = {}) =>
@@ -32,7 +42,10 @@ export function toTeamDocument({ ci, domains, listen, members, name, policy, quo
       account_limit: formatAmounts(account_limit),
     }),
     members: unlessEmpty({ operate: sorted(members?.operate), view: sorted(members?.view) }),
-    ci: unlessEmpty(ci?.map(({ claims = {}, issuer }) => ({ issuer, claims: mapSorted(claims, String) }))),
+    ci: unlessEmpty([
+      ...ci.map(toRuleDocument),
+      ...deploy_ci.map((rule) => ({ ...toRuleDocument(rule), level: 'deploy' })),
+    ]),
     domains: sorted(domains),
     listen: sorted(listen?.map(formatPortRange)),
     host_user: policy.host_user,
@@ -47,6 +60,10 @@ export function toTeamDocument({ ci, domains, listen, members, name, policy, quo
     setuid: policy.setuid || undefined,
     share: share === undefined || share === DEFAULT_TEAM_SHARE_PERCENT ? undefined : `${share}%`,
   };
+}
+
+function toRuleDocument({ claims = {}, issuer }: CiRule) {
+  return { issuer, claims: mapSorted(claims, String) };
 }
 
 function sorted(values: readonly string[] | undefined): readonly string[] | undefined {

@@ -99,6 +99,10 @@ export async function storeTeam(
     `the change to team ${team.name}`,
     session,
   );
+  if (team.deploy_ci?.length && !teams[0]?.deploy_ci?.length)
+    session.warn(
+      `the leading master does not know level deploy, and omits these ci rules of team ${team.name}. Upgrade the masters, then apply the file again`,
+    );
   const newMembers = (dryRun ? [] : users).map(({ name }) => {
     const listedIt = (other: Team | undefined) => other !== undefined && rightsOfMember([other], name) !== undefined;
     return { name, leftTeams: teams.slice(1).filter((other) => listedIt(before.get(other.name))) };

@@ -3,10 +3,12 @@
 import { MesoError } from '../../../base/error.js';
 import { findNearest } from '../../../base/text/nearest.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { NO_TEAMS, teamOf } from '../../../security/rules/teams.js';
 import type { CreatedToken, SetUser, User } from '../../../wire/gen/mesoctl-security.js';
-import { type AccessLevelName, parseAccessLevel } from '../../fields/access/account-records.js';
+import { type AccessLevelName, accessLevelName, parseAccessLevel } from '../../fields/access/account-records.js';
 import { replaceControlChars } from '../../text/width.js';
 import { type AccessSession, type AccountCallSession, noteLeftTeams, sendAccountCall } from './account-calls.js';
+import { fetchTeams } from './teams.js';
 import { issueToken, type TokenOptions } from './tokens.js';
 
 /** The settings of an account. Those that are undefined stay unchanged. */
@@ -72,16 +74,17 @@ async function setUser(
   noteLeftTeams(`an earlier account ${name}`, teams, session);
   const user = users?.[0];
   if (user === undefined) throw new MesoError('PROTOCOL', 'the SET_USER response contains no user');
-  if (level === 'ingress' && user.ingress !== true)
+  if ((level === 'ingress' || level === 'deploy') && user[level] !== true)
     session.note(
-      `${name} has level view, because the leading master does not know level ingress. Upgrade the masters, then run: ${sh`mesoctl user set ${name} --level ingress`}`,
+      `${name} has level view, because the leading master does not know level ${level}. Upgrade the masters, then run: ${sh`mesoctl user set ${name} --level ${level}`}`,
     );
   return user;
 }
 
-function levelFieldsOf(level: UserChange['level']): Pick<SetUser, 'ingress' | 'level' | 'member'> {
+function levelFieldsOf(level: UserChange['level']): Pick<SetUser, 'deploy' | 'ingress' | 'level' | 'member'> {
   if (level === 'member') return { member: true };
-  return level === 'ingress' ? { level: 'VIEW', ingress: true } : { level: level && parseAccessLevel(level) };
+  if (level === 'ingress') return { level: 'VIEW', ingress: true };
+  return level === undefined ? {} : parseAccessLevel(level);
 }
 
 function namesFrom(text: string | undefined): { readonly names: string[] } | undefined {
@@ -94,10 +97,16 @@ function namesFrom(text: string | undefined): { readonly names: string[] } | und
   };
 }
 
-export function noteIfMayBeRoot({ level, member, name, roles = [], run_as = [] }: User, { note }: AccessSession): void {
-  if (member === true || level === 'VIEW' || run_as.length > 0) return;
+export async function noteIfMayBeRoot(user: User, session: AccessSession): Promise<void> {
+  const { deploy, member, name, roles = [], run_as = [] } = user;
+  if (member === true || accessLevelName(user) === 'view' || run_as.length > 0) return;
+  if (deploy === true && roles.length > 0) {
+    // A team's policy chooses the user of its tasks. The account exists by now, so a failed lookup only keeps the note.
+    const teams = await fetchTeams(session).catch(() => NO_TEAMS);
+    if (roles.every((role) => teamOf(teams, role) !== undefined)) return;
+  }
   const risk = roles.length === 0 ? '' : " Such tasks can read other teams' sandboxes, whatever their role.";
-  note(
+  session.note(
     `${name} may run tasks as any user on any agent, including root.${risk} To restrict this: ${sh`mesoctl user set ${name} --run-as USER,...`}`,
   );
 }

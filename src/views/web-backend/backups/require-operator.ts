@@ -13,8 +13,8 @@ export async function requireOperatorOf(
   const { whoami } = await withinTimeout(cluster.timeoutMs, 'the master', (signal) =>
     cluster.client.callExtension({ type: 'WHOAMI' }, { signal }),
   );
-  const { level, principal, roles = [] } = whoami ?? {};
-  if (level === 'VIEW' || level === 'FRAMEWORK' || (roles.length > 0 && !isBoundTo(roles, role)))
+  const { deploy, level, principal, roles = [] } = whoami ?? {};
+  if ((level === 'VIEW' && deploy !== true) || level === 'FRAMEWORK' || (roles.length > 0 && !isBoundTo(roles, role)))
     throw new MesoError(
       'NOT_ALLOWED',
       `Permission denied for ${principal}: backing up ${name} requires level operate in role ${role}`,

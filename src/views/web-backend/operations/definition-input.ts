@@ -16,7 +16,7 @@ export async function requireOperateLevel(context: BrowserClientContext, objects
   const { whoami } = await withinTimeout(timeoutMs, 'the master', (signal) =>
     client.callExtension({ type: 'WHOAMI' }, { signal }),
   );
-  if (whoami?.level === 'VIEW' || whoami?.level === 'FRAMEWORK')
+  if ((whoami?.level === 'VIEW' && whoami.deploy !== true) || whoami?.level === 'FRAMEWORK')
     throw new MesoError(
       'NOT_ALLOWED',
       `Permission denied for ${whoami.principal}: changing ${objects} requires level operate`,

@@ -34,7 +34,7 @@ export function usePermissionDeniedReason(permission: RequiredPermission = 'oper
   const session = useSession();
   if (permission === 'own') return '';
   const identity = session?.user ?? 'this session';
-  if (session?.level === 'view')
+  if (session?.level === 'view' || (session?.level === 'deploy' && permission !== 'operate'))
     return `Permission denied for ${identity}: requires level ${permission === 'admin' ? permission : 'operate'}`;
   if (permission === 'machines' && session?.roles !== undefined)
     return `Permission denied for ${identity}: the account is limited to roles ${session.roles.join(', ')}`;

@@ -39,7 +39,7 @@ export function whoAmI(context: MasterHandlerContext, caller: Caller): api.Respo
     type: 'WHOAMI',
     whoami: {
       principal,
-      level: toWireAccessLevel(level),
+      ...(level && toWireAccessLevel(level)),
       roles: [...roles],
       run_as: [...runAs],
       view_roles: viewRoles && [...viewRoles],

@@ -62,7 +62,7 @@ async function createAccount(
   const session = accessSessionOf(context);
   await requireTeams(teams, session);
   const { user, ...created } = await createUserWithToken(change, session);
-  noteIfMayBeRoot(user, session);
+  await noteIfMayBeRoot(user, session);
   // The account and its token exist now, so the response must deliver the token even if a team cannot be changed.
   for (const membership of teams)
     await setMembership(user.name, membership, session).catch((error: unknown) =>
@@ -84,7 +84,7 @@ async function changeAccount(context: BrowserClientContext, { teams, ...change }
   const { level, password, role, runAs } = change;
   if ((level ?? password ?? role ?? runAs) !== undefined) {
     const user = await updateUser(change, session);
-    if (role) noteIfMayBeRoot(user, session);
+    if (role) await noteIfMayBeRoot(user, session);
   }
   if (before.level !== 'ADMIN') await changeTeams();
   return session.outcome(`Changed ${change.name}.`);

@@ -20,6 +20,7 @@ import { TokenDialog, useShownOnce } from './shown-once.js';
 const LEVEL_HINTS: Readonly<Record<AccountLevel, string>> = {
   member: 'Has only the rights that its teams give it.',
   view: 'Can read everything, and change nothing.',
+  deploy: 'For CI: can deploy, but cannot delete or restore volumes, reveal secrets or open a shell.',
   operate: 'Can also deploy, stop workloads and drain machines.',
   admin: 'Can also manage accounts, teams, tokens, masters and certificates.',
   framework: 'For a scheduler: can register, run tasks and read its own objects.',

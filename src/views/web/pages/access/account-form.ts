@@ -20,7 +20,7 @@ export function hasRoles(level: AccountLevel): boolean {
 }
 
 export function runsTasks(level: AccountLevel): boolean {
-  return level === 'operate' || level === 'framework';
+  return level === 'deploy' || level === 'operate' || level === 'framework';
 }
 
 export function levelIn(team: string, memberships: readonly Membership[]): Membership['level'] {
