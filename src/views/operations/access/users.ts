@@ -5,6 +5,7 @@ import { findNearest } from '../../../base/text/nearest.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { NO_TEAMS, teamOf } from '../../../security/rules/teams.js';
 import type { CreatedToken, SetUser, User } from '../../../wire/gen/mesoctl-security.js';
+import { USER_NAME } from '../../../wire/validation/security-call.js';
 import { type AccessLevelName, accessLevelName, parseAccessLevel } from '../../fields/access/account-records.js';
 import { replaceControlChars } from '../../text/width.js';
 import { type AccessSession, type AccountCallSession, noteLeftTeams, sendAccountCall } from './account-calls.js';
@@ -49,6 +50,12 @@ export async function createUserWithToken(
   { driver, renewable, ...change }: UserChange & Pick<TokenOptions, 'driver' | 'renewable'>,
   session: AccessSession,
 ): Promise<CreatedToken & { readonly user: User }> {
+  // The master's own rejection names a field of the API call, which the user has never seen.
+  if (!USER_NAME.test(change.name))
+    throw new MesoError(
+      'BAD_INPUT',
+      `invalid account name "${replaceControlChars(change.name)}": use 1 to 128 letters, digits and . _ @ + / -, and start with a letter or digit`,
+    );
   const user = await setUser(change, true, session);
   return { user, ...(await issueToken({ user: change.name, driver, renewable }, session)) };
 }
