@@ -118,12 +118,12 @@ export function judgeRelease(facts: ReleaseFacts): Verdict {
 
 /**
  * Returns the worst verdict among the services that the release has begun to apply, and the applied apps that these or
- * the waiting services depend on.
+ * the waiting services depend on, and the apps that must stop for a waiting job.
  */
 export function findAwaitedVerdict({ needsOf, release, services }: ReleaseFacts): Verdict | undefined {
-  const ids = Object.entries(release.steps).flatMap(([id, { change, state }]) => {
+  const ids = Object.entries(release.steps).flatMap(([id, { change, state, switches = [] }]) => {
     const apps = needsOf(id).filter((needed) => needed.startsWith('/') && release.steps[needed]?.state === 'applied');
-    if (state === 'waiting') return apps;
+    if (state === 'waiting') return [...apps, ...switches.map(({ from }) => from)];
     return state === 'applying' || (change !== 'none' && id.startsWith('/')) ? [id, ...apps] : [];
   });
   return findWorst(ids.flatMap((id) => services.get(id) ?? []));

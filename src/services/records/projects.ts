@@ -1,6 +1,7 @@
 /** Projects and their releases, as the scheduler stores them. Times named `...At` are Unix milliseconds. */
 
 import type { DataVersion } from '../../wire/volume-transfer.js';
+import type { AppSpec } from '../spec/app-spec.js';
 import type { ProjectSpec, ServiceSpec } from '../spec/project-spec.js';
 import type { ChangeAuthorAndMessage, ConfigId } from './apps.js';
 import type { Advice, VerdictCode } from './verdict.js';
@@ -94,8 +95,24 @@ export interface ReleaseStep {
   /** The data on which the migration has succeeded. Undefined if a scheduler before 0.4.0 recorded the success. */
   readonly migratedData?: readonly DataVersion[] | undefined;
   readonly runId?: string | undefined;
+  /** For a job, the apps that need it and that the release moves off a volume that it mounts. */
+  readonly switches?: readonly VolumeSwitch[] | undefined;
+  /**
+   * Set while the app is scaled to zero for such a job. `resumesWith` is its earlier count, and is undefined once an
+   * irreversible job has started.
+   */
+  readonly stop?: { readonly resumesWith?: Pick<AppSpec, 'allAgents' | 'instances'> } | undefined;
   /** Number of consecutive failures that crash-loop detection ignores, because a dependency was not ready. */
   readonly excusedFailures?: number | undefined;
+}
+
+export interface VolumeSwitch {
+  /** The id of the app that uses the volumes. */
+  readonly from: string;
+  /** The id of the app that runs without them afterwards. It differs from `from` if the service is renamed. */
+  readonly to: string;
+  /** The shared volumes and host paths, as the job mounts them. */
+  readonly volumes: readonly string[];
 }
 
 export interface ReleaseFailure {

@@ -2,6 +2,8 @@
 
 import type { AppSpec } from './app-spec.js';
 import { dataHostPathsOf } from './app-traits.js';
+import type { JobSpec } from './job-spec.js';
+import { holdsData, listMounts, type Mount } from './mounts.js';
 import { type ServiceSpec, serviceNameOf } from './project-spec.js';
 
 export function shareHostPath(one: AppSpec, other: AppSpec): boolean {
@@ -15,6 +17,20 @@ export function shareVolume(one: ServiceSpec, other: ServiceSpec | undefined): b
       ? (service.spec.sharedVolumes ?? []).flatMap(({ mode, volume }) => (mode === 'RW' ? volume : []))
       : [];
   return writtenBy(one).some((volume) => writtenBy(other).includes(volume));
+}
+
+/** Returns the shared volumes and host paths of `job` that have data of `old` which `next` no longer mounts. */
+export function findLeftVolumes(old: AppSpec, next: AppSpec, job: JobSpec): readonly string[] {
+  const left = listMounts(old).filter(
+    (mount) => holdsData(mount) && !listMounts(next).some((one) => overlap(one, mount)),
+  );
+  return [...new Set(listMounts(job).flatMap((mount) => (left.some((one) => overlap(one, mount)) ? mount.name : [])))];
+}
+
+/** Whether two mounts are of the same volume, or of host paths of which one contains the other. */
+function overlap(one: Mount, other: Mount): boolean {
+  const [a = '', b = ''] = [one, other].map(({ name }) => name.replace(/\/*$/, '/'));
+  return one.kind === other.kind && (a.startsWith(b) || b.startsWith(a));
 }
 
 /** Whether `service` takes over the name of the app `leaving` or, if `isNew`, one of its shared volumes. */

@@ -3,10 +3,12 @@
 import { sh } from '../../../base/text/shell-word.js';
 import type { App } from '../../records/apps.js';
 import {
+  type DeployedService,
   isReleaseActive,
   type Project,
   type Release,
   type ReleasePlan,
+  type ReleaseStep,
   type VolumeWriter,
 } from '../../records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
@@ -21,6 +23,7 @@ import {
   serviceNameOf,
 } from '../../spec/project-spec.js';
 import { withAutoscaledCount } from '../../spec/rules/autoscale-rules.js';
+import { parentsFirst } from '../../spec/rules/dependency-graph.js';
 import type { ServicesView } from './view.js';
 
 type Projects = Pick<ServicesView, 'projects'>;
@@ -62,6 +65,11 @@ export function projectUndoOf(view: Projects, app: App): readonly string[] | und
 export function isBeingReleased(view: Projects, app: App): boolean {
   const release = findReleaseOf(view, app);
   return release !== undefined && isReleaseActive(release);
+}
+
+/** Whether a release has scaled the app to zero for a job, which must not start while a task of the app may still run. */
+export function isStoppedForJob({ projects }: Projects, id: string): boolean {
+  return projects.get(projectNameOf(id) ?? '')?.[0].steps[id]?.stop !== undefined;
 }
 
 export function imagesOfService({
@@ -179,6 +187,17 @@ export function rollbackTargetOf(project: Project, requested?: number): Release 
   if (current?.state === 'succeeded')
     return succeeded.find(({ plan }) => !isDeepEqual(plan.spec.services, current.plan.spec.services));
   return succeeded.find(({ number }) => number === current?.plan.restores) ?? succeeded[0];
+}
+
+/** Returns `id` and the ids of the services that it needs, even indirectly. */
+export function neededBy(spec: ProjectSpec, id: string): readonly string[] {
+  return parentsFirst([id], (one) => prerequisitesOf(spec, one)).order;
+}
+
+/** Returns an app that a release has stopped for a job as it is when it resumes, and any other service unchanged. */
+export function asResumed(deployed: DeployedService, step: ReleaseStep | undefined): DeployedService {
+  const count = step?.stop?.resumesWith;
+  return deployed.kind === 'app' && count ? { ...deployed, spec: { ...deployed.spec, ...count } } : deployed;
 }
 
 /** Returns the ids of the services that must be defined before `id`: its dependencies and, for a job, its parents. */

@@ -12,6 +12,7 @@ import type { ServicesContext } from '../step/context.js';
 import { findKeptServices } from './data-risk.js';
 import { appStatusOf, changeRun, deployService, handOverRoutes } from './services.js';
 import { awaitPredecessors, awaitsRouteMove, watchApp, withStep } from './steps.js';
+import { awaitSwitch, findAppsToStop, stopApp } from './volume-switches.js';
 
 type Outcome = Partial<ReleaseStep> | ReleaseFailure;
 
@@ -22,6 +23,13 @@ export function applySteps(context: ServicesContext, active: Release): readonly 
   for (const id of release.plan.isStopped ? ids.toReversed() : ids) {
     const [step, target] = [release.steps[id], targetOf(release.plan, id)];
     if (step === undefined || target === undefined) continue;
+    const users = step.state === 'waiting' && isDue(context, release, id) ? findAppsToStop(context, release, id) : [];
+    for (const user of users) {
+      const stopped = stopApp(context, release, user);
+      if ('code' in stopped) return [release, stopped];
+      release = stopped;
+    }
+    if (users.length > 0) continue;
     const outcome =
       step.state === 'waiting' ? begin(context, release, step, target) : follow(context, release, step, target);
     if ('code' in outcome) return [release, outcome];
@@ -59,7 +67,8 @@ function begin(context: ServicesContext, release: Release, step: ReleaseStep, ta
   const { id } = target.spec;
   const { action } = release.plan;
   if (awaitsRouteMove(context, release, id, (one) => prerequisitesOf(release.plan.spec, one))) return {};
-  if (!isDue(context, release, id) || awaitPredecessors(context, release, target, removedBy(release))) return {};
+  if (!isDue(context, release, id) || awaitSwitch(context, release, id)) return {};
+  if (awaitPredecessors(context, release, target, removedBy(release))) return {};
   const app = context.state.apps.get(id);
   const isSame =
     app !== undefined &&
@@ -71,7 +80,8 @@ function begin(context: ServicesContext, release: Release, step: ReleaseStep, ta
   const options = { isRollback: action !== 'deploy', restarts, restores: step.configId };
   const refusal = step.change === 'none' ? undefined : deployService(context, release, id, target, options);
   if (refusal !== undefined) return refusal;
-  if (target.kind === 'app') return { state: 'applying', configId: context.state.apps.get(id)?.lastConfigChangeAt };
+  if (target.kind === 'app')
+    return { state: 'applying', configId: context.state.apps.get(id)?.lastConfigChangeAt, stop: undefined };
   if (step.migration !== 'due' || !runsMigrations(release.plan)) return { state: 'applied' };
   const result = changeRun(context, release, { type: 'run-job', jobId: id });
   const [run] = 'jobs' in result ? (result.jobs ?? []) : [];

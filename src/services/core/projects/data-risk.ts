@@ -171,7 +171,7 @@ export function findRollbackRisk(
 }
 
 /**
- * Yields [service id, job id] for each service that depends on an irreversible job, if the rollback would return either
+ * Yields [service id, job id] for each service that depends on an irreversible job or has stopped for it, if the rollback would return either
  * of them to a version from before the job started. Versions that the operator has deployed since then are exempt.
  */
 function* findIrreversibleNeeds({ jobs, state }: ServicesContext, { restored, spec: { name }, target }: Rollback) {
@@ -184,8 +184,12 @@ function* findIrreversibleNeeds({ jobs, state }: ServicesContext, { restored, sp
   for (const { number, plan, state: outcome, steps } of state.projects.get(name) ?? []) {
     if (target === undefined ? outcome === 'succeeded' : number === target) return;
     if (plan.action === 'deploy' || plan.action === 'start' || outcome === 'succeeded') chosen.push(plan.spec);
+    const switches = Object.entries(steps).flatMap(
+      ([job, step]) => step.switches?.map((one) => ({ ...one, job })) ?? [],
+    );
+    const jobsOf = (id: string) => switches.flatMap(({ from, job, to }) => (from === id || to === id ? job : []));
     for (const id of Object.keys(steps))
-      for (const [needed] of needsOf(plan.spec, id)) {
+      for (const needed of [...needsOf(plan.spec, id).map(([one]) => one), ...jobsOf(id)]) {
         const [job, step] = [findService(plan.spec, needed), steps[needed]];
         if (job?.kind !== 'job' || job.isIrreversible !== true) continue;
         const hasStarted = step?.hasStarted || jobs.findRun(step?.runId ?? '')?.state === 'starting';

@@ -8,9 +8,8 @@ import { dataVersionOf, type Reservation } from '../../records/reservations.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
-import { parentsFirst } from '../../spec/rules/dependency-graph.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
-import { findService, prerequisitesOf, runsMigrations } from '../model/releases.js';
+import { findService, neededBy, runsMigrations } from '../model/releases.js';
 import { workloadOf } from '../read/project-definitions.js';
 import {
   compareByPreference,
@@ -24,19 +23,20 @@ import { raiseGeneration } from '../volumes/reservations.js';
 import { changeRun } from './services.js';
 import { withStep } from './steps.js';
 import { storeRelease } from './store-release.js';
+import { continuesSwitch, hasOutdatedResults, planSwitches } from './volume-switches.js';
 
 /**
  * Returns the state of a migration job in a new release. The migration is due until it has succeeded with the same job
- * definition. It is due again if its results were lost, or if the project returns to this definition after a different
+ * definition. It is due again if its results were lost or are outdated, or if the project returns to this definition after a different
  * one has run. Returns undefined instead of `due` if no service needs the job.
  */
 export function migrationOf(
   context: ServicesContext,
   project: Project | undefined,
-  { action, spec }: Pick<ReleasePlan, 'action' | 'spec'>,
+  { action, removed, spec }: Pick<ReleasePlan, 'action' | 'spec'> & { readonly removed: readonly string[] },
   job: ServiceSpec,
   { deployed, steps }: { readonly deployed: ServiceSpec | undefined; readonly steps: Release['steps'] },
-): Pick<ReleaseStep, 'migration' | 'migratedData'> {
+): Pick<ReleaseStep, 'migration' | 'migratedData' | 'switches'> {
   const { id } = job.spec;
   const record = project?.find((release) => release.steps[id]?.migration !== undefined && hasJob(release, job));
   const lastRun = project?.find((release) => release.steps[id]?.hasStarted);
@@ -53,14 +53,15 @@ export function migrationOf(
     data.some(
       ([copy]) => copy === undefined || !hasResults(copy, hasJoined(copy) ? undefined : migratedData, record?.endedAt),
     );
-  if (migration === 'succeeded' && !isReset && !returns)
-    return { migration, migratedData: [...(migratedData ?? []), ...joined] };
+  const switches =
+    action === 'deploy' && job.kind === 'job' ? planSwitches(context, { removed, spec }, job.spec) : undefined;
+  const isOutdated =
+    (project && switches && hasOutdatedResults(project, spec, id, switches, record)) ||
+    continuesSwitch(spec, steps, id);
+  if (migration === 'succeeded' && !isReset && !returns && !isOutdated)
+    return { migration, migratedData: [...(migratedData ?? []), ...joined], switches };
   const isNeeded = Object.values(spec.services).some(({ needs }) => Object.hasOwn(needs, serviceNameOf(id)));
-  return { migration: isNeeded ? 'due' : undefined };
-}
-
-function neededBy(spec: ProjectSpec, id: string): readonly string[] {
-  return parentsFirst([id], (one) => prerequisitesOf(spec, one)).order;
+  return { migration: isNeeded ? 'due' : undefined, switches };
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import type { DeployedService, Project, Release, ReleasePlan, ReleaseStep } from '../../records/projects.js';
 import { parentsFirst } from '../../spec/rules/dependency-graph.js';
-import { findService, isDeployedAs, prerequisitesOf, runsMigrations, targetOf } from '../model/releases.js';
+import { asResumed, findService, isDeployedAs, prerequisitesOf, runsMigrations, targetOf } from '../model/releases.js';
 import { currentServicesOf, deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices, observeWriters } from './data-risk.js';
@@ -47,7 +47,9 @@ export function planRelease(
         : changeOfService(context, request, id, deployed);
     const service = findService(spec, id);
     const migration =
-      service?.kind === 'job' ? migrationOf(context, project, request, service, { deployed, steps }) : undefined;
+      service?.kind === 'job'
+        ? migrationOf(context, project, { ...request, removed }, service, { deployed, steps })
+        : undefined;
     const isDue = migration?.migration === 'due' && runsMigrations(request);
     steps[id] = {
       change,
@@ -56,8 +58,10 @@ export function planRelease(
       // An earlier configuration would bring back its secret versions.
       configId: change === 'none' ? deployed?.configId : request.keepsSecrets ? undefined : target?.steps[id]?.configId,
       ...migration,
+      // A release that wants the app at zero instances, as it is, ends the stop.
+      stop: change === 'none' && service !== undefined && !kept?.has(id) ? undefined : previous?.steps[id]?.stop,
     };
-    if (change !== 'none' || isDue) before[id] = deployed ?? null;
+    if (change !== 'none' || isDue) before[id] = deployed ? asResumed(deployed, previous?.steps[id]) : null;
   }
   const isFirst = previous === undefined || (previous.plan.before === undefined && previous.state !== 'succeeded');
   const plan = {

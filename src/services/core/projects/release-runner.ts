@@ -31,6 +31,7 @@ import { endRelease, failRelease, rollBack } from './roll-back.js';
 import { appStatusOf, deployService } from './services.js';
 import { awaitIngresses, withObstacle, withStep } from './steps.js';
 import { releaseIdOf, storeRelease } from './store-release.js';
+import { reviewStops } from './volume-switches.js';
 
 /** Interval at which an active release is re-evaluated, because its verdict can change with time alone. */
 const REVIEW_INTERVAL_MS = 1000;
@@ -68,7 +69,8 @@ export class ReleaseRunner {
       const [before] = state.projects.get(name) ?? [];
       timers.cancel(this.#progress.get(name)?.timer);
       const observed = before && this.#withWriters(before);
-      const release = observed !== undefined && isReleaseActive(observed) ? this.#advance(observed) : observed;
+      const advanced = observed !== undefined && isReleaseActive(observed) ? this.#advance(observed) : observed;
+      const release = advanced && reviewStops(this.#context, advanced);
       if (release !== undefined && release !== before) storeRelease(this.#context, release);
       hasChanged ||= release !== before;
       if ((release === undefined || !isReleaseActive(release)) && this.#progress.delete(name))

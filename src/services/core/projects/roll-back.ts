@@ -146,7 +146,14 @@ function restore(context: ServicesContext, release: Release, id: string): Partia
   if (before !== null && awaitPredecessors(context, release, before, added)) return {};
   const refusal = deployService(context, release, id, before, { isRollback: true, restores: before?.configId });
   const configId = context.state.apps.get(id)?.lastConfigChangeAt;
-  return refusal ?? { state: id.startsWith('/') ? 'restoring' : 'restored', configId, excusedFailures: undefined };
+  return (
+    refusal ?? {
+      state: id.startsWith('/') ? 'restoring' : 'restored',
+      configId,
+      excusedFailures: undefined,
+      stop: undefined,
+    }
+  );
 }
 
 /**

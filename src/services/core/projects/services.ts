@@ -142,13 +142,22 @@ export function handOverRoutes(context: ServicesContext, release: Release): Rele
     : undefined;
 }
 
-/** Changes the routes or aliases of apps in one request. They keep their image digests, so no task restarts. */
+/** Changes the routes, aliases or instance counts of apps in one request. They keep their image digests, so no task restarts. */
 function updateInPlace(context: ServicesContext, release: Release, specs: readonly AppSpec[]) {
   const apps = specs.flatMap((spec) => {
     const imageDigests = context.state.apps.get(spec.id)?.imageDigests ?? {};
     return changeOf(context, spec.id, { kind: 'app', spec, imageDigests, needs: {} }, { isRollback: true }).apps;
   });
   return apps.length === 0 ? undefined : submit(context, release, { apps, jobs: [] });
+}
+
+export function scaleApp(
+  context: ServicesContext,
+  release: Release,
+  spec: AppSpec,
+  { allAgents, instances }: Pick<AppSpec, 'allAgents' | 'instances'>,
+): AppChangeResult | undefined {
+  return updateInPlace(context, release, [{ ...spec, instances, allAgents }]);
 }
 
 export function controlRollout(

@@ -97,10 +97,15 @@ function toReleaseResource(view: ServicesView, facts: ReleaseFacts): ReleaseReso
 function describeProgress(
   { needsOf, release, services }: ReleaseFacts,
   id: string,
-  { state }: ReleaseStep,
+  { state, stop }: ReleaseStep,
 ): string | undefined {
   if (!isReleaseActive(release)) return release.failure?.serviceId === id ? release.failure.reason : undefined;
   if (state === 'applying' || state === 'restoring') return services.get(id)?.message;
+  const jobs = Object.keys(release.steps).filter((job) =>
+    release.steps[job]?.switches?.some(({ from }) => from === id),
+  );
+  if (stop !== undefined && jobs.length > 0)
+    return `${nameOf(id)} is stopped for ${jobs.map(serviceNameOf).join(', ')}.`;
   const awaited = needsOf(id).filter((needed) => release.steps[needed]?.state !== 'applied');
   return state === 'waiting' && release.state === 'applying' && awaited.length > 0
     ? `${nameOf(id)} waits for ${awaited.map(serviceNameOf).join(', ')}.`

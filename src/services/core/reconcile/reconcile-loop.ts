@@ -14,6 +14,7 @@ import { reconcileApp } from '../decisions/reconcile-app.js';
 import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { KillReason, ReconcileDecision } from '../model/records.js';
+import { isStoppedForJob } from '../model/releases.js';
 import { advanceDeployment, removeApp } from '../rollouts/deployments.js';
 import { withoutHeldStops } from '../rollouts/ingress-holds.js';
 import { advanceRollout } from '../rollouts/rollouts.js';
@@ -89,6 +90,8 @@ function reconcileOne(context: ServicesContext, appId: string): number {
         )
       : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP));
   for (const { instance, why } of withoutHeldStops(context, appEntry, keepOldestHomes(appEntry, end))) {
+    // Removing an unreachable instance only deletes its record, and its task may still use the job's volume.
+    if (instance.phase === 'unreachable' && isStoppedForJob(context.state, app.spec.id)) continue;
     recordInstanceEvent(context, instance, 'stopped', STOP_MESSAGES[why]);
     if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
     else stopInstance(context, appEntry, { ...instance, isRetired: true }, drainMsOf(appEntry));

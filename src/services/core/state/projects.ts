@@ -15,7 +15,7 @@ import {
   serviceNameOf,
 } from '../../spec/project-spec.js';
 import { withAutoscaledCount } from '../../spec/rules/autoscale-rules.js';
-import { findService, isDeployedAs, releasesInEffect, targetOf } from '../model/releases.js';
+import { asResumed, findService, isDeployedAs, releasesInEffect, targetOf } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 
@@ -72,11 +72,12 @@ export function currentServicesOf(view: ServicesView, jobs: JobsView, project: P
     const deployed = deployedServiceOf(view, jobs, id);
     if (deployed === undefined || roleOfService(deployed) !== plan.spec.role) return [];
     const candidates = findDeployingReleases(project, id);
-    const release = candidates.find((one) => isDeployedBy(one, deployed));
+    const resumed = asResumed(deployed, steps[id]);
+    const release = candidates.find((one) => isDeployedBy(one, resumed));
     const source = release ?? candidates[0];
     const service = source && findService(source.plan.spec, id);
     if (service !== undefined && release !== undefined) return [{ deployed, service, isModified: false }];
-    const { configId: _, ...modified } = deployed;
+    const { configId: _, ...modified } = resumed;
     return [
       {
         deployed,

@@ -33,6 +33,7 @@ import {
 import { beginProbes, endProbes } from '../instances/probes.js';
 import { buildEndedTasks, withEndedTasks } from '../model/ended-tasks.js';
 import { withImageInfoFromStatus } from '../model/image-notices.js';
+import { isStoppedForJob } from '../model/releases.js';
 import {
   buildTaskStatusDetails,
   classifyTaskStatus,
@@ -280,7 +281,7 @@ function updateContainerHealth(
 
 /**
  * Removes a stopping instance that became unreachable. A single-instance or `instances: all` app instead keeps it and
- * retries the KILL, because it must not restart while the task may still run.
+ * retries the KILL, because it must not restart while the task may still run. So does an app whose exit a job awaits.
  */
 function loseStopping(
   context: ServicesContext,
@@ -289,7 +290,7 @@ function loseStopping(
   status: mesos.TaskStatus,
 ): void {
   const { isDeleting, spec } = appEntry.app;
-  if (isDeleting || !(isSingleInstance(spec) || spec.allAgents === true)) {
+  if (isDeleting || !(isSingleInstance(spec) || spec.allAgents === true || isStoppedForJob(context.state, spec.id))) {
     appEntry.recordAgent(instance, context.now.unixMs);
     storeApp(context, appEntry);
     removeInstance(context, appEntry, instance, 'Unreachable');

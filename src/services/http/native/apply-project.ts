@@ -9,7 +9,7 @@ import { currentServicesOf, currentSpecOf } from '../../core/state/projects.js';
 import { hasCurrentData, needsUnreserve } from '../../core/state/reservation-index.js';
 import { isProjectDocument } from '../../formats/native/parse-document.js';
 import { describeWarnings } from '../../plan/describe-plan.js';
-import { type ProjectPlan, planProject, planRollback } from '../../plan/plan-project.js';
+import { type ProjectPlan, planProject, planRollback, withStopsForJobs } from '../../plan/plan-project.js';
 import { isTooLarge, nameOf, requireVersion } from '../../plan/planner.js';
 import { type ExistingVolume, separateStrayCopies, warnOfRenamedProject } from '../../plan/project-volumes.js';
 import type { Project, Release } from '../../records/projects.js';
@@ -107,7 +107,7 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
           name,
           release: release.number,
           new: isNew,
-          services,
+          services: withStopsForJobs(services, release, state),
           migrations,
           volumes,
           removed,

@@ -61,6 +61,26 @@ describe('plan and apply', () => {
     expect((await apply([document])).json.project).toMatchObject({ release: 1, new: false });
   });
 
+  it('say which services stop for a job that mounts the volume that they leave', async () => {
+    const volumes = { data: '64M', next: '64M' };
+    const keeper = { ...WEB, volumes: { data: 'data' } };
+    const { plan } = await startWith([shop({ db: keeper, keeper }, { volumes })]);
+    const needs = { copy: 'succeeded' };
+    const services = {
+      copy: { kind: 'job', cmd: './copy', volumes: { old: 'data', new: 'next' } },
+      db: { ...WEB, volumes: { data: 'next' }, needs },
+      keeper: { ...keeper, needs },
+    };
+    const stopsIn = async (options = {}) => {
+      const { project } = (await plan([shop(services, { volumes })], options)).json;
+      return project.services.flatMap(({ name, summary }: Record<string, string>) =>
+        summary?.endsWith(' Stops before the job copy mounts shop:data, and is down while it runs.') ? name : [],
+      );
+    };
+    expect(await stopsIn()).toEqual(['db']);
+    expect(await stopsIn({ no_start: true })).toEqual([]);
+  });
+
   it('remove only the services that prune names and keep does not', async () => {
     const { apply, converge, machine, plan } = await startWith([shop({ web: WEB, old: WEB, debug: WEB })]);
     expect((await plan([shop()], { keep: ['debug'] })).json.project).toMatchObject({ removed: [], left_over: ['old'] });
