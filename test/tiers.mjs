@@ -216,7 +216,7 @@ export const SYSTEM_TIERS = [
       ...['openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'sqlite3', 'python3-cloudpickle', 'socat'],
       ...SERVERS,
     ],
-    conda: { traefik: 3, 'minio-server': 2025 },
+    conda: { traefik: 3, 'minio-server': 2025, postgresql: 17 },
     hasPrivateNetwork: true,
   },
   {

@@ -8,10 +8,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
 import { projectRoot } from '../../harness/process.mjs';
 import { Lab, type Result } from './lab.js';
+import type { ExtraImages } from './mirror.js';
 import { linesOf, matches, select } from './output.js';
 import { type Command, parsePage, type ShownOutput, withOutputs } from './page.js';
 
 export interface GuideOptions {
+  /** Builds the images that the mirror serves in addition to the stand-ins. */
+  readonly images?: () => Promise<ExtraImages>;
   /** Runs first, and starts the servers or installs the programs that the guide needs. */
   readonly prepare?: (lab: Lab) => unknown;
   /** Commands with prompts, which create what the guide says must already exist. */
@@ -34,7 +37,7 @@ const READ_ONLY =
   /^(mesoctl (why|usage|top --once|[a-z]+ (list|show|logs|history|queue|backups|files))|curl|cat|grep|dig|getent)\b/;
 
 /** `page` is a path relative to docs/. */
-export function testGuide(page: string, { prepare, setup = '', varies = [], verify }: GuideOptions = {}): void {
+export function testGuide(page: string, { images, prepare, setup = '', varies = [], verify }: GuideOptions = {}): void {
   const path = join(projectRoot, 'docs', page);
   let lab: Lab | undefined;
   afterAll(() => lab?.stop());
@@ -42,7 +45,7 @@ export function testGuide(page: string, { prepare, setup = '', varies = [], veri
     const markdown = readFileSync(path, 'utf8');
     const steps = parsePage(markdown);
     lab = new Lab();
-    await lab.start();
+    await lab.start(await images?.());
     for (const step of steps) if (step.kind === 'command') lab.machine(step.machine);
     await prepare?.(lab);
     await lab.run(setup);

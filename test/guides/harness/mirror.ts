@@ -22,7 +22,7 @@ const MEDIA_TYPE = 'application/vnd.oci.image';
 /** Guides use such a tag to show what happens when an image does not exist. */
 const MISSING_TAG = /nope|typo|missing|nonexistent|99/;
 
-/** The `docker save` archives of images that the mirror serves in addition to the stand-ins, by image name. */
+/** The `docker save` archives of images that the mirror serves in addition to the stand-ins, by `NAME` or `NAME:TAG`. */
 export type ExtraImages = ReadonlyMap<string, string>;
 
 /** Starts the mirror on port 443 of `ip`. `certsDir` becomes a directory for an agent's `--docker-certs-dir`. */
@@ -31,6 +31,8 @@ export async function startMirror(ip: string, certsDir: string, extraImages: Ext
   mkdirSync(join(certsDir, HUB_HOST), { recursive: true });
   const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${HUB_HOST} -addext subjectAltName=DNS:${HUB_HOST}`;
   execFileSync('openssl', [...request.split(' '), '-keyout', key, '-out', cert], { stdio: 'ignore' });
+  // Extracting a large image during a request would exceed the client's timeout.
+  for (const archive of extraImages.values()) extract(archive);
   const blobs = new Map<string, string>();
   const server = createServer({ key: readFileSync(key), cert: readFileSync(cert) }, (req, res) =>
     serve(extraImages, blobs, req, res),
@@ -39,22 +41,25 @@ export async function startMirror(ip: string, certsDir: string, extraImages: Ext
   return { stop: () => server.close().closeAllConnections() };
 }
 
-/** `blobs` has the path of each blob that a manifest has named so far, by digest. */
+/** `blobs` has the path of each blob that a manifest has named so far, and the archive of each manifest, by digest. */
 function serve(
   extraImages: ExtraImages,
   blobs: Map<string, string>,
   { url = '' }: IncomingMessage,
   response: ServerResponse,
 ): void {
-  const [, image = '', kind, reference = ''] = /^\/v2\/library\/(.+)\/(manifests|blobs)\/(.+)$/.exec(url) ?? [];
-  const blob = blobs.get(reference);
+  const [, image = '', kind, reference = ''] = /^\/v2\/(?:library\/)?(.+)\/(manifests|blobs)\/(.+)$/.exec(url) ?? [];
+  const [blob, served] = kind === 'blobs' ? [blobs.get(reference)] : [undefined, blobs.get(reference)];
   const isKnownTag = kind === 'manifests' && (reference.startsWith('sha256:') || !MISSING_TAG.test(reference));
-  const archive = isKnownTag ? (extraImages.get(image) ?? standInArchive(image)) : undefined;
+  const archive = isKnownTag
+    ? (served ?? extraImages.get(`${image}:${reference}`) ?? extraImages.get(image) ?? standInArchive(image))
+    : undefined;
   if (url === '/v2/') response.end('{}');
   else if (blob !== undefined)
     createReadStream(blob).pipe(response.writeHead(200, { 'content-length': statSync(blob).size }));
   else if (archive !== undefined) {
     const manifest = manifestOf(extract(archive), blobs);
+    blobs.set(digestOf(manifest), archive);
     const headers = { 'content-type': `${MEDIA_TYPE}.manifest.v1+json`, 'docker-content-digest': digestOf(manifest) };
     response.writeHead(200, { ...headers, 'content-length': manifest.length }).end(manifest);
   } else {
