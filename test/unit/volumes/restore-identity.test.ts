@@ -91,6 +91,27 @@ it('restores what matches, and suggests a renamed volume without --replace if no
   expect(restore(owners, [saved('b2', 'shop:uploads'), saved('a1', 'blog/db')])).toEqual(['b2']);
 });
 
+it.each([
+  ['drill:new', 'shop:new'],
+  ['drill/db', OWN],
+])('gives %s the backup of %s if --from names only the project', (name, source) => {
+  const all = [saved('b2', source), saved('a1', 'shop:retired')];
+  expect(restore([owner(name)], all, { from: 'shop' }, name)).toEqual(['b2']);
+  expect(restore([owner(name)], all, { from: '/shop', id: 'b2' }, name)).toEqual(['b2']);
+});
+
+it('prefers an app to a project with the name in --from', () => {
+  expect(restore([owner(OWN)], [saved('b2', 'old/db'), saved('a1', 'old')], { from: 'old' }, OWN)).toEqual(['a1']);
+});
+
+it('suggests the volume of the same name instead of a retired one if --from has no backup', () => {
+  const all = [saved('b2', 'shop:new'), saved('a1', 'shop:retired')];
+  const suggested = (snapshots: Snapshot[]) =>
+    restore([owner('drill:new')], snapshots, { from: OWN }, 'drill:new').filter((line) => line.startsWith('restore'));
+  expect(suggested(all)).toEqual(['restore drill:new --from shop:new']);
+  expect(suggested(all.slice(1))).toEqual(['restore drill:new --from shop:retired']);
+});
+
 it('overwrites a copy that the service would not start on only if it is named', () => {
   const all = [saved('b2', OWN), saved('a1', OWN)];
   const returned = [owner(OWN, { a: { surplus: 'older' }, b: {} })];

@@ -12,7 +12,14 @@ import type { BackupRepository } from './backup-repository.js';
 import type { BackupScope, VolumeOwner } from './backup-scope.js';
 import { importArchive } from './import-archive.js';
 import { type ImportTarget, withNewReservation } from './import-target.js';
-import { listUnmatched, planRestore, type RestoreChoice, type RestoreStep, suggestRenames } from './restore-plan.js';
+import {
+  listUnmatched,
+  planRestore,
+  type RestoreChoice,
+  type RestoreStep,
+  suggestRenames,
+  withFullSource,
+} from './restore-plan.js';
 import { withUnfinishedRestore } from './unfinished-restore.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 import { requireOne } from './volume-reference.js';
@@ -55,7 +62,7 @@ export async function prepareRestore(
 }
 
 /** Returns a volume of each existing instance or shared volume that the restore fills. */
-export function listRestoreTargets({ steps }: PreparedRestore): readonly VolumeRow[] {
+export function listRestoreTargets({ steps }: Pick<PreparedRestore, 'steps'>): readonly VolumeRow[] {
   return steps.flatMap(({ snapshots, target }) => (snapshots.size > 0 && target) || []);
 }
 
@@ -64,10 +71,24 @@ export function requireUnusedTargets(restore: PreparedRestore): void {
   if (used !== undefined) throw volumeInUseError(used);
 }
 
-/** Returns the command that makes this restore, replacing the volumes' files. */
-export function restoreCommandOf({ agent, 'env-file': file, from, id, reference }: RestoreRequest): string {
+/** Throws if a target's agent has left the cluster. The import would fail too, but could only suggest another import. */
+function requirePresentAgents(request: RestoreRequest, targets: readonly VolumeRow[]): void {
+  const lost = targets.find(({ state }) => state === 'lost');
+  if (lost === undefined) return;
+  throw new MesoError('AGENT_UNREACHABLE', `${lost.reference} is on ${lost.host}, which is no longer in the cluster`, {
+    suggestions: [restoreCommandOf({ ...request, agent: 'AGENT' }, request.replace)],
+  });
+}
+
+/** Returns the command that makes this restore. By default it replaces the volumes' files. */
+export function restoreCommandOf(
+  { agent, 'env-file': file, from, id, reference }: RestoreRequest,
+  replace = true,
+): string {
   const flags = [from && sh`--from ${from}`, file && sh`--env-file ${file}`, agent && sh`--agent ${agent}`];
-  return [sh`mesoctl volume restore ${reference}`, id && sh`${id}`, ...flags, '--replace'].filter(Boolean).join(' ');
+  return [sh`mesoctl volume restore ${reference}`, id && sh`${id}`, ...flags, replace && '--replace']
+    .filter(Boolean)
+    .join(' ');
 }
 
 /** Fills the volumes sequentially, and returns each with the snapshot that it got. */
@@ -76,6 +97,7 @@ export async function runRestore(
   { catalog, report, repository, signal }: RestoreContext,
 ): Promise<readonly { readonly row: VolumeRow; readonly snapshot: Snapshot }[]> {
   const { agent, replace } = request;
+  if (agent === undefined) requirePresentAgents(request, listRestoreTargets({ steps }));
   const restored: { readonly row: VolumeRow; readonly snapshot: Snapshot }[] = [];
   const fills = new Map<string, RestoreStep>();
   const rows: VolumeRow[] = [];
@@ -119,7 +141,7 @@ export function listRestoreWarnings({ all, request, scope, steps }: PreparedRest
     (name) =>
       `${name} has a backup, but was not restored, because the project uses no such volume. If you need it, deploy its service or profile with --no-start, and restore the volume by its name.`,
   );
-  const renames = suggestRenames(scope, all, steps, request).map(
+  const renames = suggestRenames(scope, all, steps, withFullSource(scope, all, request)).map(
     (command) => `a volume without a backup may have been renamed. Only in that case, run: ${command}`,
   );
   return [...listOmissions(scope, steps, id), ...unmatched, ...renames, ...listCaveats(steps, all, id)];

@@ -53,8 +53,9 @@ const withoutProject = (app: string) => app.slice(projectOf(app).length);
 export function planRestore(
   scope: BackupScope,
   all: readonly Snapshot[],
-  choice: RestoreChoice,
+  requested: RestoreChoice,
 ): readonly RestoreStep[] {
+  const choice = withFullSource(scope, all, requested);
   const { agent, from, id } = choice;
   const wanted = selectSnapshots(scope, all, choice);
   const steps = scope.owners.flatMap((owner) => {
@@ -80,6 +81,17 @@ export function planRestore(
       '--from APP for the backups of another name or role',
     ],
   });
+}
+
+/**
+ * Completes a `from` that names only a project with the rest of the target's name, so that `drill:data --from shop`
+ * means `shop:data`. An app with that name takes precedence.
+ */
+export function withFullSource(scope: BackupScope, all: readonly Snapshot[], choice: RestoreChoice): RestoreChoice {
+  const from = choice.from?.replace(/^\//, '');
+  const apps = all.flatMap(({ app }) => (projectOf(app) === from ? app : []));
+  if (from === undefined || apps.length === 0 || apps.includes(from)) return choice;
+  return { ...choice, from: from + withoutProject(scope.name) };
 }
 
 function selectSnapshots(scope: BackupScope, all: readonly Snapshot[], { from, id }: RestoreChoice) {
@@ -160,8 +172,8 @@ function commandFor(
 }
 
 /**
- * Returns the commands that would give a volume without a backup one that matches no volume, in case it was renamed.
- * Each pair is a guess, so no command has `--replace`.
+ * Returns the commands that would give a volume without a backup that of its namesake in the source's project, or else
+ * one that matches no volume, in case it was renamed. Each pair is a guess, so no command has `--replace`.
  */
 export function suggestRenames(
   scope: BackupScope,
@@ -169,11 +181,17 @@ export function suggestRenames(
   steps: readonly RestoreStep[],
   choice: RestoreChoice,
 ): readonly string[] {
-  const sources = choice.id === undefined ? listUnmatched(scope, all, choice) : [];
+  if (choice.id !== undefined) return [];
+  const [available, unmatched] = [selectSnapshots(scope, all, choice), listUnmatched(scope, all, choice)];
+  const sourcesOf = ({ app }: VolumeOwner) => {
+    const source = sourceOf(app, scope, choice.from);
+    const namesake = projectOf(source) + withoutProject(app);
+    return namesake !== source && available.some((one) => one.app === namesake) ? [namesake] : unmatched;
+  };
   return [...groupBy(steps, ({ owner }) => owner).values()]
     .filter((own) => own.every(({ snapshots }) => snapshots.size === 0))
     .flatMap(([{ owner, target }]) =>
-      sources.map((from) =>
+      sourcesOf(owner).map((from) =>
         commandFor({ choice, owner, scope }, target, { from, name: owner.volumeNames[0], replace: false }),
       ),
     );
