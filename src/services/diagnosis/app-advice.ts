@@ -19,11 +19,14 @@ import {
 import type { Advice, VerdictCode } from '../records/verdict.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { isResidentApp } from '../spec/app-traits.js';
+import { backupMountsOf } from '../spec/backup-coverage.js';
+import type { BackupSettings } from '../spec/common-spec.js';
 import {
   describeDockerEngineRequirement,
   needsDockerSemantics,
   usesClusterImage,
 } from '../spec/images/docker-requirements.js';
+import type { JobSpec } from '../spec/job-spec.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 
 /** The advice for a code if the facts suggest nothing more specific. */
@@ -41,11 +44,56 @@ export const GENERAL_ADVICE: Readonly<Partial<Record<VerdictCode, string>>> = {
 
 const MOVE_DATA = 'with volume export and volume import';
 
-/** Names the alternatives to an import. They are not among the suggested commands, which people run from top to bottom. */
-export function describeRecovery(restored: string, deleted: string): string {
-  const deletion = sh`mesoctl volume delete ${deleted}`;
-  const wipe = deleted.includes(':') ? '' : 'app wipe or ';
-  return `For a backup in restic, run "${sh`mesoctl volume restore ${restored} --agent AGENT`}" instead of the import. As a last resort, ${wipe}"${deletion}" lets it start with empty volumes.`;
+/** The definitions that mount the volumes in question, and the `backup` of their app or project. */
+export interface VolumeUsers {
+  readonly services: readonly (AppSpec | JobSpec)[];
+  readonly backup: BackupSettings | undefined;
+}
+
+/** How to refill lost volumes on another agent. */
+interface Recovery {
+  /** The step as an imperative phrase, such as `import a backup`. */
+  readonly action: string;
+  readonly commands: readonly string[];
+  /** Full sentences. The alternatives are not among the commands, which people run from top to bottom. */
+  readonly alternatives: string;
+}
+
+interface LostData {
+  /** A shared volume such as `shop:pgdata`, or an app such as `shop/db`. */
+  readonly owner: string;
+  /** How commands refer to the shared volume or instance to fill. */
+  readonly target: string;
+  /** How commands refer to the lost copy. */
+  readonly copy: string;
+  /** The paths of an instance's volumes, if a command must name one. */
+  readonly paths?: readonly string[] | undefined;
+}
+
+/** Chooses `volume restore` if `backup` covers the data, and `volume import` otherwise. */
+export function planRecovery({ copy, owner, paths, target }: LostData, users: VolumeUsers | undefined): Recovery {
+  const mounts = users?.backup ? users.services.flatMap((spec) => backupMountsOf(spec, users.backup)) : [];
+  const restore = sh`mesoctl volume restore ${target} --agent AGENT`;
+  const wipe = copy.includes(':') ? '' : 'app wipe or ';
+  const lastResort = `As a last resort, ${wipe}"${sh`mesoctl volume delete ${copy}`}" lets it start with empty volumes.`;
+  if (mounts.some(({ app, isExcluded }) => app === owner && !isExcluded))
+    return {
+      action: 'restore its backup',
+      commands: [restore],
+      alternatives: `If you have a newer export, use volume import instead of volume restore. ${lastResort}`,
+    };
+  return {
+    action: 'import a backup',
+    commands: listFillCommands(target, paths, '--agent AGENT'),
+    alternatives: `For a backup in restic, run "${restore}" instead of the import. ${lastResort}`,
+  };
+}
+
+/** Returns the command that starts the app again after it was scaled to 0, if its number of instances is known. */
+function listScaleUpCommands(appId: string, users: VolumeUsers | undefined): readonly string[] {
+  const spec = users?.services.find(({ id }) => id === appId);
+  const count = spec !== undefined && 'instances' in spec ? spec.instances : 0;
+  return count > 0 ? [sh`mesoctl app scale ${appId.slice(1)} ${String(count)}`] : [];
 }
 
 const AGENT_STEPS: Readonly<Record<RestartBlocker['obstacle'], string>> = {
@@ -189,7 +237,7 @@ export function adviseOnOrphan({ host, isAbsent, name, paths }: OrphanedCopy): A
 }
 
 /** Advises on a reservation whose instance cannot start. */
-export function adviseOnReservation(reservation: ReservationStatus): Advice {
+export function adviseOnReservation(reservation: ReservationStatus, users?: VolumeUsers): Advice {
   const { appId, full, isMissing, place, restoreHold } = reservation;
   const hold = dataHoldOf(reservation);
   const obstacle = hold === 'lost' ? 'absent' : reservation.obstacle;
@@ -200,15 +248,16 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   // A lost copy cannot be exported or overwritten.
   const isLost = reservation.state === 'lost';
   const fill = (flags: string, source?: string) => listFillCommands(own, hasSeveral ? paths : undefined, flags, source);
+  const recovery = planRecovery({ owner: name, target: own, copy: own, paths: hasSeveral ? paths : undefined }, users);
   const [copy] = restoreHold?.otherCopies ?? [];
   if (isLost && (copy?.isAbsent || hold === 'outdated'))
     return {
-      text: `Start an agent with the disks of ${(copy ?? place).host}, or import a backup. ${describeRecovery(own, own)}`,
-      commands: fill('--agent AGENT'),
+      text: `Start an agent with the disks of ${(copy ?? place).host}, or ${recovery.action}. ${recovery.alternatives}`,
+      commands: recovery.commands,
     };
   if (copy?.isAbsent)
     return {
-      text: `Start an agent with the disks of ${copy.host}, or import a backup. To start with the older data, export it to a file and import that. ${describeRecovery(own, own)}`,
+      text: `Start an agent with the disks of ${copy.host}, or import a backup. To start with the older data, export it to a file and import that. ${planRecovery({ owner: name, target: own, copy: own }, undefined).alternatives}`,
       commands: fill('--replace', own),
     };
   if (copy !== undefined) {
@@ -228,7 +277,7 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
       commands: ['mesoctl agent list'],
     };
   if (hold === 'missing')
-    return { text: `Import a backup. ${describeRecovery(own, own)}`, commands: fill('--agent AGENT') };
+    return { text: `To get its data back, ${recovery.action}. ${recovery.alternatives}`, commands: recovery.commands };
   if (hold === 'outdated')
     return {
       text: `Import a backup. To start with the outdated data, export it to a file and import that. "${sh`mesoctl volume delete ${own}`}" starts the instance with empty volumes.`,
@@ -253,13 +302,30 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   // it is intact.
   if (obstacle !== 'absent' && obstacle !== 'away') return { text, commands };
   return {
-    text: `${text} The instance is not replaced automatically. If its disks are lost, scale the app to 0, import a backup on another agent, and scale it up. ${describeRecovery(own, own)}`,
-    commands: [...commands, sh`mesoctl app scale ${name} 0`, ...fill('--agent AGENT')],
+    text: `${text} The instance is not replaced automatically. If its disks are lost, scale the app to 0, ${recovery.action} on another agent, and scale it up. ${recovery.alternatives}`,
+    commands: [
+      ...commands,
+      sh`mesoctl app scale ${name} 0`,
+      ...recovery.commands,
+      ...listScaleUpCommands(appId, users),
+    ],
   };
 }
 
-export function adviseOnResize(reservation: ReservationStatus, mayAbort: boolean): Advice {
-  const { appId, place } = reservation;
+export function adviseOnResize(reservation: ReservationStatus, mayAbort: boolean, users: VolumeUsers): Advice {
+  const { appId, obstacle, place, resize } = reservation;
+  // Without its shared volumes, the instance could not start on the other agent.
+  const isMovable = !users.services.some((spec) => 'sharedVolumes' in spec && spec.sharedVolumes?.length);
+  if (isMovable && obstacle === undefined && resize?.obstacle === undefined && (resize?.missing?.disk ?? 0) > 0)
+    return {
+      text: `Free these resources on ${place.host}, ${mayAbort ? 'request less, or abort the deployment' : 'or request less'}. Otherwise stop the app, and move the data to an agent that has them.`,
+      commands: [
+        'mesoctl agent list',
+        sh`mesoctl app scale ${appId.slice(1)} 0 --force`,
+        ...listMoveCommands(reservation, 'AGENT'),
+        ...listScaleUpCommands(appId, users),
+      ],
+    };
   const abort = mayAbort ? [sh`mesoctl app abort ${appId.slice(1)}`] : [];
   return { text: resizeStep(reservation), commands: [sh`mesoctl agent show ${place.host}`, ...abort] };
 }

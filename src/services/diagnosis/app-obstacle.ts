@@ -15,6 +15,7 @@ import type { OrphanedCopy, SharedVolumeStatus } from '../records/reservations.j
 import type { LostIngress } from '../records/routes.js';
 import type { Advice, VerdictCode } from '../records/verdict.js';
 import { effectiveRolloutPolicy, isResidentApp } from '../spec/app-traits.js';
+import type { BackupSettings } from '../spec/common-spec.js';
 import {
   adviseOnBlocker,
   adviseOnCheck,
@@ -24,6 +25,7 @@ import {
   adviseOnPlacement,
   adviseOnReservation,
   adviseOnResize,
+  type VolumeUsers,
 } from './app-advice.js';
 import { currentStreakOf } from './failure-streak.js';
 import { findMountObstacle } from './shared-volume-obstacle.js';
@@ -49,6 +51,8 @@ export interface AppFacts
   readonly isDeleting: boolean;
   readonly sharedVolumes?: readonly SharedVolumeStatus[] | undefined;
   readonly orphanedCopy?: OrphanedCopy | undefined;
+  /** The `backup` of the app, or else of its project. */
+  readonly backup?: BackupSettings | undefined;
   /** True until the current configuration has passed its stability period. */
   readonly isUnproven: boolean;
   /** Set while the unproven configuration fails more requests than its predecessor. */
@@ -152,36 +156,31 @@ function findRestoreObstacle({ isHeldByRestore, wait }: AppFacts): Obstacle | un
   };
 }
 
-function findSharedVolumeObstacle({
-  instances,
-  reservations = [],
-  sharedVolumes = [],
-}: AppFacts): Obstacle | undefined {
+function volumeUsersOf({ spec, backup = spec.backup }: AppFacts): VolumeUsers {
+  return { backup, services: [spec] };
+}
+
+function findSharedVolumeObstacle(app: AppFacts): Obstacle | undefined {
+  const { instances, reservations = [], sharedVolumes = [] } = app;
   const idle = sharedVolumes.length === 0 ? [] : instances.filter(isIdle);
   // Moving an unfinished import or an outdated copy would not help. `findVolumeObstacle` explains those.
   const own = reservations
     .filter(({ isImporting, isOutdated, place }) => place.volumes?.length && !isImporting && !isOutdated)
     .filter(({ instanceId }) => idle.some(({ id }) => id === instanceId));
-  return idle.length === 0 ? undefined : findMountObstacle(sharedVolumes, own);
+  return idle.length === 0 ? undefined : findMountObstacle(sharedVolumes, own, volumeUsersOf(app));
 }
 
 function isIdle({ finished, isAgentAway, isReady, phase }: InstanceFacts): boolean {
   return finished === undefined && (phase !== 'running' || (isAgentAway === true && !isReady));
 }
 
-function findVolumeObstacle({
-  instances,
-  lastFailure,
-  orphanedCopy,
-  reservations = [],
-  rollout,
-  wait,
-}: AppFacts): Obstacle | undefined {
+function findVolumeObstacle(app: AppFacts): Obstacle | undefined {
+  const { instances, lastFailure, orphanedCopy, reservations = [], rollout, wait } = app;
   const code = 'volume-unavailable';
   const idle = new Set(reservations.length === 0 ? [] : instances.filter(isIdle).map(({ id }) => id));
   for (const reservation of reservations.filter(({ instanceId }) => idle.has(instanceId))) {
     const cause = describeVolumeWait(reservation);
-    if (cause !== undefined) return { code, cause, advice: adviseOnReservation(reservation) };
+    if (cause !== undefined) return { code, cause, advice: adviseOnReservation(reservation, volumeUsersOf(app)) };
   }
   if (wait && orphanedCopy)
     return {
@@ -207,7 +206,7 @@ function findVolumeObstacle({
     resized?.resize && {
       code,
       cause: describeResize(resized, resized.resize),
-      advice: adviseOnResize(resized, mayAbort),
+      advice: adviseOnResize(resized, mayAbort, volumeUsersOf(app)),
     }
   );
 }
@@ -277,7 +276,7 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
   return {
     code: 'volume-unavailable',
     cause: `its volumes are on ${own.place.host}, which has not offered them yet`,
-    advice: adviseOnReservation(own),
+    advice: adviseOnReservation(own, volumeUsersOf(app)),
   };
 }
 

@@ -9,6 +9,7 @@ import type { ServiceProblem } from '../records/problems.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 import { adviseOnBlocker, adviseOnFailure } from './app-advice.js';
 import { isReadyInstance } from './app-obstacle.js';
+import { describeRestored } from './app-verdict.js';
 import type { AppAssessment } from './assess-app.js';
 
 type Code = ServiceProblem['code'];
@@ -150,7 +151,7 @@ function adviseOnApp(app: AppAssessment, problem: ServiceProblem): Symptom['advi
   if (blocked !== undefined) return advise(adviseOnBlocker(blocked));
   if (obstacle?.code === 'volume-unavailable') return advise({ text: obstacle.advice?.text });
   if (problem.code === 'rolled-back')
-    return advise({ text: 'The previous version runs again. Deploy a corrected definition.' });
+    return advise({ text: `${describeRestored(verdict)} Deploy a corrected definition.` });
   if (verdict.state === 'failed' && rollout?.state === 'paused')
     return advise({
       text: 'Return to the previous version, and deploy a corrected definition.',

@@ -34,7 +34,6 @@ interface Finding {
 }
 
 const WHY = 'why app';
-const RESTORED = 'The previous version runs again.';
 
 export function judgeApp(app: ExaminedApp): Verdict {
   const finding = app.isDeleting
@@ -65,12 +64,20 @@ export function judgeChange({ rollout, verdict, versions }: ChangeFacts, version
       const outcome = rollback === undefined ? ' and was rolled back' : ', and its rollback has not succeeded';
       const finding = describeFailure(failure, failure.isRolledBack ? outcome : '', ['app show']);
       const isRestored = failure.isRolledBack && at === 1 && rollback === undefined && verdict.state === 'ok';
-      return toVerdict(name, isRestored ? { ...finding, text: `${finding.text} ${RESTORED}` } : finding);
+      return toVerdict(
+        name,
+        isRestored ? { ...finding, text: `${finding.text} ${describeRestored(verdict)}` } : finding,
+      );
     }
     if (versions[at - 1]?.isContinuation !== true) break;
     if (at === 1) return verdict;
   }
   return toVerdict(name, describeFailure({ code: 'superseded' }, '', ['app history']));
+}
+
+/** Describes the result of a finished rollback, given the app's current verdict. */
+export function describeRestored({ code }: Verdict): string {
+  return code === 'stopped' ? 'The app is scaled to 0, so nothing runs.' : 'The previous version runs again.';
 }
 
 function toVerdict(name: string, { advice, code, commands = [], task, text }: Finding): Verdict {

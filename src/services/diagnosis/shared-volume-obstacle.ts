@@ -7,11 +7,59 @@ import { formatMegabytes } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { describeVolumeWait } from '../api/messages/reservation-messages.js';
 import { uuidOf } from '../records/instance-id.js';
+import type { ReleasePlan } from '../records/projects.js';
 import type { ReservationStatus, SharedVolumeStatus } from '../records/reservations.js';
 import { splitSharedVolume } from '../spec/shared-volumes.js';
-import { adviseOnBlocker, adviseOnReservation, describeRecovery, listMoveCommands } from './app-advice.js';
+import {
+  adviseOnBlocker,
+  adviseOnReservation,
+  listMoveCommands,
+  planRecovery,
+  type VolumeUsers,
+} from './app-advice.js';
 
 const code = 'volume-unavailable';
+
+/**
+ * Returns why a release cannot yet create or grow volumes that must be on one agent, or undefined. `sizes` are in MB,
+ * and `own` has the reservations with the per-instance volumes of the services that mount them.
+ */
+export function findReleaseVolumeObstacle(
+  plan: ReleasePlan,
+  volumes: readonly SharedVolumeStatus[],
+  sizes: ReadonlyMap<string, number>,
+  own: readonly ReservationStatus[],
+) {
+  const users = { backup: plan.spec.backup, services: Object.values(plan.spec.services).map(({ spec }) => spec) };
+  const existing = volumes.flatMap(({ current }) => (current?.state === 'created' ? current : []));
+  for (const one of volumes) {
+    const obstacle = findCreationObstacle(one, sizes.get(one.volume), users);
+    if (obstacle === undefined) continue;
+    const isTooLarge = one.shortage !== undefined && one.otherCopy === undefined && one.current?.state !== 'creating';
+    const [first] = existing;
+    const mayMove = isTooLarge && first !== undefined && existing.every((copy) => copy.obstacle === undefined);
+    // The volumes of a deleted app cannot be imported.
+    const copies = [...existing, ...own.filter(({ isKept }) => !isKept)];
+    return (
+      findLostVolume(volumes, own, users) ??
+      (mayMove ? { ...obstacle, advice: adviseOnMove(plan, first.place.host, copies) } : obstacle)
+    );
+  }
+  return undefined;
+}
+
+function adviseOnMove({ action, isStopped, spec }: ReleasePlan, host: string, copies: readonly ReservationStatus[]) {
+  const deploy = `mesoctl project deploy${isStopped ? ' --no-start' : ''}`;
+  return {
+    text: `Free disk space on ${host}, or request less. Otherwise stop the project, and move the volumes that its services mount together to an agent with enough resources.`,
+    commands: [
+      'mesoctl agent list',
+      sh`mesoctl project stop ${spec.name}`,
+      ...copies.flatMap((copy) => listMoveCommands(copy, 'AGENT')),
+      action === 'deploy' ? deploy : sh`mesoctl project start ${spec.name}`,
+    ],
+  };
+}
 
 /**
  * Returns why the volume has not yet been created or grown to `size` MB, or undefined if there is nothing to wait for.
@@ -20,15 +68,16 @@ const code = 'volume-unavailable';
 export function findCreationObstacle(
   { current, isUndeclared, otherCopy, shortage, volume }: SharedVolumeStatus,
   size = 0,
+  users?: VolumeUsers,
 ) {
   if (current === undefined && otherCopy !== undefined) {
+    const recovery = planRecovery({ owner: volume, target: volume, copy: otherCopy.name }, users);
     const text = otherCopy.isAbsent
-      ? `Start an agent with the disks of ${otherCopy.host}, or import a backup. ${describeRecovery(volume, otherCopy.name)}`
+      ? `Start an agent with the disks of ${otherCopy.host}, or ${recovery.action}. ${recovery.alternatives}`
       : `Import that copy or a backup, and then run "${sh`mesoctl volume delete ${otherCopy.name}`}". Without the import, that command lets the services start on an empty volume.`;
-    const commands = [
-      ...(otherCopy.isAbsent ? [] : [sh`mesoctl volume export ${otherCopy.name} FILE`]),
-      sh`mesoctl volume import ${volume} FILE --agent AGENT`,
-    ];
+    const commands = otherCopy.isAbsent
+      ? recovery.commands
+      : [sh`mesoctl volume export ${otherCopy.name} FILE`, sh`mesoctl volume import ${volume} FILE --agent AGENT`];
     const cause = `the only data of volume ${volume} is the outdated or orphaned copy on ${otherCopy.host}`;
     return { code, cause, advice: { text, commands } } as const;
   }
@@ -47,8 +96,9 @@ export function findCreationObstacle(
   if (!isNew && ((current.size ?? 0) >= size || current.obstacle !== undefined)) return undefined;
   const goal = `volume ${volume} ${isNew ? 'is being created' : `is being enlarged to ${formatMegabytes(size)}`}`;
   if (current?.state === 'creating') return { code, cause: `${goal} on ${current.place.host}` } as const;
-  const text =
-    'A volume needs one agent of 0.3.0 or later with enough resources for it and for all instances that mount it. Upgrade an agent, free resources, or request less.';
+  const text = isNew
+    ? 'A volume needs one agent of 0.3.0 or later with enough resources for it and for all instances that mount it. Upgrade an agent, free resources, or request less.'
+    : `A volume grows on its own agent. If this lasts, free disk space on ${current.place.host}, or request less.`;
   const cause = `${goal}, but ${shortage ?? 'no agent has offered resources for it yet'}`;
   return { code, cause, advice: { text, commands: ['mesoctl agent list'] } } as const;
 }
@@ -57,10 +107,14 @@ export function findCreationObstacle(
  * Returns why a task cannot mount all these volumes, or undefined. `own` has the reservations with the app's
  * per-instance volumes.
  */
-export function findMountObstacle(volumes: readonly SharedVolumeStatus[], own: readonly ReservationStatus[] = []) {
+export function findMountObstacle(
+  volumes: readonly SharedVolumeStatus[],
+  own: readonly ReservationStatus[] = [],
+  users?: VolumeUsers,
+) {
   const obstacle =
-    findLostVolume(volumes, own) ??
-    volumes.map((one) => findCreationObstacle(one) ?? findAccessObstacle(one, volumes)).find(Boolean);
+    findLostVolume(volumes, own, users) ??
+    volumes.map((one) => findCreationObstacle(one, 0, users) ?? findAccessObstacle(one, volumes, users)).find(Boolean);
   const [first, ...others] = [...volumes.flatMap(({ current }) => current ?? []), ...own];
   const other = others.find(({ place }) => place.agentId !== first?.place.agentId);
   if (obstacle !== undefined || first === undefined || other === undefined) return obstacle;
@@ -72,28 +126,39 @@ export function findMountObstacle(volumes: readonly SharedVolumeStatus[], own: r
 }
 
 /** Explains the first volume whose agent has left the cluster. It also keeps the others from being created elsewhere. */
-export function findLostVolume(volumes: readonly SharedVolumeStatus[], own: readonly ReservationStatus[] = []) {
+function findLostVolume(
+  volumes: readonly SharedVolumeStatus[],
+  own: readonly ReservationStatus[],
+  users?: VolumeUsers,
+) {
   const shared = volumes.find(({ current }) => current?.obstacle === 'absent');
-  if (shared !== undefined) return findAccessObstacle(shared, volumes);
+  if (shared !== undefined) return findAccessObstacle(shared, volumes, users);
   const lost = own.find(({ state }) => state === 'lost');
-  return lost && ({ code, cause: describeVolumeWait(lost) ?? '', advice: adviseOnReservation(lost) } as const);
+  return lost && ({ code, cause: describeVolumeWait(lost) ?? '', advice: adviseOnReservation(lost, users) } as const);
 }
 
-function findAccessObstacle({ current, volume }: SharedVolumeStatus, all: readonly SharedVolumeStatus[]) {
+function findAccessObstacle(
+  { current, volume }: SharedVolumeStatus,
+  all: readonly SharedVolumeStatus[],
+  users?: VolumeUsers,
+) {
   if (current === undefined) return undefined;
   const { full, isMissing, obstacle = current.state === 'lost' ? 'absent' : undefined, place, restoreHold } = current;
   const cause = describeVolumeWait(current);
   if (cause === undefined) return undefined;
   if (restoreHold !== undefined || (obstacle ?? isMissing) === undefined)
-    return { code, cause, advice: adviseOnReservation(current) } as const;
+    return { code, cause, advice: adviseOnReservation(current, users) } as const;
   const advice = adviseOnBlocker({ full, host: place.host, obstacle: obstacle ?? 'absent' });
   if (isMissing !== true && obstacle !== 'absent' && obstacle !== 'away') return { code, cause, advice } as const;
   const { project } = splitSharedVolume(volume);
-  const text = `${advice.text} Nothing starts on an empty volume. If the disk is lost, stop the project, import a backup on another agent, and start it. ${describeRecovery(volume, `${volume}/${uuidOf(current.instanceId).slice(0, 8)}`)}`;
-  // Suggest imports only for the agent's volumes in the same state, because an agent can lose one volume and keep the
+  const recoveryOf = (name: string, { instanceId }: ReservationStatus) =>
+    planRecovery({ owner: name, target: name, copy: `${name}/${uuidOf(instanceId).slice(0, 8)}` }, users);
+  const { action, alternatives } = recoveryOf(volume, current);
+  const text = `${advice.text} Nothing starts on an empty volume. If the disk is lost, stop the project, ${action} on another agent, and start it. ${alternatives}`;
+  // Suggest refilling only the agent's volumes in the same state, because an agent can lose one volume and keep the
   // rest.
   const lost = all.filter((one) => one.current?.place.agentId === place.agentId && one.current.isMissing === isMissing);
-  const imports = lost.map((one) => sh`mesoctl volume import ${one.volume} FILE --agent AGENT`);
-  const commands = [sh`mesoctl project stop ${project}`, ...imports, sh`mesoctl project start ${project}`];
+  const refills = lost.flatMap((one) => (one.current ? recoveryOf(one.volume, one.current).commands : []));
+  const commands = [sh`mesoctl project stop ${project}`, ...refills, sh`mesoctl project start ${project}`];
   return { code, cause, advice: { text, commands: [...advice.commands, ...commands] } } as const;
 }

@@ -142,9 +142,10 @@ it('names a full disk as the cause, and suggests no command that the master refu
 
 it.each(['absent', 'away'] as const)('offers a backup, and only mentions a wipe, if the agent is %s', (obstacle) => {
   const explanation = explainAppState(reportOf({ obstacle }));
-  expect(explanation?.commands?.slice(-2)).toEqual([
+  expect(explanation?.commands?.slice(-3)).toEqual([
     'mesoctl app scale db 0',
     'mesoctl volume import db/7f3a0000 FILE --agent AGENT',
+    'mesoctl app scale db 1',
   ]);
   expect(explanation?.first_step).toMatch(/volume restore.*last resort, app wipe/);
 });

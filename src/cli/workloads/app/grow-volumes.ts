@@ -20,6 +20,8 @@ interface GrowOptions {
 }
 
 const POLL_MS = 250;
+const SHORTAGE_ADVICE =
+  'Free disk space there, or move the volume and repeat this command. See: mesoctl help apps/move-data';
 
 /** Throws if a volume does not exist or would shrink. */
 export function planGrowth(
@@ -52,7 +54,8 @@ export async function growSharedVolumes(
     for (let shown: string | undefined; !interrupt?.aborted; await pause(POLL_MS, signal)) {
       const { reason, size = 0 } = await readVolume(volume, session, signal);
       if (size >= sizeMb) break;
-      if (reason !== undefined && reason !== shown) console.printMessage(`volume ${volume} waits: ${reason}.`);
+      if (reason !== undefined && reason !== shown)
+        console.printMessage(`volume ${volume} waits: ${reason}. ${SHORTAGE_ADVICE}`);
       shown = reason;
     }
 }

@@ -10,7 +10,7 @@ import { projectNameOf } from '../../../services/spec/project-spec.js';
 import { explainVerdict, toEvidence, withEvidence } from '../../../views/explain/explanation.js';
 import { concernsProject, explainLeaderWarnings } from '../../../views/explain/leader-warnings.js';
 import { projectDetails } from '../../../views/fields/details/project.js';
-import { projectRow, releaseRow } from '../../../views/fields/services/project-rows.js';
+import { projectRow, releaseRow, releaseVerdictOf } from '../../../views/fields/services/project-rows.js';
 import { PROJECT_COLUMNS, RELEASE_COLUMNS } from '../../../views/fields/services/service-fields.js';
 import { fetchProject, throwProjectNotFound } from '../../../views/operations/projects/session.js';
 import { printList, type ServicesListFlags } from '../../shared/list/print-services-list.js';
@@ -98,7 +98,10 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
   return withServicesSession(flags, async (session) => {
     const { name: id, release, verdict: current } = await fetchProject(reference, session);
     // If the services are healthy but the last release has not succeeded, as after a rollback, explains that release.
-    const verdict = current.state === 'ok' && release.verdict.state !== 'ok' ? release.verdict : current;
+    const verdict =
+      current.state === 'ok' && release.verdict.state !== 'ok'
+        ? releaseVerdictOf({ release, verdict: current })
+        : current;
     const { task: failingTask, warnings } = await fetchWarnings(id, verdict, session);
     const explanation = withEvidence(explainVerdict(verdict), ...warnings);
     if (format === 'name') return session.console.print(`${verdict.code}\n`);

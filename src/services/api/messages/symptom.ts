@@ -56,7 +56,7 @@ function adviseOn({ advice, code, id, kind }: ServiceProblem): ProblemAdvice {
     };
   if (kind === 'project' && code === 'rolled-back')
     return {
-      text: 'The previous release runs again. Deploy a corrected definition.',
+      text: 'The previous release was restored. Deploy a corrected definition.',
       commands: [sh`mesoctl project history ${name}`],
     };
   if (code === 'data-left-behind') return { text: HOST_PATH_REMEDY, commands: ['mesoctl agent list'] };

@@ -12,6 +12,7 @@ import { isHeldByRestore, projectUndoOf } from '../model/releases.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
 import { requestFailureOf } from '../rollouts/check-requests.js';
 import { findAwaitedApp } from '../rollouts/deployments.js';
+import { backupSettingsOf } from '../state/backup-jobs.js';
 import { summarizeInstances } from './instance-summary.js';
 import { findSecretAwaitedByApp } from './secret-reports.js';
 
@@ -39,6 +40,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     isUnproven: app.isUnproven === true,
     isFirstVersion: (app.number ?? view.versionsOf(spec.id).length) === 1,
     orphanedCopy: view.orphanedCopyOf(app.spec),
+    backup: backupSettingsOf(view, spec),
     isHeldByRestore: isHeldByRestore(view, app),
     awaitedAppId: rollout?.state === 'blocked' ? findAwaitedApp(view, rollout.deploymentId) : undefined,
     awaitedIngress: spec.routes && view.ingressHolds.get(spec.id)?.ingress,

@@ -5,6 +5,7 @@
 
 import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import { BACKUP_SHRUNK_STATUS } from '../../../wire/backup-task.js';
 import { canNeverStart, describeWaitReason } from '../../api/messages/queue-messages.js';
 import { describeVolumeWait } from '../../api/messages/reservation-messages.js';
@@ -22,13 +23,14 @@ import type { Project } from '../../records/projects.js';
 import { dataHoldOf } from '../../records/reservations.js';
 import type { Verdict } from '../../records/verdict.js';
 import { dataHostPathsOf } from '../../spec/app-traits.js';
-import { serviceNameOf } from '../../spec/project-spec.js';
+import { projectNameOf, serviceNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { findIngressProblem } from '../decisions/lost-ingresses.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
 import { desiredInstancesOf, type FailingAgent, type OrphanedReservation, type ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import { backupNamesOf, backupSettingsOf, findSurplusCopies, isBackupJob } from '../state/backup-jobs.js';
+import { currentReleaseOf } from '../state/projects.js';
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
 import { assessmentOf } from './app-facts.js';
 import { summarizeInstances } from './instance-summary.js';
@@ -239,14 +241,17 @@ const FAILED_RUNS: Readonly<Partial<Record<Run['state'], string>>> = {
 /**
  * Returns the job's problem, if any. Ordinary queueing is not reported. The failure of a scheduled or backup job is
  * reported until a later run has another outcome. Any other job may never run again, so its failure is reported for an
- * hour, unless it is unnamed: that failure concerns only its submitter.
+ * hour, unless it is unnamed: that failure concerns only its submitter. A migration's failure ends with its rollback.
  */
 export function findJobProblem(
   job: Job,
   jobs: Pick<JobsView, 'queue' | 'runsOf'>,
   secrets: SecretCatalogView,
   now: number,
-  backupGaps: ServicesView['backupGaps'] = new Map(),
+  { backupGaps, projects }: Pick<ServicesView, 'backupGaps' | 'projects'> = {
+    backupGaps: new Map(),
+    projects: new Map(),
+  },
 ): ServiceProblem | undefined {
   if (oneOffProjectOf(job) !== undefined) return undefined;
   const { spec, version } = job;
@@ -258,7 +263,7 @@ export function findJobProblem(
   const summary = last && FAILED_RUNS[last.state];
   const ofBackup = isBackupJob(spec) ? diagnoseBackup(runs, jobs.queue) : undefined;
   if (ofBackup !== undefined) return toProblem('job', spec.id, ofBackup);
-  if (last !== undefined && summary !== undefined) {
+  if (last !== undefined && summary !== undefined && !isRevertedMigration(projects, spec.id, last.id)) {
     const since = last.endedAt ?? last.dueAt;
     if (isScheduled || (job.isTemporary !== true && now - since < GRACE_MS.recentOutcome))
       return toProblem('job', spec.id, { code: 'run-failed', summary, cause: last.message, since });
@@ -287,6 +292,21 @@ export function findJobProblem(
   }
   const cause = 'an earlier run is still active';
   return toProblem('job', spec.id, { code: 'run-skipped', summary: 'skipped a run', cause, since: newest.dueAt });
+}
+
+/**
+ * Whether a release started the run as its migration, and the project has since returned to a definition that does not
+ * need it. No deployment would repeat such a run, so its failure could not be cleared.
+ */
+function isRevertedMigration(projects: ServicesView['projects'], jobId: string, runId: string): boolean {
+  const releases = projects.get(projectNameOf(jobId) ?? '') ?? [];
+  const owner = releases.findIndex(({ steps }) => steps[jobId]?.runId === runId);
+  return releases
+    .slice(0, owner + 1)
+    .some(
+      ({ state, steps: { [jobId]: step } }) =>
+        step?.state === 'restored' || (state === 'succeeded' && step?.migration !== 'due'),
+    );
 }
 
 /** Reports a stale backup if a run has failed or was skipped since the last successful one. */
@@ -349,11 +369,21 @@ export function toAgentProblem({ agentId, host, message: cause, since }: Failing
  * last hour. App problems do not cover this: every service may be healthy, but on versions that were never released
  * together.
  */
-export function findProjectProblem([latest, previous, ...older]: Project, now: number): ServiceProblem | undefined {
+export function findProjectProblem(releases: Project, now: number): ServiceProblem | undefined {
+  const [latest, previous, ...older] = releases;
   const { endedAt = 0, failure, number, plan, project, rollbackFailure, state, steps } = latest;
   if (state === 'rolled-back' && failure?.code !== 'cancelled' && now - endedAt < GRACE_MS.recentOutcome) {
-    const summary = `was rolled back, because release ${number} failed`;
-    return toProblem('project', project, { code: 'rolled-back', summary, cause: failure?.reason, since: endedAt });
+    const { isStopped } = currentReleaseOf(releases).plan;
+    const summary = `was rolled back${isStopped ? ' and is stopped again' : ''}, because release ${number} failed`;
+    const problem = toProblem('project', project, {
+      code: 'rolled-back',
+      summary,
+      cause: failure?.reason,
+      since: endedAt,
+    });
+    if (!isStopped) return problem;
+    const text = 'Nothing runs. Deploy a corrected definition, or start the previous release.';
+    return { ...problem, advice: { text, commands: [sh`mesoctl project start ${project}`] } };
   }
   if (state !== 'failed') return undefined;
   // A rollback that has changed nothing leaves the project as the previous release did.

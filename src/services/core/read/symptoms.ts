@@ -100,7 +100,7 @@ function isStartedByHand({ projects }: ServicesView, { spec }: Job): boolean {
 }
 
 function findJobSymptom(view: ServicesView, jobs: JobsView, job: Job, now: number): Symptom | undefined {
-  const problem = findJobProblem(job, jobs, view.secrets, now, view.backupGaps);
+  const problem = findJobProblem(job, jobs, view.secrets, now, view);
   if (problem === undefined) return undefined;
   const symptom: Symptom = {
     ...toSymptom(problem),

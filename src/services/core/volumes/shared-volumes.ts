@@ -4,7 +4,7 @@
  */
 
 import type { Obstacle } from '../../diagnosis/app-obstacle.js';
-import { findCreationObstacle, findLostVolume } from '../../diagnosis/shared-volume-obstacle.js';
+import { findReleaseVolumeObstacle } from '../../diagnosis/shared-volume-obstacle.js';
 import type { ReleasePlan } from '../../records/projects.js';
 import type { ProjectSpec } from '../../spec/project-spec.js';
 import type { AppChangeResult } from '../protocol/protocol.js';
@@ -48,8 +48,7 @@ export function findAwaitedVolume(state: ServicesState, plan: ReleasePlan): Obst
   return wantedSetsOf(plan)
     .map(({ apps, volumes }) => {
       const all = Array.from(volumes.keys(), (volume) => state.sharedVolumeOf(volume));
-      const obstacle = all.map((one) => findCreationObstacle(one, volumes.get(one.volume))).find(Boolean);
-      return obstacle && (findLostVolume(all, anchorsOf(state, [], apps)) ?? obstacle);
+      return findReleaseVolumeObstacle(plan, all, volumes, anchorsOf(state, [], apps));
     })
     .find(Boolean);
 }

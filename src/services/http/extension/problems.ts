@@ -57,7 +57,7 @@ export async function listProblems(request: ApiRequest): Promise<Reply> {
   const jobs: AssessedJob[] = [];
   await forEachInTimeSlices(services.jobs.jobs.values(), (job) => {
     if (permissions.maySee(job.spec.run))
-      jobs.push({ job, problem: findJobProblem(job, services.jobs, view.secrets, now, view.backupGaps) });
+      jobs.push({ job, problem: findJobProblem(job, services.jobs, view.secrets, now, view) });
   });
   const orphans = view.orphans().filter((orphan) => permissions.maySee(orphan));
   const found = [...orphans.map(toOrphanProblem), ...[...apps, ...jobs].flatMap(({ problem }) => problem ?? [])];

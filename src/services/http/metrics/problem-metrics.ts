@@ -55,7 +55,7 @@ export async function formatProblemMetrics(
     .map((job) => ({
       labels: `job_id=${quoted(job.spec.id)},role=${quoted(job.spec.run.role)}`,
       load: view.usage.get(job.spec.id),
-      problem: findJobProblem(job, jobs, view.secrets, now, view.backupGaps),
+      problem: findJobProblem(job, jobs, view.secrets, now, view),
     }));
   const listedApps = mostUrgent(apps);
   const listedJobs = mostUrgent(visibleJobs);

@@ -84,8 +84,8 @@ export function isAdviceView(action: AdviceAction['action']): action is AdviceVi
 
 /** Returns the actions of the suggested `commands`, followed by `more`, without duplicates. */
 export function findAdviceActions(commands: readonly string[], more: readonly AdviceAction[] = []): AdviceAction[] {
-  // The commands around an import are steps of one procedure, and none of them is safe on its own.
-  const isProcedure = commands.some((command) => command.startsWith('mesoctl volume import '));
+  // The commands around an import or a restore are steps of one procedure, and none of them is safe on its own.
+  const isProcedure = commands.some((command) => /(?:^|\| )mesoctl volume (?:import|restore) /.test(command));
   const actions = [...commands.flatMap((command) => parseCommand(command) ?? []), ...more];
   const offered = actions.filter(({ action }) => !isProcedure || isAdviceView(action));
   return [...new Map(offered.map((one) => [`${one.table} ${one.action} ${one.name}`, one])).values()];

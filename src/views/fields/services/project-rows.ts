@@ -65,9 +65,17 @@ function stateOf({ release, services, verdict }: ProjectSummary): ListedProject[
 }
 
 /** Returns the verdict to explain: the release's if the release failed or the project is ok, else the project's. */
-export function causeOf({ release, verdict }: ProjectSummary): Verdict {
-  const cause = verdict.state === 'ok' || release.state === 'failed' ? release.verdict : verdict;
+export function causeOf(project: ProjectSummary): Verdict {
+  const { release, verdict } = project;
+  const cause = verdict.state === 'ok' || release.state === 'failed' ? releaseVerdictOf(project) : verdict;
   return withJobName(cause, cause.subject);
+}
+
+/** Returns the latest release's verdict, and adds that nothing runs if its rollback has returned to a stopped project. */
+export function releaseVerdictOf({ release, verdict }: Pick<ProjectSummary, 'release' | 'verdict'>): Verdict {
+  const own = release.verdict;
+  if (release.state !== 'rolled-back' || verdict.code !== 'stopped') return own;
+  return { ...own, message: `${own.message} The project is stopped again.`, try: [...own.try, ...verdict.try] };
 }
 
 /**

@@ -240,7 +240,9 @@ it('names the lost volume that keeps a deleted one from being created again', ()
 it('advises an import for each lost volume of an instance', () => {
   const shop = new Shop(fileOf('per-instance', ['data', 'wal']));
   shop.loseAgent();
-  expect(shop.obstacleOf('db')?.advice?.commands?.join()).toMatch(/:data FILE --agent AGENT,.*:wal FILE .* --finish$/);
+  expect(shop.obstacleOf('db')?.advice?.commands?.join()).toMatch(
+    /:data FILE --agent AGENT,.*:wal FILE .* --finish,.* 1$/,
+  );
 });
 
 it('frees the reservation without volumes that a gone agent brings back', () => {

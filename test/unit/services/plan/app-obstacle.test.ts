@@ -152,7 +152,11 @@ describe('the obstacle of a persistent volume', () => {
   const needed = { cpus: 1, mem: 0, disk: 0, gpus: 0, ports: [] };
 
   it.each<Case>([
-    ['on a disconnected agent', /^volume-unavailable .* agent show a1 .* scale web 0 .* FILE --agent AGENT$/, away],
+    [
+      'on a disconnected agent',
+      /^volume-unavailable .* agent show a1 .* scale web 0 .* FILE --agent AGENT .* scale web 1$/,
+      away,
+    ],
     ['on a removed agent', /empty volumes. mesoctl app scale web 0/, volume({ obstacle: 'absent' })],
     ['in maintenance', /is over. mesoctl agent show a1$/, volume({ obstacle: 'maintenance', full: 'disk' })],
     ['on a drained agent', /agent. mesoctl agent reactivate a1$/, volume({ obstacle: 'draining' })],
@@ -163,7 +167,7 @@ describe('the obstacle of a persistent volume', () => {
     ['of a running instance', /^starting/, volume({ obstacle: 'draining' }), instances({})],
     ['that is outdated', /outdated copy.* FILE --replace$/, volume({ isOutdated: true })],
     ['that is being imported', /has not finished Wait for the import/, volume({ isImporting: true })],
-    ['that is missing', /Import a backup.* FILE --agent AGENT$/, volume({ isMissing: true })],
+    ['that is missing', /import a backup.* FILE --agent AGENT$/, volume({ isMissing: true })],
     ['that may have another copy', /RECOVERED/, volume({ restoreHold: { otherCopies: [] } })],
     ['with another copy', /export web\/abcdef01 .* import web\/12345678 FILE --replace$/, volume(copied)],
     ['that is missing but has a copy', /FILE --agent a2$/, volume({ ...copied, isMissing: true })],
@@ -218,7 +222,7 @@ describe('the obstacle of a shared volume', () => {
   const otherCopy = { name: 'old', host: 'a2' };
   it.each([
     [{ current: { size: 10 }, otherCopy }, NONE],
-    [{ current: { size: 9 } }, /enlarged to 10M, but no agent/],
+    [{ current: { size: 9, place: {} } }, /enlarged to 10M, but no agent/],
     [{ current: { size: 9, obstacle: 'away' } }, NONE],
     [{ shortage: 'a1 is too small' }, /being created, but a1 is too small/],
     [{ otherCopy }, /orphaned copy on a2/],

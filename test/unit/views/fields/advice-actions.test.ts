@@ -48,8 +48,12 @@ test.each([
   expect(findAdviceActions([`mesoctl ${command}`])).toEqual([]);
 });
 
-test('a step of a procedure that imports data gets no button', () => {
-  const steps = ['project stop shop', 'volume import shop:data FILE --agent AGENT', 'project start shop'];
+test.each([
+  'volume import shop:data FILE --agent AGENT',
+  'volume restore shop:data --agent AGENT',
+  'volume export shop:data | mesoctl volume import shop:data --agent AGENT',
+])('a step of a procedure with "%s" gets no button', (transfer) => {
+  const steps = ['project stop shop', transfer, 'project start shop'];
   expect(findAdviceActions(steps.map((step) => `mesoctl ${step}`))).toEqual([]);
 });
 
