@@ -159,6 +159,7 @@ describe('CI', () => {
     const project = await cluster.request('admin', cluster.urlOf(follower, 'services', '/mesoctl/v2/projects/shop'));
     expect(project.json()).toMatchObject({ role: 'shop', release: { by: 'ci/shop' }, services: [{ ready: 1 }] });
     await audited({ event: 'login', action: 'ci', principal: 'ci/shop', repository: 'acme/shop', run: '1001' });
+    expect(JSON.parse(await cluster.output('github', 'whoami', '--json'))).toMatchObject({ level: 'deploy' });
     expect(await cluster.run('github', ['token', 'create'])).toMatchObject({
       status: NOT_ALLOWED,
       stderr: expect.stringContaining('cannot create'),
