@@ -6,11 +6,10 @@ import { join } from 'node:path';
 import type { SourceChange } from '../../../harness/planted.js';
 import { bundleModel } from '../bundle-model.js';
 import type { Boundary } from './boundary.js';
-import type { Scenario } from './scenario.js';
-import type { Outcome } from './session.js';
+import type { ObservedScenario, Outcome } from './session.js';
 
 /** Plays a scenario, with at most one of the planted bugs switched on. */
-export type Play = (scenario: Scenario, bug?: SourceChange) => Promise<Outcome>;
+export type Play = (scenario: ObservedScenario, bug?: SourceChange) => Promise<Outcome>;
 
 /** Replaces an exported declaration. `keyword` is the text between `export` and its name. */
 function replace(file: string, keyword: string, name: keyof Boundary): SourceChange {

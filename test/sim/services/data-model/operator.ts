@@ -17,6 +17,7 @@ import { importVolume } from '../../../../src/cli/workloads/volume/import-volume
 import { restoreVolumes } from '../../../../src/cli/workloads/volume/restore-volume.js';
 import type { ActionRequest } from '../../../../src/services/api/changes.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
+import type { ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
 import { uuidOf } from '../../../../src/services/records/instance-id.js';
 import { toVolumeRows, type VolumeRow } from '../../../../src/views/fields/services/volume-rows.js';
 import { matchVolumes } from '../../../../src/views/operations/volumes/volume-reference.js';
@@ -73,6 +74,7 @@ export class Operator {
   constructor(
     private seed: number,
     public file: ProjectFile,
+    private readonly onEffect?: (effect: ServicesEffect) => void,
   ) {
     this.acceptedFile = file;
     this.boundary = new Boundary(this.#createWorld(), this.repository, this.#print, (one) => this.#imports.push(one));
@@ -134,7 +136,7 @@ export class Operator {
 
   #createWorld(): World {
     const hosts = this.seed % 3 === 0 ? ['m1', 'm2', 'm3'] : ['m1', 'm2'];
-    return new World(this.seed++, hosts, this.oracle, this.#print);
+    return new World(this.seed++, hosts, this.oracle, this.#print, this.onEffect);
   }
 
   async #dispatch(line: CommandLine): Promise<unknown> {

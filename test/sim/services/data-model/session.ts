@@ -1,5 +1,6 @@
 /** Plays the steps of a scenario, and then follows the product's advice until every service runs. */
 import { Restic } from '../../../../src/runtime/volumes/backup/restic.js';
+import type { ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
 import { instanceReference } from '../../../../src/views/fields/services/volume-rows.js';
 import { NO_TIMEOUT } from './boundary.js';
 import { followAdvice } from './follow-advice.js';
@@ -14,8 +15,15 @@ export interface Outcome extends Pick<Operator, 'covered' | 'transcript'> {
   readonly error?: Error;
 }
 
-export async function play({ seed, steps }: Scenario): Promise<Outcome> {
-  const operator = new Operator(seed, PLAIN_FILE);
+export interface ObservedScenario extends Scenario {
+  /** Receives each effect of the scheduler, including its writes to the store. */
+  readonly onEffect?: (effect: ServicesEffect) => void;
+  /** Called after each step of the scenario. */
+  readonly onStep?: () => void;
+}
+
+export async function play({ onEffect, onStep, seed, steps }: ObservedScenario): Promise<Outcome> {
+  const operator = new Operator(seed, PLAIN_FILE, onEffect);
   const { covered, transcript } = operator;
   try {
     await operator.rest();
@@ -23,6 +31,7 @@ export async function play({ seed, steps }: Scenario): Promise<Outcome> {
       await playStep(operator, step);
       if (step.isDetached) operator.oracle.check();
       else await operator.rest();
+      onStep?.();
     }
     await followAdvice(operator);
     return { covered, transcript };

@@ -42,14 +42,23 @@ export class World extends ResidentSimulation {
   #changes = 0;
   #snapshot: World['stored'] | undefined;
 
-  constructor(seed: number, hosts: readonly string[], oracle: Oracle, log: (line: string) => void) {
+  constructor(
+    seed: number,
+    hosts: readonly string[],
+    oracle: Oracle,
+    log: (line: string) => void,
+    onEffect?: (effect: ServicesEffect) => void,
+  ) {
     const [random, effects] = [seededRandom(seed), [] as ServicesEffect[]];
     const uuid = () => formatUuid(randomUuidBytes(random));
     super({
       seed,
       core: { uuid },
       jobs: () => new JobScheduler({ random, nextDue }),
-      onEffect: (effect) => ['accept', 'free-resources', 'pull-image'].includes(effect.kind) && effects.push(effect),
+      onEffect: (effect) => {
+        onEffect?.(effect);
+        if (['accept', 'free-resources', 'pull-image'].includes(effect.kind)) effects.push(effect);
+      },
     });
     [this.#oracle, this.#effects, this.#log] = [oracle, effects, log];
     this.clusterId = uuid();
