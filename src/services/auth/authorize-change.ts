@@ -14,7 +14,7 @@ import type { AppChange, DefinitionChange, GroupChange, ServicesChange } from '.
 import { targetSpecOf, workloadOf } from '../core/read/project-definitions.js';
 import { isRolloutHalted } from '../core/rollouts/rollouts.js';
 import { currentServicesOf, deployedServiceOf, findProject } from '../core/state/projects.js';
-import { isReservationRetained, needsUnreserve } from '../core/state/reservation-index.js';
+import { isReservationRetained, needsUnreserve } from '../core/state/reservation-states.js';
 import { findImportableVolume } from '../core/state/volume-sets.js';
 import { findLastHealthyVersion } from '../records/app-versions.js';
 import type { App } from '../records/apps.js';
@@ -25,10 +25,8 @@ import { hasPersistentVolumes } from '../spec/app-traits.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { projectNameOf } from '../spec/project-spec.js';
 import { sharedVolumesOf } from '../spec/shared-volumes.js';
-import type { RolesByGroupId } from './group-roles.js';
-import { canViewGroup, findGroupRoles, HIDDEN_MEMBERS_MESSAGE } from './group-roles.js';
-import type { Permissions, Workload } from './permissions.js';
-import { forbiddenIdMessage, ownerOfRelease } from './permissions.js';
+import { canViewGroup, findGroupRoles, HIDDEN_MEMBERS_MESSAGE, type RolesByGroupId } from './group-roles.js';
+import { forbiddenIdMessage, ownerOfRelease, type Permissions, type Workload } from './permissions.js';
 
 type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 /** Authorization check results. Each is a denial reason, or undefined if the check passed. */

@@ -1,6 +1,6 @@
 /** Persistent volumes: a crash of the scheduler before each single effect, and bugs that the chaos test must find. */
 import { describe, expect, it } from 'vitest';
-import { isReservationRetained } from '../../../src/services/core/state/reservation-index.js';
+import { isReservationRetained } from '../../../src/services/core/state/reservation-states.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { bug, plant } from './planted-bugs.js';
 import { type Footprint, residentPodSpec, residentSpec } from './resident-simulation.js';
@@ -124,7 +124,7 @@ const BUGS = [
   ),
   bug(
     'volumes are created before they are stored',
-    'volumes/reservations.ts',
+    'reservations/transitions.ts',
     "  outbox.put({ kind: 'reservation', reservation });\n",
     "  if (reservation.state !== 'creating') outbox.put({ kind: 'reservation', reservation });\n",
   ),

@@ -7,9 +7,9 @@ import { appIdFromInstanceId, parseTaskId } from '../../records/instance-id.js';
 import { taskIdOf } from '../../records/instances.js';
 import { markInstancePlaced } from '../instances/instances.js';
 import type { AcceptEffect } from '../protocol/protocol.js';
+import { recordReservation, recordSharedWrites } from '../reservations/transitions.js';
 import type { ServicesContext } from '../step/context.js';
 import { listAwaitedHomes } from '../volumes/host-paths.js';
-import { recordReservation, recordSharedWrites } from '../volumes/reservations.js';
 
 /**
  * The size limit of one ACCEPT, in JSON characters of at most three bytes each. The masters refuse a call of more than

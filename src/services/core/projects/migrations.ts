@@ -11,15 +11,15 @@ import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/pr
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { findService, neededBy, runsMigrations } from '../model/releases.js';
 import { workloadOf } from '../read/project-definitions.js';
+import { raiseGeneration } from '../reservations/transitions.js';
 import {
   compareByPreference,
   compareBySeniority,
   hasCurrentData,
   holdsData,
   isReservationRetained,
-} from '../state/reservation-index.js';
+} from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
-import { raiseGeneration } from '../volumes/reservations.js';
 import { changeRun } from './services.js';
 import { withStep } from './steps.js';
 import { storeRelease } from './store-release.js';

@@ -31,7 +31,7 @@ import { desiredInstancesOf, type FailingAgent, type OrphanedReservation, type S
 import type { JobsView } from '../protocol/job-protocol.js';
 import { backupNamesOf, backupSettingsOf, findSurplusCopies, isBackupJob } from '../state/backup-jobs.js';
 import { currentReleaseOf } from '../state/projects.js';
-import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
+import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-states.js';
 import { assessmentOf } from './app-facts.js';
 import { summarizeInstances } from './instance-summary.js';
 import { findRequestProblem } from './request-problem.js';

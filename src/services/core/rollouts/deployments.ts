@@ -11,8 +11,8 @@ import { publishCheckChanges } from '../events/health-check-events.js';
 import { publishDeploymentEvent, publishEvent } from '../events/publish.js';
 import type { Deployment } from '../model/records.js';
 import type { ServicesView } from '../model/view.js';
+import { keepReservation, releaseReservation } from '../reservations/transitions.js';
 import type { ServicesContext } from '../step/context.js';
-import { keepReservation, releaseReservation } from '../volumes/reservations.js';
 import type { AppChangeOutcome } from './change-app.js';
 import { beginRollout, hasRolloutEnded, setRollout } from './rollouts.js';
 

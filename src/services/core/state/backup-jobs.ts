@@ -33,7 +33,12 @@ import { projectNameOf, serviceNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
-import { compareByPreference, compareBySeniority, hasCurrentData, isReservationRetained } from './reservation-index.js';
+import {
+  compareByPreference,
+  compareBySeniority,
+  hasCurrentData,
+  isReservationRetained,
+} from './reservation-states.js';
 import { declaredSpecOf, joinVolumes } from './volume-sets.js';
 
 /** A project, or an app outside a project, that has `backup`. */

@@ -42,14 +42,9 @@ import { FixedHostPorts } from './fixed-host-ports.js';
 import { LaunchFailures, launchKeyOf } from './launch-failures.js';
 import { findOrphans } from './orphans.js';
 import { ProbedTasks } from './probed-tasks.js';
-import {
-  agentBlockingReason,
-  holdsData,
-  isReservationRetained,
-  needsUnreserve,
-  ReservationIndex,
-} from './reservation-index.js';
+import { agentBlockingReason, ReservationIndex } from './reservation-index.js';
 import { isInventoryConfirmed, ReservationInventory } from './reservation-inventory.js';
+import { holdsData, isReservationRetained, needsUnreserve } from './reservation-states.js';
 import { ServicePorts } from './service-ports.js';
 import { findVolumeSet } from './volume-sets.js';
 

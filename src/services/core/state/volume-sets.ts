@@ -10,7 +10,7 @@ import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import { type ProjectSpec, projectNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
 import type { ServicesView } from '../model/view.js';
-import { needsUnreserve } from './reservation-index.js';
+import { needsUnreserve } from './reservation-states.js';
 
 export interface VolumeSet {
   /** The sizes in MB, by names such as "shop:pgdata". */

@@ -41,13 +41,13 @@ import {
   isCausedByTask,
   isFailure,
 } from '../model/statuses.js';
+import { recordUse } from '../reservations/transitions.js';
+import { recordForgottenTask } from '../restore/forgotten-tasks.js';
+import { verifyReservation } from '../restore/restored-reservations.js';
 import { hasRolloutEnded } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { launchKeyOf } from '../state/launch-failures.js';
 import type { ServicesContext } from '../step/context.js';
-import { recordForgottenTask } from '../volumes/forgotten-tasks.js';
-import { recordUse } from '../volumes/reservations.js';
-import { verifyReservation } from '../volumes/restored-reservations.js';
 import { handleHealthCheckReport, recordUnhealthyKill, updateReadiness } from './health.js';
 import {
   aggregatePodStatus,

@@ -8,11 +8,11 @@ import { publishEvent } from '../events/publish.js';
 import { drainMsOf, killAfterDrain } from '../instances/instances.js';
 import { detectRestore, putFrameworkRecord } from '../instances/restore.js';
 import type { ServicesEvent, StoredRecord } from '../protocol/protocol.js';
+import { loadReservation } from '../reservations/transitions.js';
 import { inferLegacyVersionHealth } from '../rollouts/inferred-health.js';
 import { beginRollout, hasRolloutEnded } from '../rollouts/rollouts.js';
 import { RequestCheck } from '../state/request-check.js';
 import type { ServicesContext } from '../step/context.js';
-import { loadReservation } from '../volumes/reservations.js';
 import { beginReconciliation } from './reconcile-tasks.js';
 
 /** Health result assumed for an instance stored as ready. It has no success time, so the grace period applies again. */

@@ -20,7 +20,7 @@ import {
   hasCurrentData,
   isReservationRetained,
   needsUnreserve,
-} from '../state/reservation-index.js';
+} from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findMountConflict } from './shared-volume-changes.js';
 

@@ -11,7 +11,7 @@ import { hasDockerSemantics, hasPersistentVolumes, persistentVolumesOf } from '.
 import type { RunSpec } from '../../spec/job-spec.js';
 import { MAX_PROJECT_VOLUMES, type ProjectSpec, projectNameOf } from '../../spec/project-spec.js';
 import { findHiddenMount, sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
-import { hasCurrentData, isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
+import { hasCurrentData, isReservationRetained, needsUnreserve } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import { declaredSpecOf, findVolumeSet, type VolumeSet, volumeSetsOf } from '../state/volume-sets.js';
 

@@ -8,6 +8,7 @@ import { dataVersionOf } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { JobChange } from '../protocol/job-protocol.js';
+import { putReservation } from '../reservations/transitions.js';
 import {
   backupNamesOf,
   backupPlanOf,
@@ -18,7 +19,6 @@ import {
   planBackups,
 } from '../state/backup-jobs.js';
 import type { ServicesContext } from '../step/context.js';
-import { putReservation } from './reservations.js';
 
 export function reconcileBackupJobs(context: ServicesContext): void {
   const { jobs, jobsHost, options, outbox, state } = context;

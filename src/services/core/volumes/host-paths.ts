@@ -21,13 +21,13 @@ import { shareHostPath } from '../../spec/succession.js';
 import type { Phase } from '../decisions/phases.js';
 import type { ReconcileDecision } from '../model/records.js';
 import { findService, isHeldByRestore } from '../model/releases.js';
+import { dropForgottenTasks } from '../restore/forgotten-tasks.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { launchKeyOf } from '../state/launch-failures.js';
 import { findOwningProject, findProject } from '../state/projects.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
-import { dropForgottenTasks } from './forgotten-tasks.js';
 import { reservationPlacementsOf } from './residents.js';
 
 type Stops = ReconcileDecision['end'];

@@ -8,11 +8,12 @@ import { parseOperationId, type ReservationOperationKind } from '../../placement
 import { taskIdOf } from '../../records/instances.js';
 import { type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import { recordVolumeEvent } from '../events/record-events.js';
+import { requestNewOffers } from '../reservations/reservation-users.js';
+import { abandonReservation, deleteReservationRecord, putReservation } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { isProjectService } from '../state/projects.js';
-import { hasCurrentData, holdsData, needsUnreserve } from '../state/reservation-index.js';
+import { hasCurrentData, holdsData, needsUnreserve } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
-import { abandonReservation, deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
 import { ACCEPT_TIMEOUT_MS, IMPORT_RESERVATION_TIMEOUT_MS } from './volume-requests.js';
 
 /** How long a failed reservation is tracked, so that leftovers of its RESERVE can be unreserved. */

@@ -25,14 +25,15 @@ import { projectNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { requeueInstance } from '../instances/instances.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
-import { holdsData, needsUnreserve } from '../state/reservation-index.js';
+import { isVolumeMounted, requestNewOffers } from '../reservations/reservation-users.js';
+import { deleteReservationRecord, putReservation } from '../reservations/transitions.js';
+import { AGENT_RETURN_MS, reviewRestoredReservations } from '../restore/restored-reservations.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
+import { holdsData, needsUnreserve } from '../state/reservation-states.js';
 import type { ReservationHandler, ServicesContext } from '../step/context.js';
 import { findMountConflict } from '../validation/shared-volume-changes.js';
 import { OperationAttempts } from './operation-attempts.js';
 import { ReservationResizer } from './reservation-resizer.js';
-import { deleteReservationRecord, isVolumeMounted, putReservation, requestNewOffers } from './reservations.js';
-import { AGENT_RETURN_MS, reviewRestoredReservations } from './restored-reservations.js';
 import { SharedVolumeReconciler } from './shared-volume-reconciler.js';
 import { awaitsImportOffer, deleteOrphan, reserveForImport, roomForImport } from './volume-requests.js';
 

@@ -21,13 +21,14 @@ import {
 } from '../../placement/resize-operations.js';
 import type { Reservation, ResizeStatus, ResourceShortage } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
+import { requestNewOffers } from '../reservations/reservation-users.js';
+import { putReservation } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { compareByPreference } from '../state/reservation-index.js';
 import { type InventoryEntry, isInventoryConfirmed } from '../state/reservation-inventory.js';
+import { compareByPreference } from '../state/reservation-states.js';
 import { planResize, type ResizePlan, sizingOf } from '../state/resize-plan.js';
 import type { ResizeHandler, ServicesContext } from '../step/context.js';
 import { isOperationFailure } from './operation-updates.js';
-import { putReservation, requestNewOffers } from './reservations.js';
 
 /** Operations without any outcome after this time are presumed lost. */
 const OUTCOME_TIMEOUT_MS = 10_000;

@@ -12,6 +12,8 @@ import { type Instance, type InstancePlacement, isQueued } from '../../records/i
 import type { Reservation } from '../../records/reservations.js';
 import { queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { ReconcileDecision } from '../model/records.js';
+import { needsReservation } from '../reservations/reservation-users.js';
+import { putReservation, releaseReservation } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { isProjectService } from '../state/projects.js';
 import {
@@ -20,10 +22,9 @@ import {
   hasCurrentData,
   holdsData,
   isReservationRetained,
-} from '../state/reservation-index.js';
+} from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
-import { needsReservation, putReservation, releaseReservation } from './reservations.js';
 import { reassignWaitingInstances } from './resize-rollout.js';
 
 /** Brings an app's instances in line with its reservations. Runs before the reconciler. */

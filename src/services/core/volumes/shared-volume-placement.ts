@@ -18,12 +18,13 @@ import { priorityOf } from '../../spec/priority.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { formatPersistenceId } from '../../spec/rules/resident-rules.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
-import { agentBlockingReason, isReservationRetained } from '../state/reservation-index.js';
+import { putReservation } from '../reservations/transitions.js';
+import { agentBlockingReason } from '../state/reservation-index.js';
+import { isReservationRetained } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import { declaredSpecOf, type VolumeSet, volumeSetsOf } from '../state/volume-sets.js';
 import type { ServicesContext } from '../step/context.js';
 import { anchorsOf } from '../validation/shared-volume-changes.js';
-import { putReservation } from './reservations.js';
 
 /**
  * Returns why the agent cannot have shared volumes or run the services of `set`, as a phrase to follow its host name.

@@ -10,6 +10,8 @@ import { type Reservation, sharedVolumeIn } from '../../records/reservations.js'
 import { hostUsersOf } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
+import { requestNewOffers } from '../reservations/reservation-users.js';
+import { newReservation, putReservation } from '../reservations/transitions.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import {
@@ -25,7 +27,6 @@ import type { ServicesContext, VolumeRoom, VolumeSearch } from '../step/context.
 import { anchorsOf } from '../validation/shared-volume-changes.js';
 import { findHomeOf } from './host-paths.js';
 import { OperationAttempts, retryDelayMs } from './operation-attempts.js';
-import { newReservation, putReservation, requestNewOffers } from './reservations.js';
 import {
   createSharedVolume,
   findAgentMismatch,

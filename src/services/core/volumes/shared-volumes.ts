@@ -8,11 +8,11 @@ import { findReleaseVolumeObstacle } from '../../diagnosis/shared-volume-obstacl
 import type { ReleasePlan } from '../../records/projects.js';
 import type { ProjectSpec } from '../../spec/project-spec.js';
 import type { AppChangeResult } from '../protocol/protocol.js';
+import { releaseReservation } from '../reservations/transitions.js';
 import type { ServicesState } from '../state/services-state.js';
 import { wantedSetsOf } from '../state/volume-sets.js';
 import type { ServicesContext } from '../step/context.js';
 import { anchorsOf, findReleaseConflicts, findShrunkVolume } from '../validation/shared-volume-changes.js';
-import { releaseReservation } from './reservations.js';
 
 /**
  * Validates the volumes of a new release, and returns a refusal if they conflict. Call it before storing the release. A

@@ -10,10 +10,10 @@ import { volumeKindOf } from '../../spec/app-traits.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { findRestartBlocker } from '../decisions/restart-blockers.js';
 import type { ReconcileDecision } from '../model/records.js';
+import { keepReservation, putReservation, releaseReservation } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { holdsData, isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
+import { holdsData, isReservationRetained, needsUnreserve } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
-import { keepReservation, putReservation, releaseReservation } from './reservations.js';
 
 /**
  * Returns the instances to stop while the app switches between per-instance, shared and no volumes. Normal

@@ -24,18 +24,14 @@ import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits
 import { priorityOf } from '../../spec/priority.js';
 import { removeInstance } from '../instances/instances.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
+import { isVolumeMounted, requestNewOffers } from '../reservations/reservation-users.js';
+import { newReservation, putReservation, releaseReservation } from '../reservations/transitions.js';
 import { lineageOf } from '../state/backup-jobs.js';
-import { agentBlockingReason, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
+import { agentBlockingReason } from '../state/reservation-index.js';
+import { hasCurrentData, isReservationRetained } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findImportableVolume } from '../state/volume-sets.js';
 import type { ServicesContext, VolumeRoom } from '../step/context.js';
-import {
-  isVolumeMounted,
-  newReservation,
-  putReservation,
-  releaseReservation,
-  requestNewOffers,
-} from './reservations.js';
 import { createSharedVolume, findAgentMismatch, findSetShortage, roomForSet } from './shared-volume-placement.js';
 
 type Request<Type> = Extract<ServicesChange, { readonly type: Type }>;

@@ -3,7 +3,7 @@
 import type { UsedFeaturesReport } from '../../api/reports.js';
 import type { Workload } from '../../auth/permissions.js';
 import type { ServicesView } from '../../core/model/view.js';
-import { needsUnreserve } from '../../core/state/reservation-index.js';
+import { needsUnreserve } from '../../core/state/reservation-states.js';
 import { isRunBlocked, isRunFinished } from '../../records/jobs.js';
 import { outlivesApp } from '../../records/reservations.js';
 import {

@@ -5,7 +5,7 @@ import { createIsPodPredicate, deploymentStepToJson } from '../../core/events/po
 import type { Group } from '../../core/model/records.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import type { AppChange, ServicesChange } from '../../core/protocol/protocol.js';
-import { isReservationRetained } from '../../core/state/reservation-index.js';
+import { isReservationRetained } from '../../core/state/reservation-states.js';
 import { type GroupSettings, type GroupUpdate, readGroup } from '../../formats/marathon/read-group.js';
 import { absoluteId, isWithinGroup, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';

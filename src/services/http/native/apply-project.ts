@@ -6,7 +6,7 @@ import { invalidFieldsError } from '../../api/invalid-fields.js';
 import { findService } from '../../core/model/releases.js';
 import { secretChangesOf } from '../../core/read/release-secrets.js';
 import { currentServicesOf, currentSpecOf } from '../../core/state/projects.js';
-import { hasCurrentData, needsUnreserve } from '../../core/state/reservation-index.js';
+import { hasCurrentData, needsUnreserve } from '../../core/state/reservation-states.js';
 import { isProjectDocument } from '../../formats/native/parse-document.js';
 import { describeWarnings } from '../../plan/describe-plan.js';
 import { type ProjectPlan, planProject, planRollback, withStopsForJobs } from '../../plan/plan-project.js';

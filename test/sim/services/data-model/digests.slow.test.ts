@@ -5,7 +5,7 @@ import { loadModel, type Play } from './load-model.js';
 
 /** Changes one stored field by 1 ms, which no invariant notices. */
 const LATER_CREATION = {
-  file: 'services/core/volumes/reservations.ts',
+  file: 'services/core/reservations/transitions.ts',
   from: "{ instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs }",
   to: "{ instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs + 1 }",
 };

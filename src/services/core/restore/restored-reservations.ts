@@ -19,16 +19,16 @@ import { isDeepEqual } from '../../spec/configuration.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { putFrameworkRecord } from '../instances/restore.js';
 import type { OrphanedReservation } from '../model/view.js';
-import { isProjectService } from '../state/projects.js';
-import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
-import type { ServicesContext } from '../step/context.js';
+import { requestNewOffers } from '../reservations/reservation-users.js';
 import {
   deleteReservationRecord,
   putReservation,
   raiseGeneration,
   releaseReservation,
-  requestNewOffers,
-} from './reservations.js';
+} from '../reservations/transitions.js';
+import { isProjectService } from '../state/projects.js';
+import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-states.js';
+import type { ServicesContext } from '../step/context.js';
 
 /**
  * How long to wait for agents to register after a snapshot restore. A fixed wait is needed, because the master does not

@@ -12,13 +12,13 @@ import type { DataVersion } from '../../../wire/volume-transfer.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { formatInstanceId } from '../../records/instance-id.js';
 import type { Instance, InstancePlacement } from '../../records/instances.js';
-import { dataVersionOf, outlivesApp, type Reservation, sharedVolumeIn } from '../../records/reservations.js';
+import { dataVersionOf, outlivesApp, type Reservation } from '../../records/reservations.js';
 import { hostUsersOf } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { stopInstance } from '../instances/instances.js';
-import { hasCurrentData, holdsData, needsUnreserve } from '../state/reservation-index.js';
-import { findUsedVolumes } from '../state/volume-users.js';
+import { hasCurrentData, holdsData, needsUnreserve } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
+import { needsReservation } from './reservation-users.js';
 
 /** How long a released reservation waits for an agent that has left the cluster. If the agent returns later, it is an orphan. */
 const RELEASED_MS = 7 * 24 * 3_600_000;
@@ -70,14 +70,6 @@ function touch({ state, changed }: ServicesContext, { appId }: Reservation): voi
   const appEntry = state.appEntry(appId);
   if (appEntry === undefined) return;
   appEntry.revision++;
-  changed.add(appId);
-}
-
-/** Requests new offers for the app, because offers that it declined may match now. */
-export function requestNewOffers({ state, changed }: ServicesContext, appId: string): void {
-  const appEntry = state.appEntry(appId);
-  if (appEntry === undefined) return;
-  appEntry.waits++;
   changed.add(appId);
 }
 
@@ -161,11 +153,6 @@ export function abandonReservation(context: ServicesContext, reservation: Reserv
     stopInstance(context, appEntry, instance, 0);
 }
 
-/** Whether the instance still needs its reservation. A finished instance does only if the reservation has volumes. */
-export function needsReservation({ finished }: Instance, reservation: Reservation): boolean {
-  return finished === undefined || holdsData(reservation);
-}
-
 /** Marks a reservation as released. Its volumes are destroyed once no task uses them and their agent is connected. */
 export function releaseReservation(context: ServicesContext, reservation: Reservation): void {
   const { state, until = context.now.unixMs + RELEASED_MS } = reservation;
@@ -185,13 +172,4 @@ export function keepReservation(context: ServicesContext, reservation: Reservati
     const kept = { isKept: true, isSpare: true, hostUsers: spec && hostUsersOf(spec), usedUntil } as const;
     putReservation(context, { ...reservation, ...kept, releasedVolumes: undefined });
   }
-}
-
-/**
- * Whether this is the current copy of a shared volume, and a task mounts it. The volume is still offered then, but
- * cannot be destroyed.
- */
-export function isVolumeMounted({ options, state }: ServicesContext, reservation: Reservation): boolean {
-  if (sharedVolumeIn(reservation) === undefined || !hasCurrentData(reservation)) return false;
-  return findUsedVolumes(state, options.jobs?.view)(reservation);
 }
