@@ -18,7 +18,7 @@ import { putReservation, releaseReservation } from '../reservations/transitions.
 import { cancelDeployment } from '../rollouts/deployments.js';
 import { beginRollback, forgetFailures, isRolloutHalted, setRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { isReservationRetained } from '../state/reservation-states.js';
+import { isReservationRetained, presenceOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 import { findAddressClash } from '../validation/scope-conflicts.js';
 import { checkRoleShare } from '../validation/shared-limits.js';
@@ -109,7 +109,7 @@ function killInstances(
     if (instance !== undefined) instances.push(instance);
     if (reservation !== undefined) wiped.push(reservation);
   }
-  const mounted = wiped.find((one) => one.state === 'created' && isVolumeMounted(context, one));
+  const mounted = wiped.find((one) => presenceOf(one) === 'created' && isVolumeMounted(context, one));
   if (mounted !== undefined) {
     const message = `cannot delete ${mounted.appId.slice(1)}: a task uses it. ${adviseToStop(mounted)}`;
     return { type: 'refused', status: 409, message };

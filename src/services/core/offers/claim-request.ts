@@ -19,6 +19,7 @@ import type { ClaimProgress, WaitReason } from '../../records/queues.js';
 import type { Constraint } from '../../spec/common-spec.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { ClaimRequest } from '../protocol/protocol.js';
+import { presenceOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 
 const PSEUDOATTRIBUTES = new Map<string, scheduler.AttributeConstraint_Selector_PseudoattributeType>([
@@ -52,7 +53,7 @@ export function narrowAgents(
     homes.length === 0
       ? pool
       : selectFrom(pool, [homes[0]?.place.agentId ?? '']).filter(({ id }) =>
-          homes.every((copy) => copy?.state === 'created' && copy.place.agentId === id),
+          homes.every((copy) => copy !== undefined && presenceOf(copy) === 'created' && copy.place.agentId === id),
         );
   const allowed = allowedAgents(demand, usable);
   return candidate.nodes !== undefined && isCoupled(candidate)

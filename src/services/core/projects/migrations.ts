@@ -13,11 +13,11 @@ import { findService, neededBy, runsMigrations } from '../model/releases.js';
 import { workloadOf } from '../read/project-definitions.js';
 import { raiseGeneration } from '../reservations/transitions.js';
 import {
-  compareByPreference,
-  compareBySeniority,
+  compareByStartOrder,
   hasCurrentData,
   holdsData,
   isReservationRetained,
+  mayHaveBeenImported,
 } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 import { changeRun } from './services.js';
@@ -81,7 +81,7 @@ function dataUnder({ state }: ServicesContext, spec: ProjectSpec, id: string): r
       state.reservations
         .of(spec.id)
         .filter((one) => isReservationRetained(one) && holdsData(one) && hasCurrentData(one))
-        .sort((a, b) => ((a.isSpare || b.isSpare) && compareByPreference(a, b)) || compareBySeniority(a, b)),
+        .sort(compareByStartOrder),
     );
   return [...shared, ...own];
 }
@@ -92,7 +92,7 @@ function hasResults(
   migrated: readonly DataVersion[] | undefined,
   endedAt = Number.MAX_VALUE,
 ): boolean {
-  if (migrated === undefined) return (copy.lineage ?? copy.usedUntil) !== undefined || copy.createdAt <= endedAt;
+  if (migrated === undefined) return mayHaveBeenImported(copy) || copy.createdAt <= endedAt;
   const { after = 0, before = 0 } = copy.gap ?? {};
   return migrated.some(
     ({ generation, id }) => id === dataVersionOf(copy).id && (generation <= after || generation >= before),

@@ -12,6 +12,7 @@ import type { ServiceSpec } from '../../spec/project-spec.js';
 import { mustStopBefore } from '../../spec/succession.js';
 import { findIngressHold } from '../rollouts/ingress-holds.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
+import { presenceOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 import { listRouteMoves } from './route-moves.js';
 import { appStatusOf, deployService } from './services.js';
@@ -98,7 +99,7 @@ function mayMeetRemovedApp({ state }: ServicesContext, { project }: Release, ser
   return state.reservations
     .ofProject(project)
     .filter(({ place }) => agentIds?.includes(place.agentId))
-    .some((one) => state.apps.get(one.appId)?.isDeleting ?? (one.state === 'released' && mayExist(one)));
+    .some((one) => state.apps.get(one.appId)?.isDeleting ?? (presenceOf(one) === 'released' && mayExist(one)));
 }
 
 /**

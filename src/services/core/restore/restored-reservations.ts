@@ -27,7 +27,15 @@ import {
   releaseReservation,
 } from '../reservations/transitions.js';
 import { isProjectService } from '../state/projects.js';
-import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-states.js';
+import {
+  hasCurrentData,
+  hasOutdatedData,
+  hasUnfinishedImport,
+  holdsData,
+  isReservationRetained,
+  presenceOf,
+  reservationUseOf,
+} from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 
 /**
@@ -53,7 +61,8 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
   }
   // A task on an outdated spare means that the data moved here after the snapshot. Delete the record, so that the copy
   // becomes an orphan like any copy created after the snapshot.
-  if (!hasCurrentData(reservation) && reservation.isSpare === true) deleteReservationRecord(context, reservation);
+  if (!hasCurrentData(reservation) && reservationUseOf(reservation) !== 'active')
+    deleteReservationRecord(context, reservation);
   else putReservation(context, { ...withForgottenWrites(context, reservation), restoreCount: state.restoreCount });
   volumes.invalidateDemand();
 }
@@ -75,7 +84,7 @@ export function reviewRestoredReservations(context: ServicesContext): void {
     ...state.orphans().filter((one) => isWholeCopy(one) && !one.isAbsent),
     // An unfinished import may have finished since the snapshot, and a service may have moved back to an outdated copy.
     ...unverified
-      .filter((one) => one.isImporting ?? (one.isOutdated && isOfProject(context, one)))
+      .filter((one) => hasUnfinishedImport(one) || (hasOutdatedData(one) && isOfProject(context, one)))
       .filter((one) => state.inventory.of(one) !== undefined && isReservationRetained(one))
       .map((one) => ({ ...one, agentId: one.place.agentId, host: one.place.host })),
   ];
@@ -132,7 +141,7 @@ function trackOtherCopies(context: ServicesContext, reservation: Reservation, pr
     ({ agentId, instanceId }) =>
       (!agents.has(agentId) || agents.get(agentId)?.isAway) &&
       !present.some((one) => one.instanceId === instanceId) &&
-      reservations.get(instanceId)?.state !== 'released',
+      !isReleased(reservations.get(instanceId)),
   );
   const copies = [...present.map(({ agentId, host, instanceId }) => ({ agentId, host, instanceId })), ...absent];
   if (isOfProject(context, reservation) && !isDeepEqual(copies, before))
@@ -155,6 +164,10 @@ function isOfProject({ jobs, state }: ServicesContext, reservation: Reservation)
   return isProjectService(state, jobs, reservation.appId) || outlivesApp(reservation);
 }
 
-function isUnwanted({ isOutdated, isSpare, state }: Reservation): boolean {
-  return state === 'released' || (isOutdated === true && isSpare === true);
+function isReleased(reservation: Reservation | undefined): boolean {
+  return reservation !== undefined && presenceOf(reservation) === 'released';
+}
+
+function isUnwanted(reservation: Reservation): boolean {
+  return isReleased(reservation) || (hasOutdatedData(reservation) && reservationUseOf(reservation) !== 'active');
 }

@@ -34,10 +34,13 @@ import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import {
-  compareByPreference,
-  compareBySeniority,
+  compareByStartOrder,
+  contentOf,
   hasCurrentData,
+  isReservationLost,
   isReservationRetained,
+  presenceOf,
+  reservationUseOf,
 } from './reservation-states.js';
 import { declaredSpecOf, joinVolumes } from './volume-sets.js';
 
@@ -125,7 +128,7 @@ export function planBackups(view: ServicesView, jobs: JobsView, subject: BackupS
   const oneOffs = [...jobs.jobs.values()].flatMap((job) => (oneOffProjectOf(job) === name ? job.spec : []));
   const specs = units.flatMap((unit) => {
     // A backup of an unfinished restore would combine volumes from different times.
-    if (unit.volumes.some(({ copy }) => copy.unrestoredVolumes?.length)) return [];
+    if (unit.volumes.some(({ copy }) => contentOf(copy) === 'unrestored')) return [];
     const isInUnit = (volume: string) => unit.volumes.some(({ copy }) => sharedVolumeIn(copy) === volume);
     const writers = [...unit.users, ...oneOffs.filter(({ run }) => sharedVolumesOf(run).some(isInUnit))];
     const isIdle = !writers.some((spec) => mayHaveTask(view, jobs, spec));
@@ -166,10 +169,11 @@ function* instanceUnitsOf(view: ServicesView, subject: BackupSubject): Iterable<
   for (const name of new Set(mounts.flatMap(({ app }) => (app === undefined || app.includes(':') ? [] : app)))) {
     const users = subject.services.filter(({ id }) => id === `/${name}`);
     const all = view.reservationsOf(`/${name}`);
-    const lost = all.flatMap((one) => (one.state === 'lost' && hasCurrentData(one) ? lineageOf(one).id : [])).sort();
+    const lost = all.flatMap((one) => (isReservationLost(one) && hasCurrentData(one) ? lineageOf(one).id : [])).sort();
     const oldestSince = Math.min(...all.filter(hasData).map((one) => lineageOf(one).since));
     for (const [rank, copy] of inStartOrder(all).entries()) {
-      if (!hasData(copy) || (copy.isSpare && view.apps.get(copy.appId)?.spec.instances !== 0)) continue;
+      if (!hasData(copy) || (reservationUseOf(copy) === 'spare' && view.apps.get(copy.appId)?.spec.instances !== 0))
+        continue;
       // An instance that has joined older ones was added by scaling, unless it replaces a lost one.
       const predecessors = lineageOf(copy).since > oldestSince ? lost : undefined;
       const volumes = (copy.place.volumes ?? [])
@@ -195,9 +199,7 @@ function* sharedUnitsOf(view: ServicesView, subject: BackupSubject): Iterable<Ba
 }
 
 function inStartOrder(copies: readonly ReservationStatus[]): readonly ReservationStatus[] {
-  return copies
-    .filter((one) => isReservationRetained(one) && hasCurrentData(one))
-    .sort((a, b) => (a.isSpare || b.isSpare ? compareByPreference(a, b) : 0) || compareBySeniority(a, b));
+  return copies.filter((one) => isReservationRetained(one) && hasCurrentData(one)).sort(compareByStartOrder);
 }
 
 /** Returns, by instance id, the copies that the app does not use at its last number of instances above 0. */
@@ -214,7 +216,7 @@ export function findSurplusCopies(view: ServicesView, appId: string): ReadonlyMa
 }
 
 function hasData(reservation: ReservationStatus): boolean {
-  return reservation.state === 'created' && hasCurrentData(reservation);
+  return presenceOf(reservation) === 'created' && hasCurrentData(reservation);
 }
 
 /** Returns the lineage of a copy. An instance that has never moved starts its own. A shared volume has only one. */

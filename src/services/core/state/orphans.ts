@@ -11,6 +11,7 @@ import type { OrphanedReservation, ServicesView } from '../model/view.js';
 import type { AppEntry } from './app-entry.js';
 import type { ReservationIndex } from './reservation-index.js';
 import type { InventoryEntry, ReservationInventory } from './reservation-inventory.js';
+import { presenceOf, reservationUseOf } from './reservation-states.js';
 import { runnableSpecsOf } from './resize-plan.js';
 
 interface OrphanSources extends Pick<ServicesView, 'agents' | 'framework'> {
@@ -48,8 +49,8 @@ function orphanOf(state: OrphanSources, entry: InventoryEntry): OrphanedReservat
   const appEntry = state.appEntry(appId);
   if (
     appEntry === undefined ||
-    reservation.isKept === true ||
-    reservation.state !== 'created' ||
+    reservationUseOf(reservation) === 'kept' ||
+    presenceOf(reservation) !== 'created' ||
     state.inventory.of(reservation) !== entry
   )
     return undefined;

@@ -5,7 +5,7 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { uuidOf } from '../../records/instance-id.js';
 import type { AgentObstacle, Reservation } from '../../records/reservations.js';
 import { MAINTENANCE_LEAD_MS } from '../model/records.js';
-import { hasCurrentData, needsUnreserve } from './reservation-states.js';
+import { hasCurrentData, needsUnreserve, reservationUseOf } from './reservation-states.js';
 
 const NONE: ReadonlyMap<string, Reservation> = new Map();
 
@@ -43,11 +43,11 @@ export class ReservationIndex {
   }
 
   of(appId: string): readonly Reservation[] {
-    return [...(this.#byApp.get(appId) ?? NONE).values()].filter(({ isKept }) => isKept !== true);
+    return [...(this.#byApp.get(appId) ?? NONE).values()].filter((one) => reservationUseOf(one) !== 'kept');
   }
 
   keptFor(appId: string): readonly Reservation[] {
-    return [...(this.#byApp.get(appId) ?? NONE).values()].filter(({ isKept }) => isKept);
+    return [...(this.#byApp.get(appId) ?? NONE).values()].filter((one) => reservationUseOf(one) === 'kept');
   }
 
   /** Returns the copies of the project's shared volumes, and the reservations of its present and former apps. */

@@ -17,6 +17,7 @@ import { findLastHealthyVersion } from '../../records/app-versions.js';
 import type { Reservation, ResizeObstacle } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AppEntry } from './app-entry.js';
+import { reservationUseOf } from './reservation-states.js';
 
 export interface ResizePlan {
   readonly shortfall?: Shortfall | undefined;
@@ -77,16 +78,13 @@ export function planResize(
 }
 
 /** Returns the definition for which resources are to be added, if any. */
-function targetOf(
-  appEntry: AppEntry,
-  { instanceId, isSpare }: Reservation,
-  sizing: ReservationSizing,
-): AppSpec | undefined {
+function targetOf(appEntry: AppEntry, reservation: Reservation, sizing: ReservationSizing): AppSpec | undefined {
   const { app, instances, rollout } = appEntry;
   if (app.isDeleting) return undefined;
   // Spares must not compete with running instances. Those of a stopped app grow, so that data can be imported into them.
-  if (isSpare === true) return app.spec.instances === 0 && rollout === undefined ? app.spec : undefined;
-  const instance = instances.get(instanceId);
+  if (reservationUseOf(reservation) !== 'active')
+    return app.spec.instances === 0 && rollout === undefined ? app.spec : undefined;
+  const instance = instances.get(reservation.instanceId);
   const own = instance?.phase === 'waiting' ? appEntry.appOf(instance.configId)?.spec : undefined;
   if (own !== undefined && !fitsReservation(own, sizing)) return own;
   return rollout === undefined || rollout.state === 'rolling' || rollout.state === 'returning' ? app.spec : undefined;

@@ -14,12 +14,12 @@ import type { FullAgents, LaunchQueueStatus } from '../../records/queues.js';
 import {
   dataHoldOf,
   type OrphanedCopy,
+  outlivesApp,
   type Reservation,
   type ReservationStatus,
   type ResizeStatus,
   type RestoreHold,
   type SharedVolumeStatus,
-  sharedVolumeIn,
 } from '../../records/reservations.js';
 import type { LostIngress } from '../../records/routes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -44,7 +44,7 @@ import { findOrphans } from './orphans.js';
 import { ProbedTasks } from './probed-tasks.js';
 import { agentBlockingReason, ReservationIndex } from './reservation-index.js';
 import { isInventoryConfirmed, ReservationInventory } from './reservation-inventory.js';
-import { holdsData, isReservationRetained, needsUnreserve } from './reservation-states.js';
+import { holdsData, isReservationLost, isReservationRetained, needsUnreserve } from './reservation-states.js';
 import { ServicePorts } from './service-ports.js';
 import { findVolumeSet } from './volume-sets.js';
 
@@ -338,7 +338,7 @@ export class ServicesState implements ServicesView {
     if (name === undefined) return undefined;
     const owner =
       this.projects.get(name)?.[0].plan.spec ??
-      this.reservations.ofProject(name).find((one) => (one.isKept ?? sharedVolumeIn(one)) && !needsUnreserve(one));
+      this.reservations.ofProject(name).find((one) => outlivesApp(one) && !needsUnreserve(one));
     if (owner === undefined || owner.role === role) return undefined;
     return `${id} would be part of the project ${name}, which has another role. Choose another name`;
   }
@@ -349,7 +349,7 @@ export class ServicesState implements ServicesView {
     if (current !== undefined) return { volume, current: this.#statusOf(current), shortage };
     const known = this.reservations.of(`/${volume}`).filter((one) => !needsUnreserve(one));
     const copy =
-      known.map(({ instanceId, place, state }) => ({ instanceId, host: place.host, isAbsent: state === 'lost' }))[0] ??
+      known.map((one) => ({ instanceId: one.instanceId, host: one.place.host, isAbsent: isReservationLost(one) }))[0] ??
       findOrphans(this, `/${volume}`).find(({ volumes }) => volumes.length > 0);
     const isUndeclared = findVolumeSet(this.projects.get(splitSharedVolume(volume).project), volume) === undefined;
     return { volume, otherCopy: copy && nameCopy(volume, copy), shortage, isUndeclared };

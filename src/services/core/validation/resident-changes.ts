@@ -18,8 +18,10 @@ import { lineageOf } from '../state/backup-jobs.js';
 import {
   compareByPreference,
   hasCurrentData,
+  hasOutdatedData,
   isReservationRetained,
   needsUnreserve,
+  reservationUseOf,
 } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findMountConflict } from './shared-volume-changes.js';
@@ -108,8 +110,10 @@ function findVolumeLeftBehind({ inventory, reservations }: ServicesState, spec: 
 /** Whether `copy` was imported from the data of `source`, and is used instead of it. */
 function hasSucceeded(copy: Reservation, source: Reservation): boolean {
   const isSameData = copy.lineage?.id === lineageOf(source).id || dataVersionOf(copy).id === dataVersionOf(source).id;
-  const isPreferred = source.isSpare === true && (copy.isSpare !== true || compareByPreference(copy, source) < 0);
-  return isSameData && (source.isOutdated ?? isPreferred);
+  const isPreferred =
+    reservationUseOf(source) !== 'active' &&
+    (reservationUseOf(copy) === 'active' || compareByPreference(copy, source) < 0);
+  return isSameData && (hasOutdatedData(source) || isPreferred);
 }
 
 function findVolumeBeingDeleted({ reservations }: ServicesState, spec: AppSpec): string | undefined {

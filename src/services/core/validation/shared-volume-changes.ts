@@ -11,7 +11,13 @@ import { hasDockerSemantics, hasPersistentVolumes, persistentVolumesOf } from '.
 import type { RunSpec } from '../../spec/job-spec.js';
 import { MAX_PROJECT_VOLUMES, type ProjectSpec, projectNameOf } from '../../spec/project-spec.js';
 import { findHiddenMount, sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
-import { hasCurrentData, isReservationRetained, needsUnreserve } from '../state/reservation-states.js';
+import {
+  hasCurrentData,
+  isReservationLost,
+  isReservationRetained,
+  needsUnreserve,
+  reservationUseOf,
+} from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import { declaredSpecOf, findVolumeSet, type VolumeSet, volumeSetsOf } from '../state/volume-sets.js';
 
@@ -113,15 +119,15 @@ function findAgentConflict(state: ServicesState, volumes: readonly string[], app
   if (first === undefined || other === undefined) return undefined;
   const name = referenceTo(other);
   const cause = `${referenceTo(first)} is on ${first.place.host} and ${name} is on ${other.place.host}, but services connect them, so they need one agent`;
-  const [lost, target] = first.state === 'lost' ? [first, other] : [other, first];
-  if (lost.state === 'lost') {
-    const agent = target.state === 'lost' ? 'AGENT' : target.place.host;
+  const [lost, target] = isReservationLost(first) ? [first, other] : [other, first];
+  if (isReservationLost(lost)) {
+    const agent = isReservationLost(target) ? 'AGENT' : target.place.host;
     const restore = sh`mesoctl volume restore ${referenceTo(lost)} --agent ${agent}`;
     const deletion = sh`mesoctl volume delete ${`${lost.appId.slice(1)}/${uuidOf(lost.instanceId).slice(0, 8)}`}`;
     return `${cause}, and ${lost.place.host} is gone. Import a backup, or run "${restore}". As a last resort, "${deletion}" lets them start with an empty volume`;
   }
   // The volumes of a deleted app cannot be imported, because no definition says what to reserve with them.
-  const [moved, { place }] = other.isKept ? [first, other] : [other, first];
+  const [moved, { place }] = reservationUseOf(other) === 'kept' ? [first, other] : [other, first];
   return `${cause}. Stop their services, and move one: ${listMoveCommands(moved, place.host).join(' && ')}`;
 }
 

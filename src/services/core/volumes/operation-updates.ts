@@ -12,7 +12,14 @@ import { requestNewOffers } from '../reservations/reservation-users.js';
 import { abandonReservation, deleteReservationRecord, putReservation } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { isProjectService } from '../state/projects.js';
-import { hasCurrentData, holdsData, needsUnreserve } from '../state/reservation-states.js';
+import {
+  hasCurrentData,
+  hasUnfinishedImport,
+  holdsData,
+  isReservationLost,
+  needsUnreserve,
+  presenceOf,
+} from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 import { ACCEPT_TIMEOUT_MS, IMPORT_RESERVATION_TIMEOUT_MS } from './volume-requests.js';
 
@@ -44,7 +51,7 @@ function handleReservationOperation(
   if (state === 'OPERATION_GONE_BY_OPERATOR') {
     if (agent_id?.value === reservation.place.agentId) handleGone(context, reservation);
   } else if (step === 'unreserve') handleFreeing(context, reservation, status);
-  else if (reservation.state !== 'creating') return;
+  else if (presenceOf(reservation) !== 'creating') return;
   else if (isOperationFailure(state)) handleFailure(context, reservation, status);
   else if (state === 'OPERATION_UNKNOWN') handleUnknown(context, reservation);
   else if (state === 'OPERATION_FINISHED' && step === 'create')
@@ -54,7 +61,7 @@ function handleReservationOperation(
 /** Handles an agent that an operator has marked gone. Its disk may still return under another agent id. */
 function handleGone(context: ServicesContext, reservation: Reservation): void {
   if (needsUnreserve(reservation)) deleteReservationRecord(context, reservation);
-  else if (reservation.state !== 'lost') markLost(context, reservation);
+  else if (!isReservationLost(reservation)) markLost(context, reservation);
 }
 
 function markLost(context: ServicesContext, reservation: Reservation): void {
@@ -64,7 +71,7 @@ function markLost(context: ServicesContext, reservation: Reservation): void {
     host: place.host,
   });
   recordVolumeEvent(context, reservation, 'unreachable', 'its persistent volumes are lost with their agent');
-  const hasData = reservation.state === 'created' && holdsData(reservation) && hasCurrentData(reservation);
+  const hasData = presenceOf(reservation) === 'created' && holdsData(reservation) && hasCurrentData(reservation);
   const isAwaited = hasData && (reservation.isKept ?? isProjectService(context.state, context.jobs, reservation.appId));
   abandonReservation(context, { ...reservation, state: 'lost', isAwaited: isAwaited || undefined });
 }
@@ -74,7 +81,7 @@ function handleFreeing(
   reservation: Reservation,
   { message, state }: mesos.OperationStatus,
 ): void {
-  if (reservation.state !== 'released') return;
+  if (presenceOf(reservation) !== 'released') return;
   if (state === 'OPERATION_FINISHED' && reservation.mayBeSplit !== true) deleteReservationRecord(context, reservation);
   else if (isOperationFailure(state))
     context.outbox.log('warn', 'failed to unreserve resources', { instance: reservation.instanceId, reason: message });
@@ -84,7 +91,7 @@ function handleFreeing(
 function handleUnknown(context: ServicesContext, reservation: Reservation): void {
   const { state, now } = context;
   const instance = state.instance(reservation.instanceId);
-  if (reservation.isImporting === true || sharedVolumeIn(reservation)) expireTasklessReservation(context, reservation);
+  if (hasUnfinishedImport(reservation) || sharedVolumeIn(reservation)) expireTasklessReservation(context, reservation);
   else if (instance?.task?.state === 'TASK_RUNNING') putReservation(context, { ...reservation, state: 'created' });
   else if (instance?.place !== undefined) return;
   else if (!state.agents.has(reservation.place.agentId)) markLost(context, reservation);
@@ -97,8 +104,8 @@ function handleUnknown(context: ServicesContext, reservation: Reservation): void
  */
 function expireTasklessReservation(context: ServicesContext, reservation: Reservation): void {
   const { unixMs } = context.now;
-  const { createdAt, isImporting } = reservation;
-  if (unixMs < createdAt + (isImporting ? IMPORT_RESERVATION_TIMEOUT_MS : ACCEPT_TIMEOUT_MS)) return;
+  const isImporting = hasUnfinishedImport(reservation);
+  if (unixMs < reservation.createdAt + (isImporting ? IMPORT_RESERVATION_TIMEOUT_MS : ACCEPT_TIMEOUT_MS)) return;
   // If the agent has the volume, mark it as created. The record may come from a snapshot taken just before the agent's
   // confirmation.
   if (reservation.size !== undefined && context.state.inventory.of(reservation)?.contents.volumes.size === 1) {
@@ -124,7 +131,7 @@ function handleFailure(context: ServicesContext, reservation: Reservation, statu
   const { appId, instanceId, place } = reservation;
   const reason = status.message ?? status.state;
   outbox.log('warn', 'failed to create persistent volumes', { instance: instanceId, host: place.host, reason });
-  const appEntry = reservation.isImporting === true ? undefined : state.appEntry(appId);
+  const appEntry = hasUnfinishedImport(reservation) ? undefined : state.appEntry(appId);
   if (appEntry !== undefined) recordVolumeFailure(context, appEntry, reservation, reason);
   if (appEntry !== undefined && status.state === 'OPERATION_FAILED') avoidAgent(context, appEntry, place.agentId);
   abandonReservation(context, { ...reservation, state: 'failed', reason, until: now.unixMs + FAILED_MS });

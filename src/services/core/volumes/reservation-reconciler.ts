@@ -29,7 +29,13 @@ import { isVolumeMounted, requestNewOffers } from '../reservations/reservation-u
 import { deleteReservationRecord, putReservation } from '../reservations/transitions.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from '../restore/restored-reservations.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
-import { holdsData, needsUnreserve } from '../state/reservation-states.js';
+import {
+  holdsData,
+  isReservationLost,
+  needsUnreserve,
+  presenceOf,
+  reservationUseOf,
+} from '../state/reservation-states.js';
 import type { ReservationHandler, ServicesContext } from '../step/context.js';
 import { findMountConflict } from '../validation/shared-volume-changes.js';
 import { OperationAttempts } from './operation-attempts.js';
@@ -96,7 +102,7 @@ export class ReservationReconciler implements ReservationHandler {
     this.#imports = imports.map(({ instanceId }) => instanceId);
     const sought = [
       ...all.filter((one) => needsUnreserve(one) || isOutOfReach(context, one) || needsTrim(context, one)),
-      ...all.filter((one) => this.resizer.needsOffer(one) || (this.#search !== undefined && one.state === 'lost')),
+      ...all.filter((one) => this.resizer.needsOffer(one) || (this.#search !== undefined && isReservationLost(one))),
     ];
     const searchFor = (one: Reservation) => ({
       role: one.role,
@@ -120,7 +126,7 @@ export class ReservationReconciler implements ReservationHandler {
     this.scheduleReconciliation(context);
     const { instanceId, mayBeSplit, place } = reservation;
     const isInUse =
-      reservation.state === 'released' &&
+      presenceOf(reservation) === 'released' &&
       (context.state.instance(instanceId) !== undefined || isVolumeMounted(context, reservation));
     if (isInUse || !isInventoryConfirmed(context.state.agents.get(place.agentId))) return;
     if (!this.#claimAttempt(context, `${instanceId} without offer`, resources)) return;
@@ -162,9 +168,9 @@ export class ReservationReconciler implements ReservationHandler {
     const { resources } = reserved;
     if (reservation === undefined) return [];
     if (isCopy(context, reservation, offer)) return [];
-    if (reservation.state !== 'released' && resources.some(isVolume)) {
+    if (presenceOf(reservation) !== 'released' && resources.some(isVolume)) {
       if (resources.some((one) => isUsedVolume(reservation, one))) handleOfferedVolumes(context, reservation, offer);
-      const others = reservation.isKept === true ? resources.filter((one) => !isVolume(one)) : [];
+      const others = reservationUseOf(reservation) === 'kept' ? resources.filter((one) => !isVolume(one)) : [];
       if (others.length === 0 || !this.#claimAttempt(context, `${id} kept`, others)) return [];
       putReservation(context, { ...(context.state.reservations.get(id) ?? reservation), mayBeSplit: true });
       return buildUnreserveOperations(others);
@@ -188,7 +194,8 @@ export class ReservationReconciler implements ReservationHandler {
     }
     // While a task that got no volumes is exiting, the disk is offered alone. The offer with the CPUs holds all the
     // rest.
-    const isLast = reservation.state === 'released' && resources.some(({ name, shared }) => name === 'cpus' || shared);
+    const isLast =
+      presenceOf(reservation) === 'released' && resources.some(({ name, shared }) => name === 'cpus' || shared);
     return buildUnreserveOperations(resources, isLast ? formatOperationId('unreserve', id) : undefined);
   }
 
@@ -212,7 +219,7 @@ export class ReservationReconciler implements ReservationHandler {
       this.invalidateDemand();
     if (state.restoreCount !== undefined || concernsProjects()) this.invalidateDemand();
     const hasNew = changed.some(({ id }) => !state.agents.has(id));
-    if (hasNew && [...state.reservations.all()].some((one) => one.state === 'lost')) this.#beginSearch(context);
+    if (hasNew && [...state.reservations.all()].some((one) => isReservationLost(one))) this.#beginSearch(context);
   }
 
   /** Schedules operation reconciliation, for example after agents were removed or a CREATE was sent. */
@@ -242,7 +249,9 @@ export class ReservationReconciler implements ReservationHandler {
       if (offerManager.claims.pinsOf(one.role, one.instanceId)?.size)
         putReservation(context, { ...one, createdAt: now.unixMs });
     const toReconcile = all
-      .filter((one) => one.state === 'creating' || (one.state !== 'lost' && !state.agents.has(one.place.agentId)))
+      .filter(
+        (one) => presenceOf(one) === 'creating' || (!isReservationLost(one) && !state.agents.has(one.place.agentId)),
+      )
       .map(({ instanceId, place }) => ({ id: formatOperationId('create', instanceId), agentId: place.agentId }));
     for (let at = 0; state.framework.isConnected && at < toReconcile.length; at += OPERATIONS_PER_CALL)
       outbox.push({
@@ -252,7 +261,7 @@ export class ReservationReconciler implements ReservationHandler {
       });
     this.scheduleReconciliation(
       context,
-      all.some((one) => one.state === 'creating') ? RECONCILE_SOON_MS : RECONCILE_INTERVAL_MS,
+      all.some((one) => presenceOf(one) === 'creating') ? RECONCILE_SOON_MS : RECONCILE_INTERVAL_MS,
     );
   }
 }
@@ -301,7 +310,7 @@ function updateInventory(
   return (
     mayBeFreed &&
     [...reservations.all()].some(
-      (one) => one.state === 'released' && one.mayBeSplit === true && inventory.of(one) === undefined,
+      (one) => presenceOf(one) === 'released' && one.mayBeSplit === true && inventory.of(one) === undefined,
     )
   );
 }
@@ -314,13 +323,15 @@ function deletedResourcesOf({ state }: ServicesContext, reservation: Reservation
   const { place, releasedVolumes = [] } = reservation;
   const entry = state.agents.get(place.agentId)?.isDraining === true ? state.inventory.of(reservation) : undefined;
   if (entry === undefined) return [];
-  if (reservation.state === 'released') return entry.resources;
+  if (presenceOf(reservation) === 'released') return entry.resources;
   return releasedVolumes.flatMap((path) => entry.contents.volumes.get(path) ?? []);
 }
 
 /** Whether a reservation that is retained only for its data still holds non-volume resources, which should be freed. */
 function needsTrim({ state }: ServicesContext, reservation: Reservation): boolean {
-  return reservation.isKept === true && state.inventory.of(reservation)?.resources.every(isVolume) === false;
+  return (
+    reservationUseOf(reservation) === 'kept' && state.inventory.of(reservation)?.resources.every(isVolume) === false
+  );
 }
 
 /** Whether the record of a failed or released reservation can be dropped without leaving an orphan on a listed agent. */
@@ -336,7 +347,7 @@ function hasExpired({ now, state }: ServicesContext, reservation: Reservation): 
 
 /** Whether the agent has confirmed that nothing is left of a released reservation that is freed in parts. */
 function isFreed({ state }: ServicesContext, reservation: Reservation): boolean {
-  if (reservation.state !== 'released' || reservation.mayBeSplit !== true) return false;
+  if (presenceOf(reservation) !== 'released' || reservation.mayBeSplit !== true) return false;
   return (
     isInventoryConfirmed(state.agents.get(reservation.place.agentId)) && state.inventory.of(reservation) === undefined
   );
@@ -388,7 +399,7 @@ function handleOfferedVolumes(
   const { state, outbox, volumes } = context;
   const place = { ...reservation.place, agentId: agent_id.value, host };
   const hasMoved = place.agentId !== reservation.place.agentId;
-  if (reservation.state === 'lost' || reservation.state === 'failed') {
+  if (isReservationLost(reservation) || presenceOf(reservation) === 'failed') {
     const { isAwaited, reason: _, until: __, ...rest } = reservation;
     outbox.log('info', 'recovered persistent volumes that were considered lost or failed', {
       instance: rest.instanceId,

@@ -25,7 +25,7 @@ import { requestNewOffers } from '../reservations/reservation-users.js';
 import { putReservation } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { type InventoryEntry, isInventoryConfirmed } from '../state/reservation-inventory.js';
-import { compareByPreference } from '../state/reservation-states.js';
+import { compareByPreference, presenceOf } from '../state/reservation-states.js';
 import { planResize, type ResizePlan, sizingOf } from '../state/resize-plan.js';
 import type { ResizeHandler, ServicesContext } from '../step/context.js';
 import { isOperationFailure } from './operation-updates.js';
@@ -89,7 +89,7 @@ export class ReservationResizer implements ResizeHandler {
   review(context: ServicesContext, appEntry: AppEntry): void {
     const { state } = context;
     for (const reservation of state.reservations.of(appEntry.app.spec.id)) {
-      if (reservation.state !== 'created') continue;
+      if (presenceOf(reservation) !== 'created') continue;
       const entry = state.inventory.of(reservation);
       const before = state.resizes.get(reservation.instanceId);
       if (entry === undefined) this.forget(context, reservation.instanceId);

@@ -19,9 +19,12 @@ import { isProjectService } from '../state/projects.js';
 import {
   compareByPreference,
   compareBySeniority,
+  compareForScaleDown,
   hasCurrentData,
+  hasOutdatedData,
   holdsData,
   isReservationRetained,
+  reservationUseOf,
 } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
@@ -47,7 +50,7 @@ export function syncResidentInstances(context: ServicesContext, appEntry: AppEnt
   leaveOutdatedReservations(
     context,
     appEntry,
-    vacant.filter((one) => one.isSpare === true && hasCurrentData(one)).length,
+    vacant.filter((one) => reservationUseOf(one) === 'spare' && hasCurrentData(one)).length,
   );
   reassignWaitingInstances(context, appEntry);
 }
@@ -55,7 +58,7 @@ export function syncResidentInstances(context: ServicesContext, appEntry: AppEnt
 /** Withdraws up to `limit` instances that wait on an outdated copy, so that they are queued again on a usable spare. */
 function leaveOutdatedReservations(context: ServicesContext, appEntry: AppEntry, limit: number): void {
   const outdated = retainedReservationsOf(context.state, appEntry).filter(
-    ({ isOutdated, isSpare }) => isOutdated === true && isSpare !== true,
+    (one) => hasOutdatedData(one) && reservationUseOf(one) === 'active',
   );
   for (const reservation of outdated.slice(0, limit)) {
     const instance = appEntry.instances.get(reservation.instanceId);
@@ -76,8 +79,8 @@ export function queueResidentInstances(
   setAsideSurplus(context, appEntry);
   const retained = retainedReservationsOf(state, appEntry);
   const isVacant = ({ instanceId }: Reservation): boolean => !appEntry.instances.has(instanceId);
-  const needed = retained.filter(({ isSpare }) => isSpare !== true);
-  const spares = retained.filter(({ isSpare }) => isSpare).sort(compareByPreference);
+  const needed = retained.filter((one) => reservationUseOf(one) === 'active');
+  const spares = retained.filter((one) => reservationUseOf(one) === 'spare').sort(compareByPreference);
   const missing = Math.max(
     0,
     appEntry.app.spec.instances - needed.length - instancesWithoutReservation(state, appEntry).length,
@@ -87,7 +90,7 @@ export function queueResidentInstances(
   const added = configIds.slice(0, homes.length + Math.max(0, missing - spares.length));
   for (const [i, configId] of added.entries()) {
     const home = homes[i];
-    if (home?.isSpare === true) activateSpare(context, home, spares.slice(missing));
+    if (home !== undefined && reservationUseOf(home) === 'spare') activateSpare(context, home, spares.slice(missing));
     queueInstance(context, appEntry, configId, home);
   }
   return added.length;
@@ -108,7 +111,9 @@ function activateSpare(context: ServicesContext, spare: Reservation, unused: rea
 export function scaleDownByData(context: ServicesContext, appEntry: AppEntry): ReconcileDecision | undefined {
   const { jobs, now, state } = context;
   const { id, instances: wanted, killSelection } = appEntry.app.spec;
-  const used = retainedReservationsOf(state, appEntry).filter((one) => one.isSpare !== true && holdsData(one));
+  const used = retainedReservationsOf(state, appEntry).filter(
+    (one) => reservationUseOf(one) === 'active' && holdsData(one),
+  );
   const added = instancesWithoutReservation(state, appEntry).slice(Math.max(0, wanted - used.length));
   const surplus = (killSelection === 'OLDEST_FIRST' ? used.toReversed() : used).slice(wanted);
   if (wanted === 0 || used.length === 0 || added.length + surplus.length === 0) return undefined;
@@ -123,7 +128,7 @@ export function scaleDownByData(context: ServicesContext, appEntry: AppEntry): R
 
 /** Marks surplus reservations as spare, so that a task that fails during a scale-down restarts with its own data. */
 function setAsideSurplus(context: ServicesContext, appEntry: AppEntry): void {
-  const needed = retainedReservationsOf(context.state, appEntry).filter(({ isSpare }) => isSpare !== true);
+  const needed = retainedReservationsOf(context.state, appEntry).filter((one) => reservationUseOf(one) === 'active');
   const surplus = needed.length - appEntry.app.spec.instances;
   if (surplus <= 0) return;
   const idle = needed.filter(
@@ -135,8 +140,7 @@ function setAsideSurplus(context: ServicesContext, appEntry: AppEntry): void {
 
 /** Returns the app's retained reservations, oldest first. Those that no task has used come last. */
 function retainedReservationsOf({ reservations }: ServicesState, { app }: AppEntry): readonly Reservation[] {
-  const retained = reservations.of(app.spec.id).filter(isReservationRetained);
-  return retained.sort((a, b) => Number(a.isBlank ?? false) - Number(b.isBlank ?? false) || compareBySeniority(a, b));
+  return reservations.of(app.spec.id).filter(isReservationRetained).sort(compareForScaleDown);
 }
 
 /**

@@ -14,6 +14,7 @@ import { requestNewOffers } from '../reservations/reservation-users.js';
 import { newReservation, putReservation } from '../reservations/transitions.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
+import { presenceOf } from '../state/reservation-states.js';
 import {
   declaredSpecOf,
   declaringPlanOf,
@@ -59,7 +60,7 @@ export class SharedVolumeReconciler {
       const resources = isInventoryConfirmed(agent) ? (state.inventory.of(reservation)?.resources ?? []) : [];
       const size = Math.max(reservation.size ?? 0, sizeOf(resources));
       if (size !== reservation.size) putReservation(context, { ...reservation, size });
-      const isMountable = reservation.state === 'created' && state.mayLaunchOn(reservation);
+      const isMountable = presenceOf(reservation) === 'created' && state.mayLaunchOn(reservation);
       for (const { id } of isMountable ? (place.volumes ?? []) : []) mountable.set(id, volume);
       const obstacle = agentBlockingReason(agent, context.now.unixMs);
       seen.set(volume, [instanceId, place.agentId, reservation.state, isMountable, obstacle, size].join());
@@ -144,7 +145,9 @@ function missingVolumesOf({ state }: ServicesContext, { volumes }: VolumeSet): r
       .of(`/${volume}`)
       .some(
         (one) =>
-          one.state === 'released' && state.agents.get(one.place.agentId)?.isAway !== true && state.inventory.of(one),
+          presenceOf(one) === 'released' &&
+          state.agents.get(one.place.agentId)?.isAway !== true &&
+          state.inventory.of(one),
       );
     return state.hasAgentList && current === undefined && otherCopy === undefined && !isAwaited;
   });
@@ -154,7 +157,7 @@ function smallVolumesOf({ state }: ServicesContext, { volumes }: VolumeSet) {
   return [...volumes].flatMap(([volume, size]) => {
     const copy = state.reservations.currentCopyOf(volume);
     const lacking = Math.max(size, copy?.wantedSize ?? 0) - (copy?.size ?? size);
-    return copy?.state === 'created' && lacking > 0 ? { copy, lacking, volume } : [];
+    return copy !== undefined && presenceOf(copy) === 'created' && lacking > 0 ? { copy, lacking, volume } : [];
   });
 }
 
@@ -206,7 +209,7 @@ function createMissingVolumes(context: ServicesContext, offer: mesos.Offer, set:
 function awaitRetry(context: ServicesContext, volume: string, agentId: string): string | undefined {
   const failures = context.state.reservations
     .of(`/${volume}`)
-    .filter(({ place, reason, state }) => state === 'failed' && reason && place.agentId === agentId)
+    .filter((one) => presenceOf(one) === 'failed' && one.reason && one.place.agentId === agentId)
     .sort((a, b) => b.createdAt - a.createdAt);
   const [last] = failures;
   const leftMs = last === undefined ? 0 : last.createdAt + retryDelayMs(failures.length) - context.now.unixMs;

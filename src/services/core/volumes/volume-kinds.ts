@@ -12,7 +12,7 @@ import { findRestartBlocker } from '../decisions/restart-blockers.js';
 import type { ReconcileDecision } from '../model/records.js';
 import { keepReservation, putReservation, releaseReservation } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { holdsData, isReservationRetained, needsUnreserve } from '../state/reservation-states.js';
+import { holdsData, isReservationRetained, needsUnreserve, reservationUseOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 
 /**
@@ -60,7 +60,7 @@ function alignReservations(context: ServicesContext, appEntry: AppEntry): void {
  * shared volumes. A stopped app's reservations are not surplus.
  */
 function isUseless({ state }: ServicesContext, appEntry: AppEntry, reservation: Reservation): boolean {
-  const { instanceId, isSpare, place } = reservation;
+  const { instanceId, place } = reservation;
   const { spec } = appEntry.app;
   const instance = appEntry.instances.get(instanceId);
   if (instance !== undefined && instance.phase !== 'waiting') return false;
@@ -68,7 +68,9 @@ function isUseless({ state }: ServicesContext, appEntry: AppEntry, reservation: 
     sharedVolumesOf(one).some(
       (volume) => (state.reservations.currentCopyOf(volume)?.place.agentId ?? place.agentId) !== place.agentId,
     );
-  const used = state.reservations.of(spec.id).filter((one) => isReservationRetained(one) && one.isSpare !== true);
-  const isSurplus = isSpare === true && spec.instances > 0 && used.length >= spec.instances;
+  const used = state.reservations
+    .of(spec.id)
+    .filter((one) => isReservationRetained(one) && reservationUseOf(one) === 'active');
+  const isSurplus = reservationUseOf(reservation) === 'spare' && spec.instances > 0 && used.length >= spec.instances;
   return isSurplus || isElsewhere((instance && appEntry.appOf(instance.configId)?.spec) ?? spec);
 }

@@ -28,7 +28,7 @@ import { isVolumeMounted, requestNewOffers } from '../reservations/reservation-u
 import { newReservation, putReservation, releaseReservation } from '../reservations/transitions.js';
 import { lineageOf } from '../state/backup-jobs.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
-import { hasCurrentData, isReservationRetained } from '../state/reservation-states.js';
+import { hasCurrentData, hasUnfinishedImport, isReservationRetained, presenceOf } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findImportableVolume } from '../state/volume-sets.js';
 import type { ServicesContext, VolumeRoom } from '../step/context.js';
@@ -125,7 +125,7 @@ export function createReservation(
   if (agent === undefined) return { type: 'unknown', what: `agent ${agentId} is not in the cluster` };
   const mismatch = shared && findAgentMismatch(state, agent, shared.set);
   const error =
-    state.reservations.of(appId).filter(({ isImporting }) => isImporting).length >= MAX_IMPORTS
+    state.reservations.of(appId).filter(hasUnfinishedImport).length >= MAX_IMPORTS
       ? `the app has ${MAX_IMPORTS} unfinished imports. Delete their volumes first`
       : ((app && validateNewReservation(state, app.spec, agent, insteadOf)) ??
         (mismatch && `the agent ${mismatch}. Choose another agent`));
@@ -173,10 +173,9 @@ function validateNewReservation(
 }
 
 /** Whether the reservation was requested for an import, and its RESERVE and CREATE are yet to be sent. */
-export function awaitsImportOffer({ createdAt, isImporting, place, state }: Reservation, unixMs: number): boolean {
-  return (
-    isImporting === true && state === 'creating' && place.volumes === undefined && unixMs < createdAt + OFFER_TIMEOUT_MS
-  );
+export function awaitsImportOffer(reservation: Reservation, unixMs: number): boolean {
+  const isUnsent = presenceOf(reservation) === 'creating' && reservation.place.volumes === undefined;
+  return isUnsent && hasUnfinishedImport(reservation) && unixMs < reservation.createdAt + OFFER_TIMEOUT_MS;
 }
 
 /** Returns the room that an import's reservation needs on its agent. */
@@ -244,7 +243,7 @@ export function markRestore(
     const reservation = context.state.reservations.get(instanceId);
     if (reservation?.appId !== appId) return { type: 'unknown', what: `${appId} has no such volumes` };
     const hasTask = (context.state.instance(instanceId)?.phase ?? 'waiting') !== 'waiting';
-    if (isUnrestored && reservation.state === 'created' && (hasTask || isVolumeMounted(context, reservation)))
+    if (isUnrestored && presenceOf(reservation) === 'created' && (hasTask || isVolumeMounted(context, reservation)))
       return refuse(`cannot restore ${appId.slice(1)}: a task may be using it. ${adviseToStop(reservation)}`);
   }
   for (const { instanceId, name } of volumes) setUnrestored(context, instanceId, name, isUnrestored);
@@ -272,7 +271,7 @@ export function finishImport(
   const replaced = insteadOf === undefined || insteadOf === instanceId ? undefined : state.reservations.get(insteadOf);
   if (reservation?.appId !== appId || (replaced !== undefined && replaced.appId !== appId))
     return { type: 'unknown', what: `${appId} has no such volumes` };
-  if (reservation.state !== 'created')
+  if (presenceOf(reservation) !== 'created')
     return refuse(`cannot import into the volumes of ${instanceId}: their state is ${reservation.state}`);
   const missing = recordImportedVolume(
     context,
@@ -295,7 +294,7 @@ export function finishImport(
     return refuse(
       `cannot finish the import: a task of ${replaced.instanceId} may be using its volumes. ${adviseToStop(replaced)}`,
     );
-  if (replaced?.state === 'created' && isVolumeMounted(context, replaced))
+  if (replaced !== undefined && presenceOf(replaced) === 'created' && isVolumeMounted(context, replaced))
     return refuse(`cannot finish the import: a task may be using ${shared}. ${adviseToStop(replaced)}`);
   preferReservation(
     context,
