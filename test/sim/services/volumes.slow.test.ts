@@ -118,8 +118,8 @@ const UNAWAITED_TASK = bug(
 const BUGS = [
   bug(
     'scaling down deletes data',
-    'volumes/residents.ts',
-    '{ ...reservation, isSpare: true, usedUntil }',
+    'reservations/transitions.ts',
+    '{ ...reservation, isSpare: true, usedUntil: context.now.unixMs }',
     "{ ...reservation, state: 'released' }",
   ),
   bug(
@@ -153,12 +153,14 @@ const BUGS = [
     'if (reservation === undefined) return [];',
     'if (reservation === undefined) return buildUnreserveOperations(resources);',
   ),
-  bug(
-    'a task starts during an import',
-    'state/services-state.ts',
-    ' && dataHoldOf(this.#statusOf(reservation)) === undefined',
-    '',
-  ),
+  {
+    name: 'a task starts during an import',
+    changes: [
+      { file: 'state/services-state.ts', from: ' && dataHoldOf(this.#statusOf(reservation)) === undefined', to: '' },
+      // The transition's assertion would stop the launch before the simulation sees it.
+      { file: 'reservations/transitions.ts', from: 'if (known !== undefined)\n', to: 'if (false)\n' },
+    ],
+  },
   bug(
     'a lost operation is never repeated',
     'volumes/reservation-resizer.ts',

@@ -14,7 +14,7 @@ import { routeDrainMsOf, stopInstance } from '../instances/instances.js';
 import { jobIdInChange } from '../protocol/job-change.js';
 import type { AppChange, AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { isVolumeMounted } from '../reservations/reservation-users.js';
-import { putReservation, releaseReservation } from '../reservations/transitions.js';
+import { releaseReservation, setAsideChosen } from '../reservations/transitions.js';
 import { cancelDeployment } from '../rollouts/deployments.js';
 import { beginRollback, forgetFailures, isRolloutHalted, setRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
@@ -129,9 +129,8 @@ function killInstances(
     answer = changeApps(context, { type: 'apps', apps: scaleDownChanges(context, instances), force: change.force }, by);
     if (answer.type !== 'deployed') return answer;
     // The caller has chosen which data leaves the service.
-    const { unixMs } = context.now;
     for (const one of instances.flatMap(({ id, phase }) => (phase !== 'stopping' && state.reservations.get(id)) || []))
-      putReservation(context, { ...one, isSpare: true, usedUntil: unixMs, joinedAt: unixMs });
+      setAsideChosen(context, one);
   }
   const cause = `${by.principal ?? 'a client'} requested a ${change.wipe ? 'wipe' : 'kill'}`;
   for (const instance of instances) recordInstanceEvent(context, instance, 'stopped', cause);

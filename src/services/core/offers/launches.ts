@@ -7,7 +7,7 @@ import { appIdFromInstanceId, parseTaskId } from '../../records/instance-id.js';
 import { taskIdOf } from '../../records/instances.js';
 import { markInstancePlaced } from '../instances/instances.js';
 import type { AcceptEffect } from '../protocol/protocol.js';
-import { recordReservation, recordSharedWrites } from '../reservations/transitions.js';
+import { recordLaunch, recordSharedWrites } from '../reservations/transitions.js';
 import type { ServicesContext } from '../step/context.js';
 import { listAwaitedHomes } from '../volumes/host-paths.js';
 
@@ -33,8 +33,7 @@ export function recordPlacements(context: ServicesContext, tasks: readonly Place
     const instance = appEntry?.instances.get(placed.instanceId);
     if (appEntry === undefined || instance === undefined) ofJobs.push(placed);
     else markInstancePlaced(context, appEntry, instance, placed.place);
-    if (instance !== undefined && placed.place.volumes !== undefined)
-      recordReservation(context, instance, placed.place);
+    if (instance !== undefined && placed.place.volumes !== undefined) recordLaunch(context, instance, placed.place);
     if (state.mountableVolumes.size > 0) recordSharedWrites(context, placed.task);
   }
   if (ofJobs.length > 0) options.jobs?.placed(ofJobs, context.jobsHost);

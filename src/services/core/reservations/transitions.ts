@@ -1,27 +1,72 @@
 /**
- * Lifecycle of a reservation: it is created with its instance's first task, survives task restarts, and is released
- * only at a user's request.
+ * Every change of a reservation's record. No other file writes one. `state/reservation-states.ts` explains the states.
  *
- * Invariants: it is stored before its RESERVE is sent, and stored as "released" before its DESTROY. A reservation with
+ * presence   (new) ── recordLaunch, beginImport, recordCreateRequest ──> creating
+ *
+ *            creating ── markCreated ──> created
+ *            creating ── markFailed ───> failed ──────────┐
+ *            creating ── markLost ─────> lost ────────────┤
+ *            created ─── markLost ─────> lost or awaited ─┴── recover ──> created
+ *            awaited ─── markReplaced ─> lost
+ *
+ *            any ── releaseReservation ──> released <── releaseOrphan ── (new)
+ *            any ── deleteReservationRecord ──> (no record)
+ *
+ * use        active ── setAside, setAsideChosen, setAsideOutdated, markReplaced, recover (unless awaited) ──> spare
+ *            spare ─── activate ──> active
+ *            active or spare ── keepReservation ──> kept ── reattach ──> spare
+ *
+ * content    (new) ── beginImport ──> importing ── completeImport ──> current
+ *            current ── markUnrestored ──> unrestored ── unmarkUnrestored, recordImport, recordLaunch ──> current
+ *            current or unrestored ── markReplaced, recover ──> outdated ── completeImport ──> current
+ *            importing ── markReplaced, recover ──> outdated-import ── completeImport ──> current
+ *
+ * A transition asserts only the states by which its callers select the record, and accepts any value of the others. An
+ * unusual stored combination therefore cannot fail an assertion. Only a caller without that test can.
+ *
+ * Invariants: a reservation is stored before its RESERVE is sent, and stored as released before its DESTROY. One with
  * volumes is released only by `wipe`, by deleting its app or project, or by deleting it as an orphan.
  */
 
-import { assertPresent } from '../../../base/assert.js';
+import { assert, assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { DataVersion } from '../../../wire/volume-transfer.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
-import { formatInstanceId } from '../../records/instance-id.js';
+import { formatInstanceId, uuidOf } from '../../records/instance-id.js';
 import type { Instance, InstancePlacement } from '../../records/instances.js';
-import { dataVersionOf, outlivesApp, type Reservation } from '../../records/reservations.js';
+import { dataVersionOf, outlivesApp, type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import { hostUsersOf } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { stopInstance } from '../instances/instances.js';
-import { hasCurrentData, holdsData, needsUnreserve } from '../state/reservation-states.js';
+import type { OrphanedReservation } from '../model/view.js';
+import { lineageOf } from '../state/backup-jobs.js';
+import { isProjectService } from '../state/projects.js';
+import {
+  compareBySeniority,
+  contentOf,
+  hasCurrentData,
+  hasOutdatedData,
+  holdsData,
+  isReservationRetained,
+  needsUnreserve,
+  presenceOf,
+  type ReservationContent,
+  type ReservationPresence,
+  type ReservationUse,
+  reservationUseOf,
+} from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
-import { needsReservation } from './reservation-users.js';
+import { needsReservation, requestNewOffers } from './reservation-users.js';
 
+/** How long a failed reservation is tracked, so that leftovers of its RESERVE can be unreserved. */
+const FAILED_MS = 600_000;
 /** How long a released reservation waits for an agent that has left the cluster. If the agent returns later, it is an orphan. */
 const RELEASED_MS = 7 * 24 * 3_600_000;
+/** Values of `usedUntil` that rank a spare behind all others. */
+const SUPERSEDED = -1;
+const NEVER_USED = -2;
+
+/* ---------------------------------------------------------------- new records */
 
 export function loadReservation(context: ServicesContext, reservation: Reservation): void {
   const { state, volumes } = context;
@@ -32,48 +77,10 @@ export function loadReservation(context: ServicesContext, reservation: Reservati
   if (!state.apps.has(reservation.appId) && !outlivesApp(reservation)) releaseReservation(context, reservation);
 }
 
-export function putReservation(context: ServicesContext, reservation: Reservation): void {
-  const { state, outbox, volumes } = context;
-  const before = state.reservations.get(reservation.instanceId);
-  if (before === undefined) state.countRole(reservation.role, 1);
-  state.haveBackupInputsChanged ||= !isDeepEqual(before && backupInputsOf(before), backupInputsOf(reservation));
-  state.reservations.set(reservation);
-  outbox.put({ kind: 'reservation', reservation });
-  if (reservation.state !== 'created') volumes.resizer.forget(context, reservation.instanceId);
-  if (needsUnreserve(reservation) || reservation.releasedVolumes !== undefined || outlivesApp(reservation))
-    volumes.invalidateDemand();
-  touch(context, reservation);
-}
-
-/** Returns the fields of a reservation that backup jobs depend on. A task relaunch changes none of them. */
-function backupInputsOf(reservation: Reservation): readonly unknown[] {
-  const { appId, isKept, isSpare, lineage, place, role, state, unrestoredVolumes } = reservation;
-  const content = [lineage, dataVersionOf(reservation).id, hasCurrentData(reservation), unrestoredVolumes];
-  return [appId, role, state, isKept, isSpare, content, place.agentId, place.volumes];
-}
-
-export function deleteReservationRecord(context: ServicesContext, reservation: Reservation): void {
-  const { state, outbox, volumes } = context;
-  state.reservations.delete(reservation);
-  state.haveBackupInputsChanged = true;
-  state.countRole(reservation.role, -1);
-  outbox.remove({ kind: 'reservation', id: reservation.instanceId });
-  const { appId: name, hostUsers = [''], role } = reservation;
-  const spec = state.apps.get(name)?.spec;
-  if (reservation.state !== 'failed')
-    context.recordDeletion({ kind: 'volume', name, role, users: spec?.role === role ? hostUsersOf(spec) : hostUsers });
-  volumes.invalidateDemand();
-  touch(context, reservation);
-}
-
-function touch({ state, changed }: ServicesContext, { appId }: Reservation): void {
-  const appEntry = state.appEntry(appId);
-  if (appEntry === undefined) return;
-  appEntry.revision++;
-  changed.add(appId);
-}
-
-/** Builds the record of a new reservation on the agent, to be created without launching a task. */
+/**
+ * Builds the record of a new reservation on the agent, to be created without launching a task. `beginImport` or
+ * `recordCreateRequest` stores it.
+ */
 export function newReservation(
   { now, options, state }: ServicesContext,
   appId: string,
@@ -93,7 +100,7 @@ export function newReservation(
 }
 
 /** Creates or updates the reservation of a newly placed instance with persistent volumes. */
-export function recordReservation(
+export function recordLaunch(
   context: ServicesContext,
   { appId, id, incarnation, configId }: Instance,
   place: InstancePlacement,
@@ -101,6 +108,8 @@ export function recordReservation(
   const app = context.state.appEntry(appId)?.appOf(configId);
   const { cpus, pod, role } = assertPresent(app, 'a placed instance must have a definition').spec;
   const known = context.state.reservations.get(id);
+  if (known !== undefined)
+    assertState(known, { presence: ['creating', 'created'], content: ['current', 'unrestored'] });
   const first = { instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs } as const;
   const { restoreCount } = context.state;
   const placed = { ...(known ?? first), cpus: pod && cpus, incarnation, place, restoreCount };
@@ -111,14 +120,289 @@ export function recordReservation(
   ].filter((name) => !place.volumes?.some(({ containerPath }) => containerPath === name));
   const formerVolumes = former.length > 0 ? former : undefined;
   const isBlank = known === undefined && data !== undefined ? true : known?.isBlank;
-  putReservation(context, { ...placed, data, formerVolumes, isBlank, unrestoredVolumes: undefined });
+  put(context, { ...placed, data, formerVolumes, isBlank, unrestoredVolumes: undefined });
   if (known === undefined) context.volumes.scheduleReconciliation(context);
+}
+
+/** Stores the volumes and ports of a reservation without a task. Call it in the step that sends its RESERVE and CREATE. */
+export function recordCreateRequest(
+  context: ServicesContext,
+  reservation: Reservation,
+  place: InstancePlacement,
+): void {
+  assertState(reservation, { presence: ['creating'] });
+  put(context, { ...reservation, reason: undefined, place });
+}
+
+/* ---------------------------------------------------------------- presence */
+
+export function markCreated(context: ServicesContext, reservation: Reservation): void {
+  assertState(reservation, { presence: ['creating'] });
+  put(context, { ...reservation, state: 'created' });
+}
+
+/** Records that the volumes were never created, and stops the instance. Its replacement gets new volumes. */
+export function markFailed(context: ServicesContext, reservation: Reservation, reason: string | undefined): void {
+  assertState(reservation, { presence: ['creating'] });
+  putAndStop(context, { ...reservation, state: 'failed', reason, until: context.now.unixMs + FAILED_MS });
+}
+
+/**
+ * Records that the agent is gone, and stops the instance. The current data of a project becomes awaited. The replacement
+ * of any other instance gets new volumes.
+ */
+export function markLost(context: ServicesContext, reservation: Reservation): void {
+  assertState(reservation, { presence: ['creating', 'created'] });
+  const { jobs, state } = context;
+  const hasData = presenceOf(reservation) === 'created' && holdsData(reservation) && hasCurrentData(reservation);
+  const isAwaited =
+    hasData && (reservationUseOf(reservation) === 'kept' || isProjectService(state, jobs, reservation.appId));
+  putAndStop(context, { ...reservation, state: 'lost', isAwaited: isAwaited || undefined });
+}
+
+/** Records that the volumes were offered at `place`. An awaited reservation resumes its use, and any other becomes spare. */
+export function recover(context: ServicesContext, reservation: Reservation, place: InstancePlacement): void {
+  assertState(reservation, { presence: ['failed', 'lost', 'awaited'] });
+  const { isAwaited, reason: _, until: __, ...rest } = reservation;
+  // A copy of a shared volume is outdated if another copy has become the current one in the meantime.
+  const current = context.state.reservations.currentCopyOf(sharedVolumeIn(rest) ?? '') ?? reservation;
+  const isOutdated = current === reservation ? rest.isOutdated : true;
+  const rank = isAwaited ? undefined : { isSpare: true, joinedAt: context.now.unixMs };
+  put(context, { ...rest, ...rank, place, state: 'created', isOutdated });
+  if (isAwaited) requestNewOffers(context, rest.appId);
+  context.volumes.invalidateDemand();
+}
+
+/** Marks a reservation as released. Its volumes are destroyed once no task uses them and their agent is connected. */
+export function releaseReservation(context: ServicesContext, reservation: Reservation): void {
+  const { until = context.now.unixMs + RELEASED_MS } = reservation;
+  if (presenceOf(reservation) !== 'released') putAndStop(context, { ...reservation, state: 'released', until });
+}
+
+/** Gives an orphan a released record, so that its volumes are destroyed. */
+export function releaseOrphan(context: ServicesContext, orphan: OrphanedReservation): void {
+  const { now, state } = context;
+  const { agentId, appId, host, instanceId, role, volumes } = orphan;
+  releaseReservation(context, {
+    instanceId,
+    appId,
+    role,
+    state: 'created',
+    createdAt: now.unixMs,
+    incarnation: 0,
+    place: { agentId, host, values: {}, ports: [], launchedAt: now.unixMs, volumes },
+    mayBeSplit: true,
+    wasOrphan: true,
+    restoreCount: state.restoreCount,
+  });
+}
+
+/** Deletes the record. Any volumes that still exist become orphans. */
+export function deleteReservationRecord(context: ServicesContext, reservation: Reservation): void {
+  const { state, outbox, volumes } = context;
+  state.reservations.delete(reservation);
+  state.haveBackupInputsChanged = true;
+  state.countRole(reservation.role, -1);
+  outbox.remove({ kind: 'reservation', id: reservation.instanceId });
+  const { appId: name, hostUsers = [''], role } = reservation;
+  const spec = state.apps.get(name)?.spec;
+  if (presenceOf(reservation) !== 'failed')
+    context.recordDeletion({ kind: 'volume', name, role, users: spec?.role === role ? hostUsersOf(spec) : hostUsers });
+  volumes.invalidateDemand();
+  touch(context, reservation);
+}
+
+/* ---------------------------------------------------------------- use */
+
+/** Makes a surplus reservation the spare that a scale-up takes first. */
+export function setAside(context: ServicesContext, reservation: Reservation): void {
+  assertState(reservation, { use: ['active'] });
+  put(context, { ...reservation, isSpare: true, usedUntil: context.now.unixMs });
+}
+
+/**
+ * Sets aside the reservation of an instance that the operator kills and scales. Its data also becomes the youngest. It
+ * may be spare already, if a scale-down was under way.
+ */
+export function setAsideChosen(context: ServicesContext, reservation: Reservation): void {
+  const { unixMs } = context.now;
+  put(context, { ...reservation, isSpare: true, usedUntil: unixMs, joinedAt: unixMs });
+}
+
+/** Sets aside an outdated copy on which an instance has waited. It keeps its rank behind the other spares. */
+export function setAsideOutdated(context: ServicesContext, reservation: Reservation): void {
+  assertState(reservation, { use: ['active'], content: ['outdated', 'outdated-import'] });
+  put(context, { ...reservation, isSpare: true });
+}
+
+/**
+ * Puts a spare back into use. The older ones among the `unused` spares become the youngest, so that a later scale-down
+ * does not return to their data.
+ */
+export function activate(context: ServicesContext, spare: Reservation, unused: readonly Reservation[]): void {
+  assertState(spare, { use: ['spare'] });
+  put(context, { ...spare, isSpare: undefined });
+  for (const one of unused)
+    if (hasCurrentData(one) && compareBySeniority(one, spare) < 0)
+      put(context, { ...one, joinedAt: context.now.unixMs + 1 });
+}
+
+/**
+ * Detaches an unused reservation from its app. Its volumes are retained, and its other resources are freed. A
+ * reservation without volumes is released.
+ */
+export function keepReservation(context: ServicesContext, reservation: Reservation): void {
+  assertState(reservation, { use: ['active', 'spare'] });
+  const usedUntil = reservationUseOf(reservation) === 'spare' ? reservation.usedUntil : context.now.unixMs;
+  context.volumes.resizer.forget(context, reservation.instanceId);
+  if (!holdsData(reservation)) releaseReservation(context, reservation);
+  else if (!needsUnreserve(reservation)) {
+    const spec = context.state.apps.get(reservation.appId)?.spec;
+    const kept = { isKept: true, isSpare: true, hostUsers: spec && hostUsersOf(spec), usedUntil } as const;
+    put(context, { ...reservation, ...kept, releasedVolumes: undefined });
+  }
+}
+
+/** Returns a kept reservation to its app, which has volumes of its own again. */
+export function reattach(context: ServicesContext, reservation: Reservation): void {
+  assertState(reservation, { use: ['kept'] });
+  put(context, { ...reservation, isKept: undefined, hostUsers: undefined });
+}
+
+/* ---------------------------------------------------------------- content */
+
+/** Stores a new reservation as a spare on which no task starts until its import has finished. */
+export function beginImport(
+  context: ServicesContext,
+  reservation: Reservation,
+  { insteadOf, size, values }: Pick<Reservation, 'insteadOf' | 'size'> & Pick<InstancePlacement, 'values'>,
+): void {
+  assertState(reservation, { presence: ['creating'], use: ['active'], content: ['current'] });
+  const place = { ...reservation.place, values };
+  put(context, { ...reservation, size, isSpare: true, isImporting: true, insteadOf, usedUntil: NEVER_USED, place });
+}
+
+export interface ImportedContent extends Pick<Reservation, 'data' | 'gap' | 'importedVolumes'> {
+  /** The name of the volume that was filled. Undefined if all were. */
+  readonly volume: string | undefined;
+}
+
+/** Stores what an import has written. The import holds the reservation until `completeImport`. */
+export function recordImport(
+  context: ServicesContext,
+  reservation: Reservation,
+  { data, gap, importedVolumes, volume }: ImportedContent,
+): void {
+  assertState(reservation, { presence: ['created'] });
+  put(context, {
+    ...reservation,
+    data,
+    gap,
+    hasNewerWrites: undefined,
+    importedVolumes,
+    isBlank: undefined,
+    unrestoredVolumes: reservation.unrestoredVolumes?.filter((name) => name !== (volume ?? name)),
+  });
+  context.state.haveBackupInputsChanged = true;
+  requestNewOffers(context, reservation.appId);
+}
+
+/**
+ * Makes an imported copy the current one. It takes the rank of `replaced` if that is a usable spare, and otherwise comes
+ * first among the spares. Call `markReplaced` afterwards, so that a half-stored step leaves a current copy.
+ */
+export function completeImport(
+  context: ServicesContext,
+  reservation: Reservation,
+  replaced: Reservation | undefined,
+): void {
+  assertState(reservation, { presence: ['created'] });
+  const { now, state } = context;
+  const isUsable = replaced !== undefined && isReservationRetained(replaced) && hasCurrentData(replaced);
+  const usedUntil =
+    isUsable && reservationUseOf(replaced) !== 'active'
+      ? (replaced.usedUntil ?? 0)
+      : Math.max(now.unixMs, ...state.reservations.of(reservation.appId).map((one) => (one.usedUntil ?? 0) + 1));
+  const { id, since } = lineageOf(replaced ?? reservation);
+  // An outdated copy that is refilled without replacing another becomes a separate instance, with a new lineage.
+  const isSeparate = replaced === undefined && hasOutdatedData(reservation);
+  const lineage = {
+    id: isSeparate ? `${uuidOf(reservation.instanceId)}-${now.unixMs}` : id,
+    since: Math.max(now.unixMs, since + 1),
+  };
+  put(context, {
+    ...reservation,
+    isImporting: undefined,
+    isOutdated: undefined,
+    insteadOf: undefined,
+    importedVolumes: undefined,
+    lineage,
+    joinedAt: isSeparate ? now.unixMs : ((replaced ?? reservation).joinedAt ?? replaced?.createdAt),
+    restoreCount: state.restoreCount,
+    usedUntil,
+  });
+  context.volumes.invalidateDemand();
+}
+
+/** Makes the copy that an import has replaced an outdated spare. The operator may name a copy in any state. */
+export function markReplaced(context: ServicesContext, reservation: Reservation): void {
+  put(context, {
+    ...reservation,
+    isSpare: true,
+    isOutdated: true,
+    isAwaited: undefined,
+    unrestoredVolumes: undefined,
+    usedUntil: SUPERSEDED,
+  });
+}
+
+/** Holds the reservation, in any state, until a restore from a backup has filled its volume `name`. */
+export function markUnrestored(context: ServicesContext, reservation: Reservation, name: string): void {
+  const { unrestoredVolumes: before = [] } = reservation;
+  if (!before.includes(name)) putUnrestored(context, reservation, [...before, name]);
+}
+
+/** Undoes `markUnrestored`, after a restore has failed before its first change. */
+export function unmarkUnrestored(context: ServicesContext, reservation: Reservation, name: string): void {
+  const { unrestoredVolumes: before = [] } = reservation;
+  const names = before.filter((one) => one !== name);
+  if (names.length < before.length) putUnrestored(context, reservation, names);
+}
+
+function putUnrestored(context: ServicesContext, reservation: Reservation, names: readonly string[]): void {
+  put(context, { ...reservation, unrestoredVolumes: names.length > 0 ? names : undefined });
+  requestNewOffers(context, reservation.appId);
+}
+
+/* ---------------------------------------------------------------- changes within a state */
+
+/** The fields that change on their own, and that no named state depends on. */
+export type ReservationDetails = Partial<
+  Pick<
+    Reservation,
+    | 'createdAt'
+    | 'hasNewerWrites'
+    | 'hostUsers'
+    | 'lastBackup'
+    | 'mayBeSplit'
+    | 'place'
+    | 'reason'
+    | 'releasedVolumes'
+    | 'restoreCount'
+    | 'seenCopies'
+    | 'size'
+    | 'wantedSize'
+  >
+>;
+
+export function updateDetails(context: ServicesContext, reservation: Reservation, details: ReservationDetails): void {
+  put(context, { ...reservation, ...details });
 }
 
 /** Records that a task has started on the instance's volumes. */
 export function recordUse(context: ServicesContext, instanceId: string): void {
   const reservation = context.state.reservations.get(instanceId);
-  if (reservation?.isBlank) putReservation(context, { ...reservation, isBlank: undefined });
+  if (reservation?.isBlank) put(context, { ...reservation, isBlank: undefined });
 }
 
 /** Raises the generation of each shared volume that a newly placed task can write. */
@@ -131,7 +415,7 @@ export function recordSharedWrites(context: ServicesContext, { resources = [] }:
   }
 }
 
-/** Stores and returns the next version. Unlike `putReservation`, it starts no review of all volumes. */
+/** Stores and returns the next version. Unlike the other changes, it starts no review of all volumes. */
 export function raiseGeneration(context: ServicesContext, before: Reservation): DataVersion {
   const reservation = { ...before, data: nextVersionOf(context, before) };
   context.state.reservations.set(reservation);
@@ -144,32 +428,62 @@ function nextVersionOf({ now }: ServicesContext, reservation: Reservation): Data
   return { id, generation: Math.max(generation + 1, Math.floor(now.unixMs)) };
 }
 
-/** Stores a failed, lost or released reservation and stops its instance. A replacement gets new volumes, unless these are awaited. */
-export function abandonReservation(context: ServicesContext, reservation: Reservation): void {
-  putReservation(context, reservation);
+/* ---------------------------------------------------------------- storing */
+
+/** The states from which a transition starts. An omitted list allows every value. */
+interface StartingStates {
+  readonly presence?: readonly ReservationPresence[];
+  readonly use?: readonly ReservationUse[];
+  readonly content?: readonly ReservationContent[];
+}
+
+function assertState(reservation: Reservation, allowed: StartingStates): void {
+  const presence = presenceOf(reservation);
+  const use = reservationUseOf(reservation);
+  const content = contentOf(reservation);
+  const matches = [
+    allowed.presence?.includes(presence),
+    allowed.use?.includes(use),
+    allowed.content?.includes(content),
+  ];
+  assert(
+    !matches.includes(false),
+    `cannot change reservation ${reservation.instanceId}: the transition does not start from ${presence}, ${use}, ${content}`,
+  );
+}
+
+function put(context: ServicesContext, reservation: Reservation): void {
+  const { state, outbox, volumes } = context;
+  const before = state.reservations.get(reservation.instanceId);
+  if (before === undefined) state.countRole(reservation.role, 1);
+  state.haveBackupInputsChanged ||= !isDeepEqual(before && backupInputsOf(before), backupInputsOf(reservation));
+  state.reservations.set(reservation);
+  outbox.put({ kind: 'reservation', reservation });
+  if (presenceOf(reservation) !== 'created') volumes.resizer.forget(context, reservation.instanceId);
+  if (needsUnreserve(reservation) || reservation.releasedVolumes !== undefined || outlivesApp(reservation))
+    volumes.invalidateDemand();
+  touch(context, reservation);
+}
+
+/** Stores a failed, lost or released reservation, and stops its instance. */
+function putAndStop(context: ServicesContext, reservation: Reservation): void {
+  put(context, reservation);
   const appEntry = context.state.appEntry(reservation.appId);
   const instance = appEntry?.instances.get(reservation.instanceId);
   if (appEntry !== undefined && instance !== undefined && needsReservation(instance, reservation))
     stopInstance(context, appEntry, instance, 0);
 }
 
-/** Marks a reservation as released. Its volumes are destroyed once no task uses them and their agent is connected. */
-export function releaseReservation(context: ServicesContext, reservation: Reservation): void {
-  const { state, until = context.now.unixMs + RELEASED_MS } = reservation;
-  if (state !== 'released') abandonReservation(context, { ...reservation, state: 'released', until });
+/** Returns the fields of a reservation that backup jobs depend on. A task relaunch changes none of them. */
+function backupInputsOf(reservation: Reservation): readonly unknown[] {
+  const { appId, isKept, isSpare, lineage, place, role, state, unrestoredVolumes } = reservation;
+  const content = [lineage, dataVersionOf(reservation).id, hasCurrentData(reservation), unrestoredVolumes];
+  return [appId, role, state, isKept, isSpare, content, place.agentId, place.volumes];
 }
 
-/**
- * Detaches an unused reservation from its app. Its volumes are retained, and its other resources are freed. A
- * reservation without volumes is released.
- */
-export function keepReservation(context: ServicesContext, reservation: Reservation): void {
-  const usedUntil = reservation.isSpare === true ? reservation.usedUntil : context.now.unixMs;
-  context.volumes.resizer.forget(context, reservation.instanceId);
-  if (!holdsData(reservation)) releaseReservation(context, reservation);
-  else if (!needsUnreserve(reservation)) {
-    const spec = context.state.apps.get(reservation.appId)?.spec;
-    const kept = { isKept: true, isSpare: true, hostUsers: spec && hostUsersOf(spec), usedUntil } as const;
-    putReservation(context, { ...reservation, ...kept, releasedVolumes: undefined });
-  }
+function touch({ state, changed }: ServicesContext, { appId }: Reservation): void {
+  const appEntry = state.appEntry(appId);
+  if (appEntry === undefined) return;
+  appEntry.revision++;
+  changed.add(appId);
 }

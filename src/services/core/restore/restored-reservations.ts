@@ -22,9 +22,9 @@ import type { OrphanedReservation } from '../model/view.js';
 import { requestNewOffers } from '../reservations/reservation-users.js';
 import {
   deleteReservationRecord,
-  putReservation,
   raiseGeneration,
   releaseReservation,
+  updateDetails,
 } from '../reservations/transitions.js';
 import { isProjectService } from '../state/projects.js';
 import {
@@ -63,7 +63,7 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
   // becomes an orphan like any copy created after the snapshot.
   if (!hasCurrentData(reservation) && reservationUseOf(reservation) !== 'active')
     deleteReservationRecord(context, reservation);
-  else putReservation(context, { ...withForgottenWrites(context, reservation), restoreCount: state.restoreCount });
+  else updateDetails(context, withForgottenWrites(context, reservation), { restoreCount: state.restoreCount });
   volumes.invalidateDemand();
 }
 
@@ -145,7 +145,7 @@ function trackOtherCopies(context: ServicesContext, reservation: Reservation, pr
   );
   const copies = [...present.map(({ agentId, host, instanceId }) => ({ agentId, host, instanceId })), ...absent];
   if (isOfProject(context, reservation) && !isDeepEqual(copies, before))
-    putReservation(context, { ...reservation, seenCopies: { restoreCount, copies } });
+    updateDetails(context, reservation, { seenCopies: { restoreCount, copies } });
   return copies.map(({ host, instanceId }, i) => ({
     instanceId,
     host,

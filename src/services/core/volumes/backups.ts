@@ -8,7 +8,7 @@ import { dataVersionOf } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { JobChange } from '../protocol/job-protocol.js';
-import { putReservation } from '../reservations/transitions.js';
+import { updateDetails } from '../reservations/transitions.js';
 import {
   backupNamesOf,
   backupPlanOf,
@@ -71,7 +71,7 @@ function recordBackups(context: ServicesContext): void {
       const copy = state.reservations.of(`/${app}`).find(({ place }) => place.volumes?.some((one) => one.id === id));
       if (copy === undefined || (copy.lastBackup?.at ?? 0) >= at) continue;
       const lastBackup = { at, volumes: volumes.map((one) => one.id), data: data ?? dataVersionOf(copy) };
-      putReservation(context, { ...copy, lastBackup });
+      updateDetails(context, copy, { lastBackup });
     }
   }
 }

@@ -9,22 +9,12 @@ import { taskIdOf } from '../../records/instances.js';
 import { type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import { recordVolumeEvent } from '../events/record-events.js';
 import { requestNewOffers } from '../reservations/reservation-users.js';
-import { abandonReservation, deleteReservationRecord, putReservation } from '../reservations/transitions.js';
+import { deleteReservationRecord, markCreated, markFailed, markLost } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { isProjectService } from '../state/projects.js';
-import {
-  hasCurrentData,
-  hasUnfinishedImport,
-  holdsData,
-  isReservationLost,
-  needsUnreserve,
-  presenceOf,
-} from '../state/reservation-states.js';
+import { hasUnfinishedImport, isReservationLost, needsUnreserve, presenceOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 import { ACCEPT_TIMEOUT_MS, IMPORT_RESERVATION_TIMEOUT_MS } from './volume-requests.js';
 
-/** How long a failed reservation is tracked, so that leftovers of its RESERVE can be unreserved. */
-const FAILED_MS = 600_000;
 /** How long an app avoids an agent that failed to create one of its volumes. */
 const AVOID_AGENT_MS = 60_000;
 
@@ -54,26 +44,23 @@ function handleReservationOperation(
   else if (presenceOf(reservation) !== 'creating') return;
   else if (isOperationFailure(state)) handleFailure(context, reservation, status);
   else if (state === 'OPERATION_UNKNOWN') handleUnknown(context, reservation);
-  else if (state === 'OPERATION_FINISHED' && step === 'create')
-    putReservation(context, { ...reservation, state: 'created' });
+  else if (state === 'OPERATION_FINISHED' && step === 'create') markCreated(context, reservation);
 }
 
 /** Handles an agent that an operator has marked gone. Its disk may still return under another agent id. */
 function handleGone(context: ServicesContext, reservation: Reservation): void {
   if (needsUnreserve(reservation)) deleteReservationRecord(context, reservation);
-  else if (!isReservationLost(reservation)) markLost(context, reservation);
+  else if (!isReservationLost(reservation)) handleLoss(context, reservation);
 }
 
-function markLost(context: ServicesContext, reservation: Reservation): void {
+function handleLoss(context: ServicesContext, reservation: Reservation): void {
   const { instanceId: instance, place } = reservation;
   context.outbox.log('warn', 'persistent volumes are lost: their agent was removed from the cluster', {
     instance,
     host: place.host,
   });
   recordVolumeEvent(context, reservation, 'unreachable', 'its persistent volumes are lost with their agent');
-  const hasData = presenceOf(reservation) === 'created' && holdsData(reservation) && hasCurrentData(reservation);
-  const isAwaited = hasData && (reservation.isKept ?? isProjectService(context.state, context.jobs, reservation.appId));
-  abandonReservation(context, { ...reservation, state: 'lost', isAwaited: isAwaited || undefined });
+  markLost(context, reservation);
 }
 
 function handleFreeing(
@@ -89,13 +76,13 @@ function handleFreeing(
 
 /** Handles OPERATION_UNKNOWN. It does not prove failure while the ACCEPT may be in flight or the agent is absent. */
 function handleUnknown(context: ServicesContext, reservation: Reservation): void {
-  const { state, now } = context;
+  const { state } = context;
   const instance = state.instance(reservation.instanceId);
   if (hasUnfinishedImport(reservation) || sharedVolumeIn(reservation)) expireTasklessReservation(context, reservation);
-  else if (instance?.task?.state === 'TASK_RUNNING') putReservation(context, { ...reservation, state: 'created' });
+  else if (instance?.task?.state === 'TASK_RUNNING') markCreated(context, reservation);
   else if (instance?.place !== undefined) return;
-  else if (!state.agents.has(reservation.place.agentId)) markLost(context, reservation);
-  else abandonReservation(context, { ...reservation, state: 'failed', until: now.unixMs + FAILED_MS });
+  else if (!state.agents.has(reservation.place.agentId)) handleLoss(context, reservation);
+  else markFailed(context, reservation, reservation.reason);
 }
 
 /**
@@ -109,32 +96,27 @@ function expireTasklessReservation(context: ServicesContext, reservation: Reserv
   // If the agent has the volume, mark it as created. The record may come from a snapshot taken just before the agent's
   // confirmation.
   if (reservation.size !== undefined && context.state.inventory.of(reservation)?.contents.volumes.size === 1) {
-    putReservation(context, { ...reservation, state: 'created' });
+    markCreated(context, reservation);
     return;
   }
   const fallback =
     reservation.place.volumes === undefined
       ? 'the agent has offered no resources'
       : 'the request did not reach the agent';
-  abandonReservation(context, {
-    ...reservation,
-    state: 'failed',
-    // Set a reason only for imports. For a project's volume it would delay retries on this agent, although the request
-    // may just have been lost in a takeover.
-    reason: isImporting ? (reservation.reason ?? fallback) : undefined,
-    until: unixMs + FAILED_MS,
-  });
+  // Set a reason only for imports. For a project's volume it would delay retries on this agent, although the request
+  // may just have been lost in a takeover.
+  markFailed(context, reservation, isImporting ? (reservation.reason ?? fallback) : undefined);
 }
 
 function handleFailure(context: ServicesContext, reservation: Reservation, status: mesos.OperationStatus): void {
-  const { state, now, outbox } = context;
+  const { state, outbox } = context;
   const { appId, instanceId, place } = reservation;
   const reason = status.message ?? status.state;
   outbox.log('warn', 'failed to create persistent volumes', { instance: instanceId, host: place.host, reason });
   const appEntry = hasUnfinishedImport(reservation) ? undefined : state.appEntry(appId);
   if (appEntry !== undefined) recordVolumeFailure(context, appEntry, reservation, reason);
   if (appEntry !== undefined && status.state === 'OPERATION_FAILED') avoidAgent(context, appEntry, place.agentId);
-  abandonReservation(context, { ...reservation, state: 'failed', reason, until: now.unixMs + FAILED_MS });
+  markFailed(context, reservation, reason);
 }
 
 /** Records a failed volume creation like a task failure, including the launch backoff. */

@@ -19,14 +19,14 @@ import {
   reservedResourcesByInstance,
 } from '../../placement/reserved-resources.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
-import { outlivesApp, type Reservation, sharedVolumeIn } from '../../records/reservations.js';
+import { outlivesApp, type Reservation } from '../../records/reservations.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { requeueInstance } from '../instances/instances.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
 import { isVolumeMounted, requestNewOffers } from '../reservations/reservation-users.js';
-import { deleteReservationRecord, putReservation } from '../reservations/transitions.js';
+import { deleteReservationRecord, recover, updateDetails } from '../reservations/transitions.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from '../restore/restored-reservations.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import {
@@ -130,7 +130,7 @@ export class ReservationReconciler implements ReservationHandler {
       (context.state.instance(instanceId) !== undefined || isVolumeMounted(context, reservation));
     if (isInUse || !isInventoryConfirmed(context.state.agents.get(place.agentId))) return;
     if (!this.#claimAttempt(context, `${instanceId} without offer`, resources)) return;
-    if (mayBeSplit !== true) putReservation(context, { ...reservation, mayBeSplit: true });
+    if (mayBeSplit !== true) updateDetails(context, reservation, { mayBeSplit: true });
     const operations = buildUnreserveOperations(resources);
     context.outbox.push({ type: 'afterPersist', kind: 'free-resources', agentId: place.agentId, operations });
   }
@@ -172,7 +172,7 @@ export class ReservationReconciler implements ReservationHandler {
       if (resources.some((one) => isUsedVolume(reservation, one))) handleOfferedVolumes(context, reservation, offer);
       const others = reservationUseOf(reservation) === 'kept' ? resources.filter((one) => !isVolume(one)) : [];
       if (others.length === 0 || !this.#claimAttempt(context, `${id} kept`, others)) return [];
-      putReservation(context, { ...(context.state.reservations.get(id) ?? reservation), mayBeSplit: true });
+      updateDetails(context, context.state.reservations.get(id) ?? reservation, { mayBeSplit: true });
       return buildUnreserveOperations(others);
     }
     // For a reservation without volumes, an offer proves that its task is gone only if the agent has a new id.
@@ -186,7 +186,7 @@ export class ReservationReconciler implements ReservationHandler {
     if (isMounted || !this.#claimAttempt(context, id, resources)) return [];
     if (reservation.mayBeSplit === true || context.state.inventory.of(reservation) !== undefined) {
       // The inventory shows when the last part is gone (`isFreed`). The id serves only to log a failure.
-      if (reservation.mayBeSplit !== true) putReservation(context, { ...reservation, mayBeSplit: true });
+      if (reservation.mayBeSplit !== true) updateDetails(context, reservation, { mayBeSplit: true });
       return buildUnreserveOperations(
         resources,
         resources.some(isVolume) ? formatOperationId('unreserve', id) : undefined,
@@ -247,7 +247,7 @@ export class ReservationReconciler implements ReservationHandler {
     // An import does not time out while tasks are being preempted for it, which their grace period limits.
     for (const one of all.filter((one) => awaitsImportOffer(one, now.unixMs)))
       if (offerManager.claims.pinsOf(one.role, one.instanceId)?.size)
-        putReservation(context, { ...one, createdAt: now.unixMs });
+        updateDetails(context, one, { createdAt: now.unixMs });
     const toReconcile = all
       .filter(
         (one) => presenceOf(one) === 'creating' || (!isReservationLost(one) && !state.agents.has(one.place.agentId)),
@@ -396,25 +396,18 @@ function handleOfferedVolumes(
   reservation: Reservation,
   { agent_id, hostname: host }: mesos.Offer,
 ): void {
-  const { state, outbox, volumes } = context;
+  const { state, outbox } = context;
   const place = { ...reservation.place, agentId: agent_id.value, host };
   const hasMoved = place.agentId !== reservation.place.agentId;
   if (isReservationLost(reservation) || presenceOf(reservation) === 'failed') {
-    const { isAwaited, reason: _, until: __, ...rest } = reservation;
     outbox.log('info', 'recovered persistent volumes that were considered lost or failed', {
-      instance: rest.instanceId,
+      instance: reservation.instanceId,
       host,
     });
-    // A copy of a shared volume is outdated if another copy has become the current one in the meantime.
-    const current = state.reservations.currentCopyOf(sharedVolumeIn(rest) ?? '') ?? reservation;
-    const isOutdated = current === reservation ? rest.isOutdated : true;
-    const rank = isAwaited ? undefined : { isSpare: true, joinedAt: context.now.unixMs };
-    putReservation(context, { ...rest, ...rank, place, state: 'created', isOutdated });
-    if (isAwaited) requestNewOffers(context, rest.appId);
-    volumes.invalidateDemand();
+    recover(context, reservation, place);
     return;
   }
-  if (hasMoved) putReservation(context, { ...reservation, place });
+  if (hasMoved) updateDetails(context, reservation, { place });
   const [appEntry, instance] = [state.appEntry(reservation.appId), state.instance(reservation.instanceId)];
   if (appEntry !== undefined && instance?.phase === 'unreachable')
     requeueInstance(context, appEntry, instance, undefined);

@@ -22,7 +22,7 @@ import {
 import type { Reservation, ResizeStatus, ResourceShortage } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { requestNewOffers } from '../reservations/reservation-users.js';
-import { putReservation } from '../reservations/transitions.js';
+import { updateDetails } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { type InventoryEntry, isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { compareByPreference, presenceOf } from '../state/reservation-states.js';
@@ -116,7 +116,7 @@ export class ReservationResizer implements ResizeHandler {
     const { growTo, obstacle, shortfall, surplus } = plan;
     const isSettled = this.isSettled(context, reservation);
     if (isSettled && releasedVolumes?.some((path) => entry.contents.volumes.has(path)) === false)
-      putReservation(context, { ...reservation, releasedVolumes: undefined });
+      updateDetails(context, reservation, { releasedVolumes: undefined });
     const steps = [obstacle === undefined ? shortfall : undefined, growTo, surplus, releasedVolumes].map(Boolean);
     const hasWork = steps.includes(true);
     if (!hasWork && obstacle === undefined && !this.#progress.has(instanceId)) return undefined;
@@ -244,7 +244,7 @@ function beginAttempt(
   operations: readonly mesos.Offer_Operation[],
   { entry, progress, reservation }: Resize,
 ): readonly mesos.Offer_Operation[] {
-  if (reservation.mayBeSplit !== true) putReservation(context, { ...reservation, mayBeSplit: true });
+  if (reservation.mayBeSplit !== true) updateDetails(context, reservation, { mayBeSplit: true });
   const identified = operations.map((one) => ({ ...one, id: { value: `resize.${context.options.uuid()}` } }));
   const types = operations.map(({ type }) => type);
   progress.attempt = {

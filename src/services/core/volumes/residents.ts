@@ -13,12 +13,11 @@ import type { Reservation } from '../../records/reservations.js';
 import { queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { ReconcileDecision } from '../model/records.js';
 import { needsReservation } from '../reservations/reservation-users.js';
-import { putReservation, releaseReservation } from '../reservations/transitions.js';
+import { activate, releaseReservation, setAside, setAsideOutdated } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { isProjectService } from '../state/projects.js';
 import {
   compareByPreference,
-  compareBySeniority,
   compareForScaleDown,
   hasCurrentData,
   hasOutdatedData,
@@ -63,7 +62,7 @@ function leaveOutdatedReservations(context: ServicesContext, appEntry: AppEntry,
   for (const reservation of outdated.slice(0, limit)) {
     const instance = appEntry.instances.get(reservation.instanceId);
     if (instance !== undefined && isQueued(instance)) removeInstance(context, appEntry, instance, 'Killed');
-    putReservation(context, { ...reservation, isSpare: true });
+    setAsideOutdated(context, reservation);
   }
 }
 
@@ -90,18 +89,10 @@ export function queueResidentInstances(
   const added = configIds.slice(0, homes.length + Math.max(0, missing - spares.length));
   for (const [i, configId] of added.entries()) {
     const home = homes[i];
-    if (home !== undefined && reservationUseOf(home) === 'spare') activateSpare(context, home, spares.slice(missing));
+    if (home !== undefined && reservationUseOf(home) === 'spare') activate(context, home, spares.slice(missing));
     queueInstance(context, appEntry, configId, home);
   }
   return added.length;
-}
-
-/** Older spares that are passed over become the youngest, so that a later scale-down does not return to their data. */
-function activateSpare(context: ServicesContext, spare: Reservation, unused: readonly Reservation[]): void {
-  putReservation(context, { ...spare, isSpare: undefined });
-  for (const one of unused)
-    if (hasCurrentData(one) && compareBySeniority(one, spare) < 0)
-      putReservation(context, { ...one, joinedAt: context.now.unixMs + 1 });
 }
 
 /**
@@ -109,7 +100,7 @@ function activateSpare(context: ServicesContext, spare: Reservation, unused: rea
  * tasks must not decide, or a restart at the wrong moment would change the data in use.
  */
 export function scaleDownByData(context: ServicesContext, appEntry: AppEntry): ReconcileDecision | undefined {
-  const { jobs, now, state } = context;
+  const { jobs, state } = context;
   const { id, instances: wanted, killSelection } = appEntry.app.spec;
   const used = retainedReservationsOf(state, appEntry).filter(
     (one) => reservationUseOf(one) === 'active' && holdsData(one),
@@ -119,7 +110,7 @@ export function scaleDownByData(context: ServicesContext, appEntry: AppEntry): R
   if (wanted === 0 || used.length === 0 || added.length + surplus.length === 0) return undefined;
   // A surplus without a rollout is a replacement that an earlier scheduler has started for a lost volume.
   if (!isRolloutActive(appEntry.rollout) || !isProjectService(state, jobs, id)) return undefined;
-  for (const one of surplus) putReservation(context, { ...one, isSpare: true, usedUntil: now.unixMs });
+  for (const one of surplus) setAside(context, one);
   const end = [...added, ...surplus.flatMap(({ instanceId }) => appEntry.instances.get(instanceId) ?? [])]
     .filter(({ phase }) => phase !== 'stopping')
     .map((instance) => ({ instance, why: 'surplus' as const }));
@@ -134,8 +125,7 @@ function setAsideSurplus(context: ServicesContext, appEntry: AppEntry): void {
   const idle = needed.filter(
     ({ instanceId }) => (appEntry.instances.get(instanceId)?.phase ?? 'stopping') === 'stopping',
   );
-  const usedUntil = context.now.unixMs;
-  for (const reservation of idle.slice(-surplus)) putReservation(context, { ...reservation, isSpare: true, usedUntil });
+  for (const reservation of idle.slice(-surplus)) setAside(context, reservation);
 }
 
 /** Returns the app's retained reservations, oldest first. Those that no task has used come last. */

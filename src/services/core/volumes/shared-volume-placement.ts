@@ -18,7 +18,7 @@ import { priorityOf } from '../../spec/priority.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { formatPersistenceId } from '../../spec/rules/resident-rules.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
-import { putReservation } from '../reservations/transitions.js';
+import { recordCreateRequest } from '../reservations/transitions.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isReservationRetained } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
@@ -110,7 +110,7 @@ export function createSharedVolume(context: ServicesContext, offer: mesos.Offer,
   const volume = { container_path: name, mode: 'RW' } as const;
   const resources = [{ ...takeDisk(offer, size), disk: { persistence, volume }, shared: {} }];
   const volumes = placedVolumesOf(resources);
-  putReservation(context, { ...reservation, reason: undefined, place: { ...place, volumes } });
+  recordCreateRequest(context, reservation, { ...place, volumes });
   context.volumes.scheduleReconciliation(context);
   return buildReserveOperations(resources, { frameworkId: framework.id ?? '', instanceId, principal, role }).operations;
 }

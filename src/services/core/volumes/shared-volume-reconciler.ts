@@ -11,7 +11,7 @@ import { hostUsersOf } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
 import { requestNewOffers } from '../reservations/reservation-users.js';
-import { newReservation, putReservation } from '../reservations/transitions.js';
+import { newReservation, updateDetails } from '../reservations/transitions.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { presenceOf } from '../state/reservation-states.js';
@@ -59,7 +59,7 @@ export class SharedVolumeReconciler {
       const agent = state.agents.get(place.agentId);
       const resources = isInventoryConfirmed(agent) ? (state.inventory.of(reservation)?.resources ?? []) : [];
       const size = Math.max(reservation.size ?? 0, sizeOf(resources));
-      if (size !== reservation.size) putReservation(context, { ...reservation, size });
+      if (size !== reservation.size) updateDetails(context, reservation, { size });
       const isMountable = presenceOf(reservation) === 'created' && state.mayLaunchOn(reservation);
       for (const { id } of isMountable ? (place.volumes ?? []) : []) mountable.set(id, volume);
       const obstacle = agentBlockingReason(agent, context.now.unixMs);
@@ -131,7 +131,7 @@ function recordHostUsers(context: ServicesContext, copy: Reservation): void {
   // All workloads of a set have the same host user.
   const workload = set?.apps[0] ?? set?.jobs[0];
   const hostUsers = workload?.role === copy.role ? hostUsersOf(workload) : copy.hostUsers;
-  if (!isDeepEqual(hostUsers, copy.hostUsers)) putReservation(context, { ...copy, hostUsers });
+  if (!isDeepEqual(hostUsers, copy.hostUsers)) updateDetails(context, copy, { hostUsers });
 }
 
 /**
@@ -237,7 +237,7 @@ function enlargeVolume(context: ServicesContext, offer: mesos.Offer, set: Volume
     if (shortage !== undefined) state.volumeShortages.set(volume, `${place.host} ${shortage}`);
     if (shortage !== undefined || !attempts.claim(context, `${instanceId} from ${copy.size}`, ACCEPT_TIMEOUT_MS))
       continue;
-    putReservation(context, { ...copy, mayBeSplit: true });
+    updateDetails(context, copy, { mayBeSplit: true });
     const reserver = { frameworkId: state.framework.id ?? '', instanceId, principal: state.principal, role };
     // Omit the operation ids: no status updates are needed, because the agent's inventory shows the outcome.
     return buildReserveOperations([takeDisk(offer, lacking)], reserver).operations.map(({ id: _, ...rest }) => rest);

@@ -10,7 +10,7 @@ import { volumeKindOf } from '../../spec/app-traits.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { findRestartBlocker } from '../decisions/restart-blockers.js';
 import type { ReconcileDecision } from '../model/records.js';
-import { keepReservation, putReservation, releaseReservation } from '../reservations/transitions.js';
+import { keepReservation, reattach, releaseReservation } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { holdsData, isReservationRetained, needsUnreserve, reservationUseOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
@@ -46,8 +46,7 @@ function alignReservations(context: ServicesContext, appEntry: AppEntry): void {
   const { spec } = appEntry.app;
   const kind = volumeKindOf(spec);
   for (const kept of kind === 'own' ? reservations.keptFor(spec.id) : [])
-    if (kept.role === spec.role && !needsUnreserve(kept))
-      putReservation(context, { ...kept, isKept: undefined, hostUsers: undefined });
+    if (kept.role === spec.role && !needsUnreserve(kept)) reattach(context, kept);
   for (const reservation of reservations.of(spec.id).filter((one) => !needsUnreserve(one))) {
     if (holdsData(reservation)) {
       if (kind !== 'own') keepReservation(context, reservation);

@@ -25,8 +25,18 @@ import { priorityOf } from '../../spec/priority.js';
 import { removeInstance } from '../instances/instances.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { isVolumeMounted, requestNewOffers } from '../reservations/reservation-users.js';
-import { newReservation, putReservation, releaseReservation } from '../reservations/transitions.js';
-import { lineageOf } from '../state/backup-jobs.js';
+import {
+  beginImport,
+  completeImport,
+  markReplaced,
+  markUnrestored,
+  newReservation,
+  recordCreateRequest,
+  recordImport,
+  releaseOrphan,
+  unmarkUnrestored,
+  updateDetails,
+} from '../reservations/transitions.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { hasCurrentData, hasUnfinishedImport, isReservationRetained, presenceOf } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
@@ -42,9 +52,6 @@ const OFFER_TIMEOUT_MS = 20_000;
 export const ACCEPT_TIMEOUT_MS = 10_000;
 /** How long a reservation for an import may stay unconfirmed. */
 export const IMPORT_RESERVATION_TIMEOUT_MS = OFFER_TIMEOUT_MS + ACCEPT_TIMEOUT_MS;
-/** Values of `usedUntil` that rank a spare behind all others. */
-const SUPERSEDED = -1;
-const NEVER_USED = -2;
 /** Maximum number of unfinished imports of one app, each of which holds a reservation. */
 const MAX_IMPORTS = 100;
 const DONE = { type: 'done' } as const;
@@ -57,7 +64,7 @@ export function growVolume(context: ServicesContext, { appId, size }: Request<'g
       `cannot enlarge ${appId.slice(1)}: it is not a shared volume that exists and that its project declares`,
     );
   if (size < (copy.size ?? 0)) return refuse(`cannot shrink the volume ${volume}: ask for ${copy.size} MB or more`);
-  putReservation(context, { ...copy, wantedSize: size });
+  updateDetails(context, copy, { wantedSize: size });
   context.offerManager.reconsiderOffers();
   return DONE;
 }
@@ -66,11 +73,11 @@ export function deleteOrphan(
   context: ServicesContext,
   { agentId, instanceId, volumeIds }: Request<'delete-orphan'>,
 ): AppChangeResult {
-  const { now, outbox, state } = context;
+  const { outbox, state } = context;
   const orphan = state.orphans().find((one) => one.instanceId === instanceId && one.agentId === agentId);
   if (orphan === undefined)
     return { type: 'unknown', what: `${instanceId} is not an orphaned reservation on agent ${agentId}` };
-  const { appId, host, role } = orphan;
+  const { appId, host } = orphan;
   const stray = volumeIds?.find((id) => !orphan.volumes.some((volume) => volume.id === id));
   if (stray !== undefined) return { type: 'unknown', what: `${stray} is not an orphaned volume of ${instanceId}` };
   const volumes = orphan.volumes.filter(({ id }) => volumeIds?.includes(id) ?? true);
@@ -80,25 +87,13 @@ export function deleteOrphan(
       return refuse(
         `cannot delete single volumes of ${instanceId}: the whole reservation is orphaned. Export the volumes that you need, and delete all of it`,
       );
-    const place = { agentId, host, values: {}, ports: [], launchedAt: now.unixMs, volumes };
-    releaseReservation(context, {
-      instanceId,
-      appId,
-      role,
-      state: 'created',
-      createdAt: now.unixMs,
-      incarnation: 0,
-      place,
-      mayBeSplit: true,
-      wasOrphan: true,
-      restoreCount: state.restoreCount,
-    });
+    releaseOrphan(context, { ...orphan, volumes });
     // The reconciliation drops the record if the agent is gone.
     if (orphan.isAbsent) context.volumes.scheduleReconciliation(context, 0);
   } else if (known.instanceId === instanceId) {
     const releasedVolumes = [...(known.releasedVolumes ?? []), ...volumes.map(({ containerPath }) => containerPath)];
     const remaining = known.place.volumes?.filter(({ containerPath }) => !releasedVolumes.includes(containerPath));
-    putReservation(context, { ...known, releasedVolumes, place: { ...known.place, volumes: remaining } });
+    updateDetails(context, known, { releasedVolumes, place: { ...known.place, volumes: remaining } });
   } else
     return refuse(
       `cannot delete ${instanceId}: another reservation has the same UUID. Use DESTROY_VOLUMES of the operator API`,
@@ -132,15 +127,8 @@ export function createReservation(
   if (error !== undefined) return refuse(`cannot create volumes for ${appId} on ${agent.host}: ${error}`);
   const reservation = newReservation(context, appId, role, agent);
   const values = constraintValuesOf(agent, app?.spec.constraints.map(([field]) => field) ?? []);
-  putReservation(context, {
-    ...reservation,
-    size: shared?.size,
-    isSpare: true,
-    isImporting: true,
-    insteadOf: state.reservations.of(appId).find((one) => one.instanceId === insteadOf)?.instanceId,
-    usedUntil: NEVER_USED,
-    place: { ...reservation.place, values },
-  });
+  const source = state.reservations.of(appId).find((one) => one.instanceId === insteadOf);
+  beginImport(context, reservation, { insteadOf: source?.instanceId, size: shared?.size, values });
   volumes.invalidateDemand();
   volumes.scheduleReconciliation(context);
   return { type: 'reserved', instanceId: reservation.instanceId };
@@ -210,13 +198,13 @@ export function reserveForImport(
   });
   if ('missing' in taken) {
     const reason = `the agent, or the quota of role ${role}, lacks ${formatShortage(taken.missing)}`;
-    if (reason !== reservation.reason) putReservation(context, { ...reservation, reason });
+    if (reason !== reservation.reason) updateDetails(context, reservation, { reason });
     return [];
   }
   const contents = reservationContentsOf(taken.resources);
   const ports = assignReservedPorts(spec, { contents, lastPorts: [] }).map((port) => port ?? null);
   const volumes = placedVolumesOf(taken.resources);
-  putReservation(context, { ...reservation, reason: undefined, place: { ...place, ports, volumes } });
+  recordCreateRequest(context, reservation, { ...place, ports, volumes });
   context.volumes.invalidateDemand();
   return buildReserveOperations(taken.resources, {
     frameworkId: state.framework.id ?? '',
@@ -231,7 +219,7 @@ function reserveSharedCopy(context: ServicesContext, reservation: Reservation, o
   const shortage = findSetShortage(context, offer, { diskMb: reservation.size ?? 0, set });
   if (shortage === undefined) return createSharedVolume(context, offer, reservation);
   const reason = `the agent ${shortage}`;
-  if (reason !== reservation.reason) putReservation(context, { ...reservation, reason });
+  if (reason !== reservation.reason) updateDetails(context, reservation, { reason });
   return [];
 }
 
@@ -246,17 +234,12 @@ export function markRestore(
     if (isUnrestored && presenceOf(reservation) === 'created' && (hasTask || isVolumeMounted(context, reservation)))
       return refuse(`cannot restore ${appId.slice(1)}: a task may be using it. ${adviseToStop(reservation)}`);
   }
-  for (const { instanceId, name } of volumes) setUnrestored(context, instanceId, name, isUnrestored);
+  const mark = isUnrestored ? markUnrestored : unmarkUnrestored;
+  for (const { instanceId, name } of volumes) {
+    const reservation = context.state.reservations.get(instanceId);
+    if (reservation !== undefined) mark(context, reservation, name);
+  }
   return DONE;
-}
-
-function setUnrestored(context: ServicesContext, instanceId: string, name: string, isUnrestored: boolean): void {
-  const reservation = context.state.reservations.get(instanceId);
-  const before = reservation?.unrestoredVolumes ?? [];
-  if (reservation === undefined || before.includes(name) === isUnrestored) return;
-  const names = isUnrestored ? [...before, name] : before.filter((one) => one !== name);
-  putReservation(context, { ...reservation, unrestoredVolumes: names.length > 0 ? names : undefined });
-  requestNewOffers(context, reservation.appId);
 }
 
 export function finishImport(
@@ -273,17 +256,13 @@ export function finishImport(
     return { type: 'unknown', what: `${appId} has no such volumes` };
   if (presenceOf(reservation) !== 'created')
     return refuse(`cannot import into the volumes of ${instanceId}: their state is ${reservation.state}`);
-  const missing = recordImportedVolume(
-    context,
-    { ...reservation, ...importedContentOf(context, replaced ?? reservation, data) },
-    volume,
-  );
+  const { importedVolumes, missing } = importProgressOf(state, reservation, volume);
+  const content = importedContentOf(context, replaced ?? reservation, data);
+  recordImport(context, reservation, { ...content, importedVolumes, volume });
   if (replaced !== undefined) {
     const ofEarlierVolume = reservation.importedVolumes && replaced.hasNewerWrites;
-    putReservation(context, {
-      ...replaced,
-      hasNewerWrites: hasWritesBeyond(dataVersionOf(replaced), data) || ofEarlierVolume,
-    });
+    const hasNewerWrites = hasWritesBeyond(dataVersionOf(replaced), data) || ofEarlierVolume;
+    updateDetails(context, replaced, { hasNewerWrites });
   }
   if (isPartial === true) return DONE;
   if (missing.length > 0)
@@ -296,7 +275,7 @@ export function finishImport(
     );
   if (replaced !== undefined && presenceOf(replaced) === 'created' && isVolumeMounted(context, replaced))
     return refuse(`cannot finish the import: a task may be using ${shared}. ${adviseToStop(replaced)}`);
-  preferReservation(
+  switchToImport(
     context,
     state.reservations.get(instanceId) ?? reservation,
     replaced && state.reservations.get(replaced.instanceId),
@@ -310,68 +289,32 @@ function importedContentOf({ now }: ServicesContext, previous: Reservation, arch
   const { generation, id } = archive ?? before;
   const isSame = id === before.id && generation === before.generation;
   const gap = isSame ? previous.gap : { after: generation, before: now.unixMs };
-  return { data: { id, generation }, gap, hasNewerWrites: undefined };
+  return { data: { id, generation }, gap };
 }
 
 /**
- * Stores the import of `volume`, or of all volumes if it is undefined. Returns the names of the app's volumes that are
- * still empty or outdated.
+ * Returns the names of the app's volumes that are filled after an import of `volume`, or of all volumes if it is
+ * undefined, and of those that are still empty or outdated. An import into a current copy tracks none.
  */
-function recordImportedVolume(context: ServicesContext, reservation: Reservation, volume?: string): readonly string[] {
-  const spec = context.state.apps.get(reservation.appId)?.spec;
-  const isCurrent = hasCurrentData(reservation) && !context.state.restoreHolds.has(reservation.instanceId);
-  const names =
-    spec === undefined || isCurrent ? undefined : persistentVolumesOf(spec).map(({ containerPath }) => containerPath);
-  const isImported = (name: string) => name === (volume ?? name);
-  const importedVolumes = names?.filter((name) => isImported(name) || reservation.importedVolumes?.includes(name));
-  const unrestoredVolumes = reservation.unrestoredVolumes?.filter((name) => !isImported(name));
-  putReservation(context, { ...reservation, importedVolumes, isBlank: undefined, unrestoredVolumes });
-  context.state.haveBackupInputsChanged = true;
-  requestNewOffers(context, reservation.appId);
-  return names?.filter((name) => !importedVolumes?.includes(name)) ?? [];
+function importProgressOf({ apps, restoreHolds }: ServicesState, reservation: Reservation, volume: string | undefined) {
+  const spec = apps.get(reservation.appId)?.spec;
+  const isCurrent = hasCurrentData(reservation) && !restoreHolds.has(reservation.instanceId);
+  if (spec === undefined || isCurrent) return { importedVolumes: undefined, missing: [] };
+  const names = persistentVolumesOf(spec).map(({ containerPath }) => containerPath);
+  const importedVolumes = names.filter(
+    (name) => name === (volume ?? name) || reservation.importedVolumes?.includes(name),
+  );
+  return { importedVolumes, missing: names.filter((name) => !importedVolumes.includes(name)) };
 }
 
-/** Marks `replaced` as outdated. `reservation` takes its rank if it was a usable spare, and otherwise becomes the first spare. */
-function preferReservation(
-  context: ServicesContext,
-  reservation: Reservation,
-  replaced: Reservation | undefined,
-): void {
-  const { now, state } = context;
-  const wasSpare = replaced?.isSpare === true && isReservationRetained(replaced) && hasCurrentData(replaced);
-  const usedUntil = wasSpare
-    ? (replaced.usedUntil ?? 0)
-    : Math.max(now.unixMs, ...state.reservations.of(reservation.appId).map((one) => (one.usedUntil ?? 0) + 1));
-  const { id, since } = lineageOf(replaced ?? reservation);
-  // An outdated copy that is refilled without replacing another becomes a separate instance, with a new lineage.
-  const isSeparate = replaced === undefined && reservation.isOutdated === true;
-  const lineage = {
-    id: isSeparate ? `${uuidOf(reservation.instanceId)}-${now.unixMs}` : id,
-    since: Math.max(now.unixMs, since + 1),
-  };
-  putReservation(context, {
-    ...reservation,
-    isImporting: undefined,
-    isOutdated: undefined,
-    insteadOf: undefined,
-    importedVolumes: undefined,
-    lineage,
-    joinedAt: isSeparate ? now.unixMs : ((replaced ?? reservation).joinedAt ?? replaced?.createdAt),
-    restoreCount: state.restoreCount,
-    usedUntil,
-  });
-  context.volumes.invalidateDemand();
+/** Makes the imported copy current, and withdraws the instance that waits on the one that it replaces. */
+function switchToImport(context: ServicesContext, reservation: Reservation, replaced: Reservation | undefined): void {
+  completeImport(context, reservation, replaced);
   if (replaced === undefined) return;
-  const [appEntry, waiting] = [state.appEntry(replaced.appId), state.instance(replaced.instanceId)];
+  const appEntry = context.state.appEntry(replaced.appId);
+  const waiting = context.state.instance(replaced.instanceId);
   if (appEntry !== undefined && waiting !== undefined) removeInstance(context, appEntry, waiting, 'Killed');
-  putReservation(context, {
-    ...replaced,
-    isSpare: true,
-    isOutdated: true,
-    isAwaited: undefined,
-    unrestoredVolumes: undefined,
-    usedUntil: SUPERSEDED,
-  });
+  markReplaced(context, replaced);
 }
 
 function refuse(message: string): AppChangeResult {

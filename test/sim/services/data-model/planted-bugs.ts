@@ -37,7 +37,7 @@ export const DATA_BUGS: readonly DataBug[] = [
   },
   {
     name: 'an empty volume replaces one whose agent is gone',
-    file: 'services/core/volumes/operation-updates.ts',
+    file: 'services/core/reservations/transitions.ts',
     from: 'isAwaited || undefined',
     to: 'undefined',
     invariant: 'starts on its data',
