@@ -14,7 +14,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../wire/task-notices.js';
 import { isDroppedAtLaunch, isFailedLaunch } from '../../wire/task-state.js';
 import { parseRunUsageLabels, type RunUsage } from '../../wire/usage.js';
-import { unusedTaskNumber } from '../core/instances/restore.js';
+import { unusedTaskNumber } from '../core/instances/task-numbers.js';
 import { withEndedTasks } from '../core/model/ended-tasks.js';
 import { classifyTaskStatus } from '../core/model/statuses.js';
 import type { JobsView } from '../core/protocol/job-protocol.js';

@@ -31,7 +31,7 @@ import { instanceStatusOf } from '../state/instance-index.js';
 import type { ServicesContext } from '../step/context.js';
 import { takeInheritedStreak, withKillForFailure } from './failure-streaks.js';
 import { endProbes } from './probes.js';
-import { unusedTaskNumber } from './restore.js';
+import { unusedTaskNumber } from './task-numbers.js';
 
 const LAUNCH_PHASES: ReadonlySet<InstancePhase> = new Set(['placed', 'starting', 'running']);
 const NO_RESULTS: Instance['health'] = [];

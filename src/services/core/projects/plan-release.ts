@@ -7,7 +7,7 @@ import { currentServicesOf, deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices, observeWriters } from './data-risk.js';
 import { migrationOf } from './migrations.js';
-import { isAppHeld } from './restored-projects.js';
+import { isAppHeld } from '../restore/restored-projects.js';
 import { appStatusOf } from './services.js';
 
 export interface ReleaseRequest extends Omit<ReleasePlan, 'before' | 'createdAt'> {

@@ -29,7 +29,7 @@ import { declareProjectVolumes, deleteProjectVolumes, validateProjectVolumes } f
 import { findKeptServices } from './data-risk.js';
 import { recordMigrations } from './migrations.js';
 import { planRelease, type ReleaseRequest } from './plan-release.js';
-import { isAppHeld, reviewRestore } from './restored-projects.js';
+import { isAppHeld, reviewRestore } from '../restore/restored-projects.js';
 import { failRelease, rollsBackOnFailure } from './roll-back.js';
 import { appStatusOf, changeOf, controlRollout, deployService } from './services.js';
 import { removeRelease, storeRelease } from './store-release.js';

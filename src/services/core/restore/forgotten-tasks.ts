@@ -6,7 +6,7 @@
 
 import { appIdFromInstanceId } from '../../records/instance-id.js';
 import { projectNameOf } from '../../spec/project-spec.js';
-import { putFrameworkRecord } from '../instances/restore.js';
+import { putFrameworkRecord } from '../instances/task-numbers.js';
 import type { ForgottenTask } from '../model/records.js';
 import { isProjectService } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';

@@ -17,7 +17,7 @@ import {
 } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { projectNameOf } from '../../spec/project-spec.js';
-import { putFrameworkRecord } from '../instances/restore.js';
+import { putFrameworkRecord } from '../instances/task-numbers.js';
 import type { OrphanedReservation } from '../model/view.js';
 import { requestNewOffers } from '../reservations/reservation-users.js';
 import {

@@ -6,7 +6,7 @@ import { isSchedulerCheck } from '../../spec/app-traits.js';
 import { loadArchiveEntry, markArchiveStart } from '../apps/archive.js';
 import { publishEvent } from '../events/publish.js';
 import { drainMsOf, killAfterDrain } from '../instances/instances.js';
-import { detectRestore, putFrameworkRecord } from '../instances/restore.js';
+import { detectRestore, putFrameworkRecord } from '../instances/task-numbers.js';
 import type { ServicesEvent, StoredRecord } from '../protocol/protocol.js';
 import { loadReservation } from '../reservations/transitions.js';
 import { inferLegacyVersionHealth } from '../rollouts/inferred-health.js';

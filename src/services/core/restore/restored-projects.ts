@@ -4,8 +4,8 @@ import type { Release } from '../../records/projects.js';
 import { findService, isHeldByRestore } from '../model/releases.js';
 import { deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
-import { writableVolumesOf } from './data-risk.js';
-import { storeRelease } from './store-release.js';
+import { writableVolumesOf } from '../projects/data-risk.js';
+import { storeRelease } from '../projects/store-release.js';
 
 /**
  * After a snapshot restore, records the project's apps that have data as unverified. Removes an app from that list once
