@@ -126,7 +126,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         context.connectedAtMs = context.now.monotonicMs;
         handleConnected(context, event);
         state.principal = event.principal;
-        state.restoreCount = event.restoreCount || undefined;
+        state.restoreRecord.observeCount(event.snapshotRestores);
         volumes.connected(context);
         context.invalidateCapacity();
         break;

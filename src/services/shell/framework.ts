@@ -310,7 +310,7 @@ export class FrameworkConnection {
         ? {
             ...coreEvent,
             principal: this.#principal,
-            restoreCount: this.#restoreCount,
+            snapshotRestores: this.#restoreCount,
             hasDigests: client.hasTaskDigests,
             hasRequests: client.hasOfferRequests,
           }

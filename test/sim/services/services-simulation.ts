@@ -162,7 +162,13 @@ export class ServicesSimulation {
   connect(isNewProcess = false): void {
     this.cluster.unixMs = this.unixMs;
     const { hasRequests, seed = 1, hasDigests = (seed + this.#connections++) % 2 === 0 } = this.#options;
-    this.post({ kind: 'connected', frameworkId: 'services', hasDigests, hasRequests, restoreCount: this.restoreCount });
+    this.post({
+      kind: 'connected',
+      frameworkId: 'services',
+      hasDigests,
+      hasRequests,
+      snapshotRestores: this.restoreCount,
+    });
     this.cluster.connect(
       {
         status: (status) => this.post({ kind: 'status', status }),

@@ -114,7 +114,9 @@ export function queueInstance(
     id: reservation?.instanceId ?? formatInstanceId(appId, context.options.uuid()),
     appId,
     incarnation:
-      reservation === undefined ? 1 : unusedTaskNumber(reservation.incarnation + 1, context.origin.restoredAt),
+      reservation === undefined
+        ? 1
+        : unusedTaskNumber(reservation.incarnation + 1, context.state.restoreRecord.restoredAt),
     configId,
     phase: 'waiting',
     phaseSince: context.now.unixMs,
@@ -299,7 +301,7 @@ export function requeueInstance(
   const waiting = put(context, appEntry, {
     id,
     appId,
-    incarnation: unusedTaskNumber(incarnation + 1, context.origin.restoredAt),
+    incarnation: unusedTaskNumber(incarnation + 1, context.state.restoreRecord.restoredAt),
     configId,
     phase: 'waiting',
     phaseSince: context.now.unixMs,

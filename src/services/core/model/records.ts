@@ -93,11 +93,3 @@ export interface ReconcileDecision {
 
 /** How long before a maintenance window instances start to move off the agent. */
 export const MAINTENANCE_LEAD_MS = 600_000;
-
-/** A task that was found running after a snapshot restore, and that the snapshot does not know. */
-export interface ForgottenTask {
-  readonly instanceId: string;
-  readonly agentId: string;
-  /** The time of that restore, in Unix ms. */
-  readonly seenAfter: number;
-}

@@ -13,7 +13,6 @@ import {
 } from '../../records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { digestOf, imagesOf } from '../../spec/image-digests.js';
-import { holdsData, listMounts } from '../../spec/mounts.js';
 import { assignServicePorts } from '../../spec/network/service-ports.js';
 import {
   type NeedCondition,
@@ -94,23 +93,6 @@ export function hasImages(service: ServiceSpec, those: VolumeWriter['images']): 
 /** Whether the operator explicitly chose the release's images, by deploying them or by accepting the data risk. */
 export function choosesImages({ acceptsDataRisk, action }: Pick<ReleasePlan, 'acceptsDataRisk' | 'action'>): boolean {
   return action === 'deploy' || acceptsDataRisk === true;
-}
-
-/**
- * Whether a snapshot restore blocks this configuration's tasks, because its images may be older than the data in its
- * volumes, or its volumes may have been abandoned since.
- */
-export function isHeldByRestore({ projects }: Projects, { imageDigests, spec }: App): boolean {
-  const project = projects.get(projectNameOf(spec.id) ?? '');
-  const restore = project?.[0].restore;
-  if (project === undefined || !restore?.unverified.includes(spec.id)) return false;
-  const images = imagesOfService({ kind: 'app', spec, imageDigests: imageDigests ?? {}, needs: {} });
-  const dataMountsOf = (one: ServiceSpec['spec']) => listMounts(one).filter(holdsData);
-  return !project.some(({ number, plan }) => {
-    const service = findService(plan.spec, spec.id);
-    if (number <= restore.release || !choosesImages(plan) || service === undefined) return false;
-    return hasImages(service, images) && isDeepEqual(dataMountsOf(service.spec), dataMountsOf(spec));
-  });
 }
 
 export function runsMigrations({ action, isStopped }: Pick<ReleasePlan, 'action' | 'isStopped'>): boolean {

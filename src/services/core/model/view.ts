@@ -22,7 +22,7 @@ import type {
 import type { KnownIngress, LostIngress } from '../../records/routes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AppTableView } from './app-table.js';
-import type { ArchiveEntry, Deployment, ForgottenTask, Group } from './records.js';
+import type { ArchiveEntry, Deployment, Group } from './records.js';
 import type { ScopeIndexView } from './scope-index.js';
 import type { SecretCatalogView } from './secret-catalog.js';
 import type { TrafficView } from './traffic-store.js';
@@ -112,7 +112,8 @@ export interface ServicesView {
   /** Returns the autoscaler's explanation of the instance count. Undefined unless the app autoscales. */
   autoscalingOf(appId: string): string | undefined;
   recentAgentsOf(appId: string): readonly RecentAgent[];
-  forgottenTasksOf(appId: string): readonly ForgottenTask[];
+  /** Whether a task of the app was found that a restored snapshot does not know. */
+  hasForgottenTask(appId: string): boolean;
   hostPathHomesOf(appId: string): HostPathHomes | undefined;
   /** Returns the app's reservations, including those without an instance. */
   reservationsOf(appId: string): readonly ReservationStatus[];

@@ -10,9 +10,9 @@ import { withImageOptions } from '../../spec/images/image-options.js';
 import { type JobSpec, UNLIMITED_WAIT_SECONDS } from '../../spec/job-spec.js';
 import { holdsData, listMounts } from '../../spec/mounts.js';
 import { COMPOSE_ENTRYPOINT_LABEL, COMPOSE_PROJECT_LABEL, type ServiceSpec } from '../../spec/project-spec.js';
-import { isHeldByRestore } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';
 import { workloadOf } from '../read/project-definitions.js';
+import { isHeldByRestore } from '../restore/restored-projects.js';
 
 /**
  * Docker parameters that give a container the service's identity, ports or check. With the service's host name, the

@@ -3,11 +3,11 @@
 import type { DeployedService, Project, Release, ReleasePlan, ReleaseStep } from '../../records/projects.js';
 import { parentsFirst } from '../../spec/rules/dependency-graph.js';
 import { asResumed, findService, isDeployedAs, prerequisitesOf, runsMigrations, targetOf } from '../model/releases.js';
+import { inheritRestoreFields, isAppHeld } from '../restore/restored-projects.js';
 import { currentServicesOf, deployedServiceOf } from '../state/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices, observeWriters } from './data-risk.js';
 import { migrationOf } from './migrations.js';
-import { isAppHeld } from '../restore/restored-projects.js';
 import { appStatusOf } from './services.js';
 
 export interface ReleaseRequest extends Omit<ReleasePlan, 'before' | 'createdAt'> {
@@ -70,10 +70,16 @@ export function planRelease(
     before: isFirst ? undefined : isRollback ? before : { ...before, ...inherited },
   };
   const writers = previous && observeWriters(context, previous, 'mayHaveRun');
-  const at = context.origin.restoredAt;
-  const restore = previous?.restore ?? (at === undefined ? undefined : { at, release: 0, unverified: [] });
   const number = (previous?.number ?? 0) + 1;
-  return { project: spec.name, number, plan, state: 'preparing', steps, ...writers, restore };
+  return {
+    project: spec.name,
+    number,
+    plan,
+    state: 'preparing',
+    steps,
+    ...writers,
+    ...inheritRestoreFields(context, previous),
+  };
 }
 
 /**

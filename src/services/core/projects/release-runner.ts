@@ -26,7 +26,7 @@ import { applySteps, removedBy } from './apply-release.js';
 import { checkCallers } from './check-callers.js';
 import { observeWriters } from './data-risk.js';
 import { awaitMigrations, recordMigrations } from './migrations.js';
-import { reviewRestore } from '../restore/restored-projects.js';
+import { reviewRestore } from './review-restore.js';
 import { endRelease, failRelease, rollBack } from './roll-back.js';
 import { appStatusOf, deployService } from './services.js';
 import { awaitIngresses, withObstacle, withStep } from './steps.js';

@@ -16,6 +16,7 @@ import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { workloadOf } from '../read/project-definitions.js';
 import { releaseFactsOf } from '../read/project-reports.js';
 import { withSecretsOf } from '../read/release-secrets.js';
+import { hasChosenImagesSinceRestore, isAppHeld } from '../restore/restored-projects.js';
 import {
   currentReleaseOf,
   currentServicesOf,
@@ -29,7 +30,7 @@ import { declareProjectVolumes, deleteProjectVolumes, validateProjectVolumes } f
 import { findKeptServices } from './data-risk.js';
 import { recordMigrations } from './migrations.js';
 import { planRelease, type ReleaseRequest } from './plan-release.js';
-import { isAppHeld, reviewRestore } from '../restore/restored-projects.js';
+import { reviewRestore } from './review-restore.js';
 import { failRelease, rollsBackOnFailure } from './roll-back.js';
 import { appStatusOf, changeOf, controlRollout, deployService } from './services.js';
 import { removeRelease, storeRelease } from './store-release.js';
@@ -194,9 +195,7 @@ function beginRelease(
     );
   // A release that ends the hold after a snapshot restore must be stored as new, even if it repeats a release from the
   // snapshot.
-  const endsHold =
-    held.length > 0 &&
-    !project?.some(({ number, plan }) => number > (release.restore?.release ?? 0) && choosesImages(plan));
+  const endsHold = held.length > 0 && !hasChosenImagesSinceRestore(project, release);
   const repeated = project === undefined || endsHold ? undefined : findRepeatedRelease(project, release);
   if (repeated !== undefined) return { type: 'release', release: repeated, isNew: false };
   const active = project !== undefined && isReleaseActive(project[0]) ? project[0] : undefined;

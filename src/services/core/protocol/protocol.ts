@@ -27,10 +27,11 @@ import type { AppSpec, HealthCheck, ReadinessCheck } from '../../spec/app-spec.j
 import type { ImageDigests } from '../../spec/image-digests.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import type { FieldPath, SpecErrors } from '../../spec/spec-errors.js';
-import type { AgentUpdate, ArchiveEntry, Deployment, ForgottenTask, Group } from '../model/records.js';
+import type { AgentUpdate, ArchiveEntry, Deployment, Group } from '../model/records.js';
 import type { ScopeAddresses } from '../model/scope-index.js';
 import type { SecretListChange } from '../model/secret-catalog.js';
-import type { OrphanedReservation, WorkloadLoad } from '../model/view.js';
+import type { WorkloadLoad } from '../model/view.js';
+import type { FrameworkRestoreFields } from '../restore/record/restore-record.js';
 import type {
   ConditionalJobChange,
   JobChangeResult,
@@ -44,12 +45,7 @@ import type { ProjectChange, ProjectChangeResult, ProjectRecord } from './projec
 /* ---------------------------------------------------------------- what is kept */
 
 export type StoredRecord =
-  | ({
-      readonly kind: 'framework';
-      readonly id: string;
-      readonly seenOrphans?: readonly OrphanedReservation[];
-      readonly forgottenTasks?: readonly ForgottenTask[];
-    } & StoreOrigin)
+  | ({ readonly kind: 'framework'; readonly id: string } & FrameworkRestoreFields)
   /** An app with its rollout, so that the next scheduler can continue the rollout. */
   | {
       readonly kind: 'app';
@@ -113,7 +109,7 @@ export type ServicesEvent =
       /** Whether the master serves offer requests. */
       readonly hasRequests?: boolean | undefined;
       /** The number of snapshot restores in the cluster's history. Undefined means 0. */
-      readonly restoreCount?: number | undefined;
+      readonly snapshotRestores?: number | undefined;
       /** The framework's principal, which its reservations must carry. */
       readonly principal?: string | undefined;
       /** The master's region. Apps without a region constraint run only there. */
@@ -465,17 +461,6 @@ export interface PublishedEvent {
   readonly body: Readonly<Record<string, unknown>>;
   /** The apps or jobs that the event describes. A reader must be allowed to see all of them. Undefined restricts it to readers who see everything. */
   readonly subjects?: readonly (AppSpec | RunSpec)[] | undefined;
-}
-
-/**
- * The fields of the stored framework record by which a scheduler detects a snapshot restore (instances/restore.ts).
- * Versions before 0.3.0 do not store them.
- */
-export interface StoreOrigin {
-  /** The id of the cluster in which the state was last loaded. */
-  readonly clusterId?: string | undefined;
-  /** When a scheduler last detected a restore, by loading the state under a different cluster id, in Unix ms. */
-  readonly restoredAt?: number | undefined;
 }
 
 export interface KillRequest {

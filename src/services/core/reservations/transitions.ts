@@ -39,6 +39,7 @@ import { hostUsersOf } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { stopInstance } from '../instances/instances.js';
 import type { OrphanedReservation } from '../model/view.js';
+import type { ReservationRestoreFields } from '../restore/record/restore-record.js';
 import { lineageOf } from '../state/backup-jobs.js';
 import { isProjectService } from '../state/projects.js';
 import {
@@ -92,7 +93,7 @@ export function newReservation(
     appId,
     role,
     state: 'creating',
-    restoreCount: state.restoreCount,
+    ...state.restoreRecord.toVerifiedFields(),
     createdAt: now.unixMs,
     incarnation: 0,
     place: { agentId, host, region, zone, values: {}, ports: [], launchedAt: now.unixMs },
@@ -111,8 +112,8 @@ export function recordLaunch(
   if (known !== undefined)
     assertState(known, { presence: ['creating', 'created'], content: ['current', 'unrestored'] });
   const first = { instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs } as const;
-  const { restoreCount } = context.state;
-  const placed = { ...(known ?? first), cpus: pod && cpus, incarnation, place, restoreCount };
+  const verified = context.state.restoreRecord.toVerifiedFields();
+  const placed = { ...(known ?? first), cpus: pod && cpus, incarnation, place, ...verified };
   const data = holdsData(placed) ? nextVersionOf(context, placed) : undefined;
   const former = [
     ...(known?.formerVolumes ?? []),
@@ -193,7 +194,7 @@ export function releaseOrphan(context: ServicesContext, orphan: OrphanedReservat
     place: { agentId, host, values: {}, ports: [], launchedAt: now.unixMs, volumes },
     mayBeSplit: true,
     wasOrphan: true,
-    restoreCount: state.restoreCount,
+    ...state.restoreRecord.toVerifiedFields(),
   });
 }
 
@@ -338,7 +339,7 @@ export function completeImport(
     importedVolumes: undefined,
     lineage,
     joinedAt: isSeparate ? now.unixMs : ((replaced ?? reservation).joinedAt ?? replaced?.createdAt),
-    restoreCount: state.restoreCount,
+    ...state.restoreRecord.toVerifiedFields(),
     usedUntil,
   });
   context.volumes.invalidateDemand();
@@ -388,8 +389,7 @@ export type ReservationDetails = Partial<
     | 'place'
     | 'reason'
     | 'releasedVolumes'
-    | 'restoreCount'
-    | 'seenCopies'
+    | keyof ReservationRestoreFields
     | 'size'
     | 'wantedSize'
   >

@@ -17,7 +17,6 @@ import {
 } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { projectNameOf } from '../../spec/project-spec.js';
-import { putFrameworkRecord } from '../instances/task-numbers.js';
 import type { OrphanedReservation } from '../model/view.js';
 import { requestNewOffers } from '../reservations/reservation-users.js';
 import {
@@ -37,6 +36,8 @@ import {
   reservationUseOf,
 } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
+import { putFrameworkRecord } from './framework-record.js';
+import { type Sighting, withAbsentSightings } from './record/sightings.js';
 
 /**
  * How long to wait for agents to register after a snapshot restore. A fixed wait is needed, because the master does not
@@ -51,7 +52,12 @@ export const AGENT_RETURN_MS = 60_000;
 export function verifyReservation(context: ServicesContext, instanceId: string): void {
   const { state, volumes } = context;
   const reservation = state.reservations.get(instanceId);
-  if (reservation === undefined || !state.isUnverified(reservation) || !isReservationRetained(reservation)) return;
+  if (
+    reservation === undefined ||
+    !state.restoreRecord.isUnverified(reservation) ||
+    !isReservationRetained(reservation)
+  )
+    return;
   for (const { volume } of state.apps.get(reservation.appId)?.spec.sharedVolumes ?? []) {
     const copy = state.reservations.currentCopyOf(volume);
     const { agentId } = reservation.place;
@@ -63,11 +69,11 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
   // becomes an orphan like any copy created after the snapshot.
   if (!hasCurrentData(reservation) && reservationUseOf(reservation) !== 'active')
     deleteReservationRecord(context, reservation);
-  else updateDetails(context, withForgottenWrites(context, reservation), { restoreCount: state.restoreCount });
+  else updateDetails(context, withForgottenWrites(context, reservation), state.restoreRecord.toVerifiedFields());
   volumes.invalidateDemand();
 }
 
-/** Updates `state.restoreHolds`, and drops the records of copies that were deleted after the snapshot. */
+/** Updates the holds, and drops the records of copies that were deleted after the snapshot. */
 export function reviewRestoredReservations(context: ServicesContext): void {
   const { state } = context;
   rememberOrphans(context);
@@ -76,9 +82,9 @@ export function reviewRestoredReservations(context: ServicesContext): void {
   for (const one of [...state.reservations.all()])
     if (!holdsData(one) && state.isMissing(one)) releaseReservation(context, one);
   const unverified = [...state.reservations.all()]
-    .filter((one) => state.isUnverified(one))
+    .filter((one) => state.restoreRecord.isUnverified(one))
     .map((one) => withForgottenWrites(context, one));
-  if (unverified.length === 0 && state.restoreHolds.size === 0) return;
+  if (unverified.length === 0 && state.restoreRecord.holds.size === 0) return;
   for (const one of unverified) if (isUnwanted(one) && state.isMissing(one)) deleteReservationRecord(context, one);
   const copies = [
     ...state.orphans().filter((one) => isWholeCopy(one) && !one.isAbsent),
@@ -92,7 +98,7 @@ export function reviewRestoredReservations(context: ServicesContext): void {
     !state.hasAgentList ||
     context.connectedForMs < AGENT_RETURN_MS ||
     [...state.agents.values()].some(({ isRecovered }) => isRecovered);
-  const before = state.restoreHolds;
+  const before = state.restoreRecord.holds;
   const holds = new Map<string, RestoreHold>();
   for (const reservation of unverified.filter((one) => isReservationRetained(one) && hasCurrentData(one))) {
     const { appId, instanceId, role } = reservation;
@@ -100,7 +106,7 @@ export function reviewRestoredReservations(context: ServicesContext): void {
     const otherCopies = trackOtherCopies(context, reservation, present);
     if (areAgentsReturning || otherCopies.length > 0) holds.set(instanceId, { otherCopies });
   }
-  state.restoreHolds = holds;
+  state.restoreRecord.holds = holds;
   for (const id of new Set([...before.keys(), ...holds.keys()])) {
     const appId = state.reservations.get(id)?.appId;
     if (appId === undefined || isDeepEqual(before.get(id), holds.get(id))) continue;
@@ -115,47 +121,35 @@ export function reviewRestoredReservations(context: ServicesContext): void {
  */
 function rememberOrphans(context: ServicesContext): void {
   const { state } = context;
-  if (state.restoreCount === undefined || state.framework.id === undefined) return;
+  if (!state.restoreRecord.hasCountedRestore || state.framework.id === undefined) return;
   // The id decides, because the project may have been deleted, or be missing from the snapshot.
   const orphans = state
     .orphans()
     .filter((one) => isWholeCopy(one) && (sharedVolumeIn(one) ?? projectNameOf(one.appId)));
-  const keysOf = (all: typeof state.seenOrphans) => all.map((one) => `${one.agentId} ${one.instanceId}`).sort();
-  if (isDeepEqual(keysOf(orphans), keysOf(state.seenOrphans))) return;
-  state.seenOrphans = orphans;
-  putFrameworkRecord(context, state.framework.id);
+  const keysOf = (all: readonly Sighting[]) => all.map((one) => `${one.agentId} ${one.instanceId}`).sort();
+  if (isDeepEqual(keysOf(orphans), keysOf(state.restoreRecord.orphans))) return;
+  state.restoreRecord.orphans = orphans;
+  putFrameworkRecord(context);
 }
 
 function isWholeCopy({ isPartial, volumes }: OrphanedReservation): boolean {
   return !isPartial && volumes.length > 0;
 }
 
-/**
- * Stores and returns the copies that compete with the reservation. One that has left with its agent still counts, or
- * `agent gone` would start the service on the older data.
- */
+/** Returns the copies that compete with the reservation. In a project, it stores them, so that they outlast their agents. */
 function trackOtherCopies(context: ServicesContext, reservation: Reservation, present: readonly SeenCopy[]) {
-  const { agents, reservations, restoreCount = 0 } = context.state;
-  const before = reservation.seenCopies?.restoreCount === restoreCount ? reservation.seenCopies.copies : [];
-  const absent = before.filter(
-    ({ agentId, instanceId }) =>
-      (!agents.has(agentId) || agents.get(agentId)?.isAway) &&
-      !present.some((one) => one.instanceId === instanceId) &&
-      !isReleased(reservations.get(instanceId)),
-  );
-  const copies = [...present.map(({ agentId, host, instanceId }) => ({ agentId, host, instanceId })), ...absent];
+  const { agents, reservations, restoreRecord } = context.state;
+  const before = restoreRecord.copiesSeenFor(reservation);
+  const all = withAbsentSightings(agents, present, before, (id) => isReleased(reservations.get(id)));
+  const copies = all.map(({ agentId, host, instanceId }) => ({ agentId, host, instanceId }));
   if (isOfProject(context, reservation) && !isDeepEqual(copies, before))
-    updateDetails(context, reservation, { seenCopies: { restoreCount, copies } });
-  return copies.map(({ host, instanceId }, i) => ({
-    instanceId,
-    host,
-    ...(i >= present.length && { isAbsent: true as const }),
-  }));
+    updateDetails(context, reservation, restoreRecord.toSeenCopyFields(copies));
+  return all.map(({ host, instanceId, isAbsent }) => ({ instanceId, host, ...(isAbsent && { isAbsent }) }));
 }
 
 /** Raises the generation once after a restore, because tasks that the snapshot does not know may have written. */
 function withForgottenWrites(context: ServicesContext, reservation: Reservation): Reservation {
-  const isRaised = dataVersionOf(reservation).generation >= Math.floor(context.origin.restoredAt ?? 0);
+  const isRaised = dataVersionOf(reservation).generation >= Math.floor(context.state.restoreRecord.restoredAt ?? 0);
   if (isRaised || !holdsData(reservation) || !hasCurrentData(reservation)) return reservation;
   return { ...reservation, data: raiseGeneration(context, reservation) };
 }

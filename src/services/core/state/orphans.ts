@@ -1,6 +1,6 @@
 /**
  * Finds the reservations and volumes that no app knows. Orphans are derived from the inventory, and nothing frees them
- * until an operator deletes them. Only those in `seenOrphans` outlast their agent. Pure.
+ * until an operator deletes them. Only those that the record of a restore has seen outlast their agent. Pure.
  */
 
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
@@ -8,6 +8,8 @@ import { listReservedVolumes } from '../../placement/reservation-sizing.js';
 import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../../records/instance-id.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
 import type { OrphanedReservation, ServicesView } from '../model/view.js';
+import type { RestoreRecord } from '../restore/record/restore-record.js';
+import { withAbsentSightings } from '../restore/record/sightings.js';
 import type { AppEntry } from './app-entry.js';
 import type { ReservationIndex } from './reservation-index.js';
 import type { InventoryEntry, ReservationInventory } from './reservation-inventory.js';
@@ -15,7 +17,7 @@ import { presenceOf, reservationUseOf } from './reservation-states.js';
 import { runnableSpecsOf } from './resize-plan.js';
 
 interface OrphanSources extends Pick<ServicesView, 'agents' | 'framework'> {
-  readonly seenOrphans: readonly OrphanedReservation[];
+  readonly restoreRecord: RestoreRecord;
   readonly inventory: ReservationInventory;
   readonly reservations: ReservationIndex;
   appEntry(appId: string): AppEntry | undefined;
@@ -23,20 +25,13 @@ interface OrphanSources extends Pick<ServicesView, 'agents' | 'framework'> {
 
 /** Returns the orphans of one app, or of all. */
 export function findOrphans(state: OrphanSources, appId?: string): readonly OrphanedReservation[] {
-  const { agents, inventory, reservations, seenOrphans } = state;
+  const { agents, inventory, reservations, restoreRecord } = state;
   const present = [...(appId === undefined ? inventory.agentIds : inventory.agentIdsOf(appId))]
     .flatMap((id) => inventory.onAgent(id))
     .flatMap((entry) => orphanOf(state, entry) ?? []);
-  const presentIds = new Set(present.map(({ instanceId }) => instanceId));
-  const absent = seenOrphans.filter(
-    ({ agentId, instanceId }) =>
-      (!agents.has(agentId) || agents.get(agentId)?.isAway) &&
-      !presentIds.has(instanceId) &&
-      reservations.get(instanceId) === undefined,
-  );
-  return [...present, ...absent.map((one) => ({ ...one, isAbsent: true as const }))].filter(
-    (one) => one.appId === (appId ?? one.appId),
-  );
+  const hasRecord = (instanceId: string) => reservations.get(instanceId) !== undefined;
+  const all = withAbsentSightings(agents, present, restoreRecord.orphans, hasRecord);
+  return all.filter((one) => one.appId === (appId ?? one.appId));
 }
 
 function orphanOf(state: OrphanSources, entry: InventoryEntry): OrphanedReservation | undefined {

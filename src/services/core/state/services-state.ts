@@ -18,7 +18,6 @@ import {
   type Reservation,
   type ReservationStatus,
   type ResizeStatus,
-  type RestoreHold,
   type SharedVolumeStatus,
 } from '../../records/reservations.js';
 import type { LostIngress } from '../../records/routes.js';
@@ -29,11 +28,12 @@ import { projectNameOf } from '../../spec/project-spec.js';
 import { formatAutoscale } from '../../spec/rules/autoscale-rules.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
 import { AppTable } from '../model/app-table.js';
-import type { ArchiveEntry, Deployment, ForgottenTask, Group } from '../model/records.js';
+import type { ArchiveEntry, Deployment, Group } from '../model/records.js';
 import { ScopeIndex } from '../model/scope-index.js';
 import { SecretCatalog } from '../model/secret-catalog.js';
 import { TrafficStore } from '../model/traffic-store.js';
 import type { BackendWatch, FailingAgent, OrphanedReservation, ServicesView, WorkloadLoad } from '../model/view.js';
+import { RestoreRecord } from '../restore/record/restore-record.js';
 import { AgentSlots } from './agent-slots.js';
 import { AppEntry, type InstanceListener } from './app-entry.js';
 import { BackendChanges } from './backend-changes.js';
@@ -89,16 +89,7 @@ export class ServicesState implements ServicesView {
   mountableVolumes: ReadonlyMap<string, string> = new Map();
   /** Why a shared volume could not be created or enlarged with the last offer, by volume name. */
   readonly volumeShortages = new Map<string, string>();
-  /** The number of snapshot restores in the cluster's history. Undefined if there were none. */
-  restoreCount: number | undefined;
-  /**
-   * Reservations restored from a snapshot on which no task may start, because their data may be outdated. Keyed by
-   * instance id.
-   */
-  restoreHolds: ReadonlyMap<string, RestoreHold> = new Map();
-  /** The orphans with data of projects that were seen after a snapshot restore. They are stored with the framework id. */
-  seenOrphans: readonly OrphanedReservation[] = [];
-  forgottenTasks: readonly ForgottenTask[] = [];
+  readonly restoreRecord = new RestoreRecord();
   readonly scopes = new ScopeIndex();
   /** Definitions whose names must resolve before they are deployed, by app id. `reserveScopeNames` sets them. */
   readonly reservedNames = new Map<string, AppSpec>();
@@ -308,8 +299,8 @@ export class ServicesState implements ServicesView {
     return `Autoscales from ${formatAutoscale(app.spec.autoscale)}. ${reason}`;
   }
 
-  forgottenTasksOf(appId: string): readonly ForgottenTask[] {
-    return this.forgottenTasks.filter(({ instanceId }) => appIdFromInstanceId(instanceId) === appId);
+  hasForgottenTask(appId: string): boolean {
+    return this.restoreRecord.tasksOf(appId).length > 0;
   }
 
   hostPathHomesOf(appId: string): HostPathHomes | undefined {
@@ -360,7 +351,7 @@ export class ServicesState implements ServicesView {
     if (!hasPersistentVolumes(spec) || !this.projects.get(projectNameOf(id) ?? '')?.[0].steps[id]) return undefined;
     const own = this.reservations.of(id).filter((one) => isReservationRetained(one) && holdsData(one));
     // Only a snapshot restore forgets some of a service's instances and not the others.
-    if (own.length >= (this.restoreCount === undefined ? 1 : Math.max(1, spec.instances))) return undefined;
+    if (own.length >= (this.restoreRecord.hasCountedRestore ? Math.max(1, spec.instances) : 1)) return undefined;
     const copy = findOrphans(this, id).find((one) => one.role === role && !one.isPartial && one.volumes.length > 0);
     return copy && { ...nameCopy(id.slice(1), copy), paths: copy.volumes.map(({ containerPath }) => containerPath) };
   }
@@ -381,7 +372,7 @@ export class ServicesState implements ServicesView {
       full: agent?.full,
       volumes: entry && listReservedVolumes(entry.contents),
       resize: this.resizes.get(reservation.instanceId),
-      restoreHold: this.restoreHolds.get(reservation.instanceId),
+      restoreHold: this.restoreRecord.holds.get(reservation.instanceId),
       isMissing: this.isMissing(reservation) || undefined,
     };
   }
@@ -396,17 +387,12 @@ export class ServicesState implements ServicesView {
     return specs[0] === undefined || specs.some(mounts);
   }
 
-  /** Whether the record comes from a snapshot, and nothing has shown since that its data is current. */
-  isUnverified({ restoreCount = 0 }: Reservation): boolean {
-    return restoreCount < (this.restoreCount ?? 0);
-  }
-
   /**
    * Whether a reservation restored from a snapshot no longer exists on its agent. Always false for other reservations,
    * which the agent may just not have reported yet.
    */
   isMissing(reservation: Reservation): boolean {
-    if (!this.isUnverified(reservation) || this.inventory.of(reservation) !== undefined) return false;
+    if (!this.restoreRecord.isUnverified(reservation) || this.inventory.of(reservation) !== undefined) return false;
     const agent = this.agents.get(reservation.place.agentId);
     return agent?.reserved !== undefined && isInventoryConfirmed(agent);
   }

@@ -37,7 +37,7 @@ import type {
 } from '../protocol/job-hooks.js';
 import type { JobRecord, JobsView } from '../protocol/job-protocol.js';
 import type { ProjectRecord } from '../protocol/project-protocol.js';
-import type { ServicesEvent, StoreOrigin } from '../protocol/protocol.js';
+import type { ServicesEvent } from '../protocol/protocol.js';
 import type { AppEntry, InstanceListener } from '../state/app-entry.js';
 import { isBackupJob } from '../state/backup-jobs.js';
 import { GpuFailures } from '../state/gpu-failures.js';
@@ -238,7 +238,6 @@ export class ServicesContext {
   #stepAt: number | undefined;
   #lastVersionMs = 0;
   #isWatchingSecrets = false;
-  origin: StoreOrigin = {};
   runLimits = new RunLimitTable();
   quotas: readonly QuotaConfig[] = [];
   #now: Instant = { monotonicMs: 0, unixMs: 0 };
@@ -427,7 +426,7 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
       return context.connectedForMs;
     },
     get restoredAt() {
-      return context.origin.restoredAt;
+      return context.state.restoreRecord.restoredAt;
     },
     get runLimits() {
       return context.runLimits;

@@ -6,9 +6,9 @@ import { isSchedulerCheck } from '../../spec/app-traits.js';
 import { loadArchiveEntry, markArchiveStart } from '../apps/archive.js';
 import { publishEvent } from '../events/publish.js';
 import { drainMsOf, killAfterDrain } from '../instances/instances.js';
-import { detectRestore, putFrameworkRecord } from '../instances/task-numbers.js';
 import type { ServicesEvent, StoredRecord } from '../protocol/protocol.js';
 import { loadReservation } from '../reservations/transitions.js';
+import { detectRestore, putFrameworkRecord } from '../restore/framework-record.js';
 import { inferLegacyVersionHealth } from '../rollouts/inferred-health.js';
 import { beginRollout, hasRolloutEnded } from '../rollouts/rollouts.js';
 import { RequestCheck } from '../state/request-check.js';
@@ -30,9 +30,7 @@ export function load(
     switch (record.kind) {
       case 'framework':
         state.framework = { id: record.id, isConnected: false };
-        context.origin = { clusterId: record.clusterId, restoredAt: record.restoredAt };
-        state.seenOrphans = record.seenOrphans ?? [];
-        state.forgottenTasks = record.forgottenTasks ?? [];
+        state.restoreRecord.load(record);
         break;
       case 'app':
       case 'versions':

@@ -77,8 +77,8 @@ function recordBackups(context: ServicesContext): void {
 }
 
 /** Returns the ids of the volumes that wait for the operator to choose a copy after a snapshot restore. */
-function findPossiblyOutdatedVolumes({ reservations, restoreHolds }: ServicesContext['state']): ReadonlySet<string> {
-  const volumes = [...restoreHolds]
+function findPossiblyOutdatedVolumes({ reservations, restoreRecord }: ServicesContext['state']): ReadonlySet<string> {
+  const volumes = [...restoreRecord.holds]
     .filter(([, { otherCopies }]) => otherCopies.length > 0)
     .flatMap(([instanceId]) => reservations.get(instanceId)?.place.volumes ?? []);
   return new Set(volumes.map(({ id }) => id));

@@ -11,8 +11,6 @@ import { constraintValuesOf } from '../../placement/field-value.js';
 import { hostConstraintsOf, valueMeetsConstraint } from '../../placement/fixed-constraints.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
-import type { HostPathHomes } from '../../records/apps.js';
-import type { Instance, InstancePlacement } from '../../records/instances.js';
 import { isReleaseActive } from '../../records/projects.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { dataHostPathsOf, isResidentApp } from '../../spec/app-traits.js';
@@ -20,9 +18,12 @@ import { projectNameOf } from '../../spec/project-spec.js';
 import { shareHostPath } from '../../spec/succession.js';
 import type { Phase } from '../decisions/phases.js';
 import type { ReconcileDecision } from '../model/records.js';
-import { findService, isHeldByRestore } from '../model/releases.js';
+import { findService } from '../model/releases.js';
 import { dropForgottenTasks } from '../restore/forgotten-tasks.js';
+import { addSightings, wasSeenLater } from '../restore/restored-homes.js';
+import { followsRestore, isHeldByRestore } from '../restore/restored-projects.js';
 import type { AppEntry } from '../state/app-entry.js';
+import { type Home, hasHostData, locate, placesOf, subtract } from '../state/homes.js';
 import { launchKeyOf } from '../state/launch-failures.js';
 import { findOwningProject, findProject } from '../state/projects.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
@@ -31,7 +32,6 @@ import type { ServicesContext } from '../step/context.js';
 import { reservationPlacementsOf } from './residents.js';
 
 type Stops = ReconcileDecision['end'];
-type Home = HostPathHomes['agents'][number];
 
 /** How long a launch waits for a sufficient offer from its home. A full agent sends none, so only a timeout can tell. */
 const HOME_WAIT_MS = 60_000;
@@ -44,20 +44,21 @@ export function recordHomes(context: ServicesContext, appEntry: AppEntry): void 
   const { isDeleting, lastConfigChangeAt, spec } = appEntry.app;
   const release = latestReleaseOf(context, spec);
   if (release?.steps[spec.id] === undefined || isDeleting || spec.allAgents) return;
-  const { restoredAt = Number.POSITIVE_INFINITY } = context.origin;
   if (dataHostPathsOf(spec).length === 0 && appEntry.homes === undefined) {
-    if (Date.parse(lastConfigChangeAt) > restoredAt) dropForgottenTasks(context, spec.id);
+    if (state.restoreRecord.precedes(Date.parse(lastConfigChangeAt))) dropForgottenTasks(context, spec.id);
     return;
   }
-  const agents = (appEntry.homes?.agents ?? inheritedHomesOf(state, appEntry)).map((home) => locate(state, home));
+  const known = (appEntry.homes?.agents ?? inheritedHomesOf(state, appEntry)).map((home) => locate(state, home));
   const writers = [...appEntry.instances.values()].filter(({ configId }) => hasHostData(appEntry, configId));
   const running = writers.filter(({ phase }) => phase === 'running');
   for (const same of groupBy(running, ({ configId }) => configId).values())
-    agents.push(...subtract(placesOf(same), agents).map(({ agentId, host }) => ({ agentId, host })));
-  const found = addSightings(context, spec.id, agents, running);
+    known.push(...subtract(placesOf(same), known).map(({ agentId, host }) => ({ agentId, host })));
+  const { found, homes } = addSightings(state, spec.id, known, running);
+  const agents = [...homes];
 
   // A release ends the hold after a snapshot restore before it has updated the app.
-  const next = isReleaseActive(release) && release.restore ? findService(release.plan.spec, spec.id) : undefined;
+  const next =
+    isReleaseActive(release) && followsRestore(release) ? findService(release.plan.spec, spec.id) : undefined;
   const choice = hostConstraintsOf(next?.kind === 'app' ? next.spec : spec);
   // Only a choice of hosts names other data. Another constraint may exclude the home by accident.
   const isAllowed = ({ host }: Home) => choice.every((one) => valueMeetsConstraint(one, host));
@@ -71,18 +72,18 @@ export function recordHomes(context: ServicesContext, appEntry: AppEntry): void 
     const spares = agents.slice(spec.instances);
     // The instance may have moved after a restored snapshot. While the app is held, its agents can still return.
     const isNewer = (home: Home) =>
-      (home.seenAfter ?? 0) > (from.seenAfter ?? 0) && isAllowed(home) && !isHeldByRestore(state, appEntry.app);
+      wasSeenLater(home, from) && isAllowed(home) && !isHeldByRestore(state, appEntry.app);
     const to = spares.find((home) => home.agentId === agentId) ?? spares.find(isNewer);
     if (to === undefined) continue;
     agents.splice(agents.indexOf(to), 1);
     agents[agents.indexOf(from)] = to;
     // The service only returns to its newest data if a forgotten task ran there, and its old home is known to have none.
     const old = state.agents.get(from.agentId);
-    const wasFound = state.forgottenTasksOf(spec.id).some((task) => task.agentId === to.agentId);
+    const wasFound = state.restoreRecord.tasksOf(spec.id).some((task) => task.agentId === to.agentId);
     const isReturn = wasFound && isNewer(to) && old !== undefined && old.isAway !== true;
     if (isAllowed(from) && !isReturn) move = { from: move?.from ?? from.host, to: to.host, at: now.unixMs };
   }
-  const restarted = placesOf(running).find(({ launchedAt }) => launchedAt > restoredAt);
+  const restarted = placesOf(running).find(({ launchedAt }) => state.restoreRecord.precedes(launchedAt));
   if (restarted !== undefined) {
     const late = subtract(found, agents.slice(0, spec.instances)).find(isAllowed);
     if (late !== undefined) move ??= { from: late.host, to: restarted.host, at: now.unixMs };
@@ -94,31 +95,14 @@ export function recordHomes(context: ServicesContext, appEntry: AppEntry): void 
 }
 
 /** A project at release 0 counts only after a snapshot restore, which may have forgotten its adoption. */
-function latestReleaseOf({ jobs, origin, state }: ServicesContext, spec: AppSpec) {
-  if (origin.restoredAt !== undefined && dataHostPathsOf(spec).length > 0 && findOwningProject(state, spec))
+function latestReleaseOf({ jobs, state }: ServicesContext, spec: AppSpec) {
+  if (
+    state.restoreRecord.restoredAt !== undefined &&
+    dataHostPathsOf(spec).length > 0 &&
+    findOwningProject(state, spec)
+  )
     return findProject(state, jobs, projectNameOf(spec.id) ?? '')?.[0];
   return state.projects.size === 0 ? undefined : state.projects.get(projectNameOf(spec.id) ?? '')?.[0];
-}
-
-/**
- * After a snapshot restore, adds the agents of forgotten tasks to `homes`, and marks each home on which a task is seen.
- * Returns the homes on which no task had been seen before a forgotten one.
- */
-function addSightings({ origin, state }: ServicesContext, appId: string, homes: Home[], running: readonly Instance[]) {
-  if (origin.restoredAt === undefined) return [];
-  const forgotten = state.forgottenTasksOf(appId);
-  // An instance from the snapshot is only assumed to be running until it has a status.
-  const confirmed = placesOf(running.filter(({ task }) => task !== undefined));
-  const seen = new Map(forgotten.map(({ agentId, seenAfter }) => [agentId, seenAfter]));
-  for (const { agentId } of confirmed) seen.set(agentId, origin.restoredAt);
-  // The list of agents may arrive after the tasks.
-  const places = forgotten.map(({ agentId }) => locate(state, { agentId, host: agentId }));
-  const known = homes.filter(({ seenAfter }) => seenAfter === origin.restoredAt);
-  homes.push(...subtract(places, homes));
-  for (const [i, home] of homes.entries())
-    if ((seen.get(home.agentId) ?? 0) > (home.seenAfter ?? 0))
-      homes[i] = { ...home, seenAfter: seen.get(home.agentId) };
-  return subtract(places, known);
 }
 
 /** Returns the homes of a deleted service of the project that had one of the app's paths. */
@@ -130,15 +114,6 @@ function inheritedHomesOf(state: ServicesState, { app: { spec } }: AppEntry): re
     .map(({ homes, versions: [app] }) => ({ app, homes }));
   const predecessor = deleted.find(({ app }) => app?.spec.role === spec.role && shareHostPath(app.spec, spec));
   return predecessor?.homes?.agents ?? [];
-}
-
-/** Follows a machine that has registered under a new agent id, and names one of which only the id was known. */
-function locate({ agents, hasAgentList }: ServicesState, home: Home): Home {
-  const known = agents.get(home.agentId);
-  if (known !== undefined && home.host === home.agentId) return { ...home, host: known.host };
-  if (!hasAgentList || (known !== undefined && known.isUnreachable !== true)) return home;
-  const [same, other] = [...agents.values()].filter(({ host, isAway }) => host === home.host && !isAway);
-  return same === undefined || other !== undefined ? home : { ...home, agentId: same.id };
 }
 
 /** Returns the ids of the agents on which the configuration's next tasks must start. Empty if they may start anywhere. */
@@ -234,29 +209,7 @@ export function keepOldestHomes({ app, homes, instances }: AppEntry, stops: Stop
 export function findHomeOf(state: ServicesState, apps: readonly AppSpec[]): SchedulerAgent | undefined {
   return apps
     .filter((spec) => dataHostPathsOf(spec).length > 0)
-    .flatMap(({ id }) => state.forgottenTasksOf(id)[0] ?? state.hostPathHomesOf(id)?.agents[0] ?? [])
+    .flatMap(({ id }) => state.restoreRecord.tasksOf(id)[0] ?? state.hostPathHomesOf(id)?.agents[0] ?? [])
     .map(({ agentId }) => state.agents.get(agentId))
     .find(Boolean);
-}
-
-function hasHostData(appEntry: AppEntry, configId: string): boolean {
-  return dataHostPathsOf((appEntry.appOf(configId) ?? appEntry.app).spec).length > 0;
-}
-
-/** Returns the placements of the instances, except those that are being replaced on another agent. */
-function placesOf(instances: readonly Instance[]): readonly InstancePlacement[] {
-  return instances.flatMap(({ isEvacuating, leavingAt, phase, place }) =>
-    place === undefined || phase === 'replaced' || isEvacuating || leavingAt !== undefined ? [] : place,
-  );
-}
-
-/** Removes one item of `all` for each item of `taken` that is on the same agent. */
-function subtract<T extends Home>(all: readonly T[], taken: readonly Home[]): T[] {
-  const counts = new Map<string, number>();
-  for (const { agentId } of taken) counts.set(agentId, (counts.get(agentId) ?? 0) + 1);
-  return all.filter(({ agentId }) => {
-    const count = counts.get(agentId) ?? 0;
-    counts.set(agentId, count - 1);
-    return count <= 0;
-  });
 }

@@ -62,7 +62,7 @@ export class ReservationReconciler implements ReservationHandler {
   connected(context: ServicesContext): void {
     if (context.state.reservations.size === 0) return;
     this.scheduleReconciliation(context);
-    if (context.state.restoreCount === undefined) return;
+    if (!context.state.restoreRecord.hasCountedRestore) return;
     this.invalidateDemand();
     context.after(AGENT_RETURN_MS, () => this.invalidateDemand());
   }
@@ -217,7 +217,7 @@ export class ReservationReconciler implements ReservationHandler {
     if (gone.length > 0) this.scheduleReconciliation(context, 0);
     if (changed.some(({ id, isDraining }) => isDraining && state.agents.get(id)?.isDraining !== true))
       this.invalidateDemand();
-    if (state.restoreCount !== undefined || concernsProjects()) this.invalidateDemand();
+    if (state.restoreRecord.hasCountedRestore || concernsProjects()) this.invalidateDemand();
     const hasNew = changed.some(({ id }) => !state.agents.has(id));
     if (hasNew && [...state.reservations.all()].some((one) => isReservationLost(one))) this.#beginSearch(context);
   }

@@ -296,9 +296,13 @@ function importedContentOf({ now }: ServicesContext, previous: Reservation, arch
  * Returns the names of the app's volumes that are filled after an import of `volume`, or of all volumes if it is
  * undefined, and of those that are still empty or outdated. An import into a current copy tracks none.
  */
-function importProgressOf({ apps, restoreHolds }: ServicesState, reservation: Reservation, volume: string | undefined) {
+function importProgressOf(
+  { apps, restoreRecord }: ServicesState,
+  reservation: Reservation,
+  volume: string | undefined,
+) {
   const spec = apps.get(reservation.appId)?.spec;
-  const isCurrent = hasCurrentData(reservation) && !restoreHolds.has(reservation.instanceId);
+  const isCurrent = hasCurrentData(reservation) && !restoreRecord.holds.has(reservation.instanceId);
   if (spec === undefined || isCurrent) return { importedVolumes: undefined, missing: [] };
   const names = persistentVolumesOf(spec).map(({ containerPath }) => containerPath);
   const importedVolumes = names.filter(

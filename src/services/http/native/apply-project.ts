@@ -5,6 +5,7 @@ import type { PlanRequest, PlanResponse, ProjectChangeResponse } from '../../api
 import { invalidFieldsError } from '../../api/invalid-fields.js';
 import { findService } from '../../core/model/releases.js';
 import { secretChangesOf } from '../../core/read/release-secrets.js';
+import { isUnlocated } from '../../core/restore/restored-homes.js';
 import { currentServicesOf, currentSpecOf } from '../../core/state/projects.js';
 import { hasCurrentData, needsUnreserve } from '../../core/state/reservation-states.js';
 import { isProjectDocument } from '../../formats/native/parse-document.js';
@@ -138,17 +139,8 @@ function projectStateOf(request: ApiRequest, name: string, project: Project | un
     releases: project ?? [],
     volumes: storedVolumesOf(request, project).filter((one) => one.project === name),
     strayCopies: strayCopiesOf(request).filter((one) => one.project === name),
-    isUnlocated: (id: string) => project !== undefined && isUnlocated(request, project, id),
+    isUnlocated: (id: string) => project !== undefined && isUnlocated(request.services.view, project, id),
   };
-}
-
-/** Whether the project awaits its first start after a snapshot restore, and no task has shown where the app last ran. */
-function isUnlocated({ services: { view } }: ApiRequest, project: Project, id: string): boolean {
-  const { restore } = project[0];
-  if (restore === undefined || view.forgottenTasksOf(id).length > 0) return false;
-  if (project.some(({ number, state, plan }) => number > restore.release && state === 'succeeded' && !plan.isStopped))
-    return false;
-  return restore.release > 0 && !view.hostPathHomesOf(id)?.agents.some(({ seenAfter }) => seenAfter === restore.at);
 }
 
 /**

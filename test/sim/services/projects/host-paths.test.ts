@@ -235,7 +235,7 @@ describe('a service that ran on a2 after a restored snapshot', () => {
     const scenario = restore(inSnapshot);
     scenario.deploy(project([db()]));
     expect([scenario.tasks, problemOf(scenario)?.summary]).toEqual([['db a2'], undefined]);
-    expect(scenario.world.core.view.forgottenTasksOf('/shop/db')).toEqual([]);
+    expect(scenario.world.core.view.hasForgottenTask('/shop/db')).toBe(false);
   });
 
   test('gets its first shared volume there', () => {

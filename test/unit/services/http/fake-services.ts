@@ -99,7 +99,7 @@ export class FakeServices implements ActiveScheduler {
       ingresses: { since: 0, connected: [], lost: [] },
       ingressHolds: new Map(),
       backupGaps: new Map(),
-      forgottenTasksOf: () => [],
+      hasForgottenTask: () => false,
       hostPathHomesOf: () => undefined,
       orphanedCopyOf: () => undefined,
       traffic: new TrafficStore(),
