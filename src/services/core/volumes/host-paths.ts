@@ -1,31 +1,22 @@
 /**
- * Keeps a project's service on the agents where it has written to host paths. Each instance has one such home agent.
+ * Keeps a project's service on the agents where it has written to host paths. Each instance has one such home agent,
+ * which `record-homes.ts` stores.
  *
  * Invariant: a task starts elsewhere only if its home cannot take it, and that move is reported. The service does not
  * wait indefinitely, as it would for a volume, because the path may be a network mount.
  */
 
-import { groupBy } from '../../../base/group-by.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
-import { hostConstraintsOf, valueMeetsConstraint } from '../../placement/fixed-constraints.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
-import { isReleaseActive } from '../../records/projects.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { dataHostPathsOf, isResidentApp } from '../../spec/app-traits.js';
-import { projectNameOf } from '../../spec/project-spec.js';
-import { shareHostPath } from '../../spec/succession.js';
 import type { Phase } from '../decisions/phases.js';
 import type { ReconcileDecision } from '../model/records.js';
-import { findService } from '../model/releases.js';
-import { dropForgottenTasks } from '../restore/forgotten-tasks.js';
-import { addSightings, wasSeenLater } from '../restore/restored-homes.js';
-import { followsRestore, isHeldByRestore } from '../restore/restored-projects.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { type Home, hasHostData, locate, placesOf, subtract } from '../state/homes.js';
+import { hasHostData, placesOf, subtract } from '../state/homes.js';
 import { launchKeyOf } from '../state/launch-failures.js';
-import { findOwningProject, findProject } from '../state/projects.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
@@ -37,84 +28,6 @@ type Stops = ReconcileDecision['end'];
 const HOME_WAIT_MS = 60_000;
 /** How long a launch waits for room beside its predecessor, before that one is stopped first. */
 const OVERLAP_WAIT_MS = 10_000;
-
-/** Updates the app's homes from its running tasks, and records a move. Call it before reconciling the app. */
-export function recordHomes(context: ServicesContext, appEntry: AppEntry): void {
-  const { now, state } = context;
-  const { isDeleting, lastConfigChangeAt, spec } = appEntry.app;
-  const release = latestReleaseOf(context, spec);
-  if (release?.steps[spec.id] === undefined || isDeleting || spec.allAgents) return;
-  if (dataHostPathsOf(spec).length === 0 && appEntry.homes === undefined) {
-    if (state.restoreRecord.precedes(Date.parse(lastConfigChangeAt))) dropForgottenTasks(context, spec.id);
-    return;
-  }
-  const known = (appEntry.homes?.agents ?? inheritedHomesOf(state, appEntry)).map((home) => locate(state, home));
-  const writers = [...appEntry.instances.values()].filter(({ configId }) => hasHostData(appEntry, configId));
-  const running = writers.filter(({ phase }) => phase === 'running');
-  for (const same of groupBy(running, ({ configId }) => configId).values())
-    known.push(...subtract(placesOf(same), known).map(({ agentId, host }) => ({ agentId, host })));
-  const { found, homes } = addSightings(state, spec.id, known, running);
-  const agents = [...homes];
-
-  // A release ends the hold after a snapshot restore before it has updated the app.
-  const next =
-    isReleaseActive(release) && followsRestore(release) ? findService(release.plan.spec, spec.id) : undefined;
-  const choice = hostConstraintsOf(next?.kind === 'app' ? next.spec : spec);
-  // Only a choice of hosts names other data. Another constraint may exclude the home by accident.
-  const isAllowed = ({ host }: Home) => choice.every((one) => valueMeetsConstraint(one, host));
-  let move = appEntry.homes?.move;
-  // The operator's next change of the service acknowledges the move. The rollback of the same release does not.
-  if (move && Math.min(release.plan.createdAt, Date.parse(lastConfigChangeAt)) > move.at) move = undefined;
-  const wanted = agents.slice(0, spec.instances);
-  const elsewhere = subtract(placesOf(running), wanted);
-  for (const from of subtract(wanted, placesOf(writers))) {
-    const { agentId } = elsewhere.shift() ?? {};
-    const spares = agents.slice(spec.instances);
-    // The instance may have moved after a restored snapshot. While the app is held, its agents can still return.
-    const isNewer = (home: Home) =>
-      wasSeenLater(home, from) && isAllowed(home) && !isHeldByRestore(state, appEntry.app);
-    const to = spares.find((home) => home.agentId === agentId) ?? spares.find(isNewer);
-    if (to === undefined) continue;
-    agents.splice(agents.indexOf(to), 1);
-    agents[agents.indexOf(from)] = to;
-    // The service only returns to its newest data if a forgotten task ran there, and its old home is known to have none.
-    const old = state.agents.get(from.agentId);
-    const wasFound = state.restoreRecord.tasksOf(spec.id).some((task) => task.agentId === to.agentId);
-    const isReturn = wasFound && isNewer(to) && old !== undefined && old.isAway !== true;
-    if (isAllowed(from) && !isReturn) move = { from: move?.from ?? from.host, to: to.host, at: now.unixMs };
-  }
-  const restarted = placesOf(running).find(({ launchedAt }) => state.restoreRecord.precedes(launchedAt));
-  if (restarted !== undefined) {
-    const late = subtract(found, agents.slice(0, spec.instances)).find(isAllowed);
-    if (late !== undefined) move ??= { from: late.host, to: restarted.host, at: now.unixMs };
-    dropForgottenTasks(context, spec.id);
-  }
-  if (JSON.stringify({ agents, move }) === JSON.stringify(appEntry.homes)) return;
-  appEntry.homes = { agents, move };
-  context.outbox.put(appEntry.toStoredRecord());
-}
-
-/** A project at release 0 counts only after a snapshot restore, which may have forgotten its adoption. */
-function latestReleaseOf({ jobs, state }: ServicesContext, spec: AppSpec) {
-  if (
-    state.restoreRecord.restoredAt !== undefined &&
-    dataHostPathsOf(spec).length > 0 &&
-    findOwningProject(state, spec)
-  )
-    return findProject(state, jobs, projectNameOf(spec.id) ?? '')?.[0];
-  return state.projects.size === 0 ? undefined : state.projects.get(projectNameOf(spec.id) ?? '')?.[0];
-}
-
-/** Returns the homes of a deleted service of the project that had one of the app's paths. */
-function inheritedHomesOf(state: ServicesState, { app: { spec } }: AppEntry): readonly Home[] {
-  const project = projectNameOf(spec.id) ?? '';
-  const deleted = [...state.archive.values()]
-    .filter(({ id }) => projectNameOf(id) === project)
-    .sort((a, b) => Number(b.id === spec.id) - Number(a.id === spec.id) || b.until.localeCompare(a.until))
-    .map(({ homes, versions: [app] }) => ({ app, homes }));
-  const predecessor = deleted.find(({ app }) => app?.spec.role === spec.role && shareHostPath(app.spec, spec));
-  return predecessor?.homes?.agents ?? [];
-}
 
 /** Returns the ids of the agents on which the configuration's next tasks must start. Empty if they may start anywhere. */
 export function listAwaitedHomes(state: ServicesState, appEntry: AppEntry, configId: string): readonly string[] {
