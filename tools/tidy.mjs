@@ -50,6 +50,15 @@ const MESSAGE_TEST = new RegExp(
   ].join('|'),
 );
 
+/** Matches a field where it is read, destructured or written. A local variable of that name is allowed. */
+function fieldPattern(names) {
+  return new RegExp(String.raw`\.(?:${names})\b(?!\()|(?:[{,] |^ +(?:readonly )?)(?:${names})(?:,|\??:| =| \})`);
+}
+
+/** The services core, without the two files that derive and change the states of a reservation. */
+const RESERVATION_USERS =
+  /^src\/services\/core\/(?!state\/reservation-states\.ts$|reservations\/transitions\.ts$).*\.ts$/;
+
 const RULES = [
   {
     in: /^src\/.*\.tsx?$/,
@@ -82,6 +91,26 @@ const RULES = [
     in: new RegExp(PURE_FILES.join('|')),
     pattern: /\bnew Date\(\)/,
     say: 'a pure core must not read the clock: inject an Instant',
+  },
+  {
+    in: /^src\/services\/core\/(?!reservations\/transitions\.ts$).*\.ts$/,
+    pattern: /\breservations\.(set|delete)\(|\.(put|remove)\(\{ kind: 'reservation'/,
+    say: 'write of a reservation: use a transition of src/services/core/reservations/transitions.ts',
+  },
+  {
+    in: RESERVATION_USERS,
+    pattern: fieldPattern('isAwaited|isBlank|isImporting|isKept|isOutdated|isSpare|usedUntil'),
+    say: 'stored flag of a reservation: use a named state of src/services/core/state/reservation-states.ts',
+  },
+  {
+    in: RESERVATION_USERS,
+    pattern: /\bstate [!=]== '(creating|created|lost|released)'/,
+    say: 'stored state of a reservation: use presenceOf of src/services/core/state/reservation-states.ts',
+  },
+  {
+    in: /^src\/services\/core\/(?!restore\/).*\.ts$/,
+    pattern: fieldPattern('forgottenTasks|restore|restoreCount|seenAfter|seenCopies|seenOrphans'),
+    say: 'stored evidence of a snapshot restore: use a function of src/services/core/restore',
   },
 ];
 
