@@ -111,6 +111,15 @@ describe('users', () => {
     ]);
   });
 
+  it.each(['ann smith', '-ann', '', 'a'.repeat(129)])('are not created with the invalid name "%s"', async (name) => {
+    const { calls, session } = setUp(created);
+    await expect(createUser({ ...SETTINGS, name }, session)).rejects.toMatchObject({
+      code: 'BAD_INPUT',
+      message: `invalid account name "${name}": use 1 to 128 letters, digits and . _ @ + / -, and start with a letter or digit`,
+    });
+    expect(calls).toEqual([]);
+  });
+
   it('are printed as JSON that matches the schemas', async () => {
     const { console, session } = setUp({ ...created, LIST_USERS: { users: [ANN] } });
     await createUser({ ...SETTINGS, json: true }, session);
