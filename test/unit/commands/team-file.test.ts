@@ -31,6 +31,9 @@ test("the manual's file for CI is valid", async () => {
   const team = await read(exampleOf('docs/apps/from-ci.md'));
   // Masters of earlier releases give level operate to every rule in `ci`.
   expect(team).toMatchObject({ name: 'shop', ci: [], deploy_ci: [{ issuer: 'github' }] });
+  expect(roleDetails({ role: { name: 'shop', team } } as RoleRow).sections[1]).toMatchObject({
+    fields: expect.arrayContaining([{ label: 'CI issuers', value: 'github' }]),
+  });
   expect(await read(await formatJsonOrYaml('yaml', toTeamDocument(team)))).toEqual(team);
 });
 

@@ -44,7 +44,8 @@ export function roleDetails({ role, note, severity }: RoleRow): Details {
 }
 
 function teamSection({
-  ci,
+  ci = [],
+  deploy_ci = [],
   domains,
   listen,
   members,
@@ -54,7 +55,7 @@ function teamSection({
   const lists = {
     Operators: members?.operate,
     Viewers: members?.view,
-    'CI issuers': ci?.map(({ issuer }) => issuer),
+    'CI issuers': [...ci, ...deploy_ci].map(({ issuer }) => issuer),
     'Host user': [policy.host_user],
     Domains: domains,
     'Listen ports': listen?.map(formatPortRange),
