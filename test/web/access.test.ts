@@ -401,3 +401,22 @@ test('a cluster without security shows the plain join command, and says what acc
   await checkAppearance(page, 'tokens-unsecured');
   expect(errors).toEqual([]);
 });
+
+test('an account of level deploy keeps its level, and is not offered what the masters refuse', async ({ web }) => {
+  const set_user = { name: 'ci', create: true, level: 'VIEW', deploy: true, password: PASSWORD } as const;
+  await secured.cluster.administer({ type: 'SET_USER', set_user });
+  await secured.value('ada', { ask: 'setSecret', name: 'ci/key', base64: 'eA==', roles: ['shop'] });
+  const { page } = await secured.open(web.browser, 'ada', '/accounts');
+  await click(rowOf(page, 'ci'), 'Change…');
+  await fill(page, 'Only in these roles', 'shop');
+  expect(await commandOf(page)).toBe('mesoctl user set ci --role shop');
+  await submit(page, 'Save the account');
+  expect(await findUser('ci')).toMatchObject({ level: 'VIEW', deploy: true, roles: ['shop'] });
+
+  const ci = await visit(web.browser, new URL('secrets/ci%2Fkey', page.url()).href, { ignoreHTTPSErrors: true });
+  await signIn(ci.page, 'ci');
+  const button = (name: string) => ci.page.getByRole('button', { name });
+  expect(await button('Change…').isEnabled()).toBe(true);
+  expect(await button('Delete…').getAttribute('title')).toBe('Permission denied for ci: requires level operate');
+  await ci.close();
+});

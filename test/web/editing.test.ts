@@ -349,7 +349,7 @@ test('an orphaned volume can be deleted, but not a volume that came into use dur
 
 test('a view-only account has no editing buttons, and a role-bound account is limited to its role', async ({ web }) => {
   const viewer = await open(web.browser, '/ui/new-app', 'vic');
-  await viewer.see('requires level operate');
+  await viewer.see('requires level deploy or operate');
   for (const path of ['apps', 'apps/shop%2Fweb', 'secrets', 'secrets/shop%2Fdb']) {
     await viewer.page.goto(`${cluster.url}/ui/${path}`);
     await viewer.see('shop/web');

@@ -42,7 +42,7 @@ export async function checkRealApps(browser: Browser): Promise<void> {
     const scale = other.page.getByRole('button', { name: 'Scale…' });
     await scale.waitFor();
     assert.equal(await scale.isDisabled(), true);
-    assert.equal(await scale.getAttribute('title'), 'Permission denied for vic: requires level operate');
+    assert.equal(await scale.getAttribute('title'), 'Permission denied for vic: requires level deploy or operate');
     await other.close();
     assert.deepEqual(
       [...errors, ...other.errors].filter((complaint) => !EXPECTED.test(complaint)),

@@ -1,15 +1,15 @@
 /** Route-level authorization: the checks that depend only on the caller and run before the handler. Pure. */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { type AccessLevel, type Caller, levelNameOf } from '../../security/caller.js';
+import { type Caller, levelNameOf } from '../../security/caller.js';
 import type { Action } from '../../security/rules/actions.js';
 import { type Approver, FORBIDDEN } from '../../security/rules/approver.js';
 import type { RequiredPermission } from './access.js';
 
 /** The levels that rejections name. Mesos lacks these actions, so no client depends on the generic message. */
-const REQUIRED_LEVELS: Partial<Record<Action, AccessLevel>> = {
+const REQUIRED_LEVELS: Partial<Record<Action, string>> = {
   administer: 'admin',
   reveal_secrets: 'operate',
-  change_secrets: 'operate',
+  change_secrets: 'deploy or operate',
   manage_secrets: 'operate',
 };
 

@@ -115,7 +115,7 @@ export class Permissions {
   /** Checks the account's level, before the request's object is known. */
   whyNotEnter(isChange: boolean): string | undefined {
     if (this.#may(isChange ? 'change_apps' : 'view_apps')) return undefined;
-    const [verb, needed] = isChange ? ['change', 'operate'] : ['read', 'view or operate'];
+    const [verb, needed] = isChange ? ['change', 'deploy or operate'] : ['read', 'view or operate'];
     return this.#describeLevel(`${verb} apps and jobs`, needed);
   }
 

@@ -305,7 +305,7 @@ it('allows metrics by the rule for their path, and changes by the level', () => 
   expect([viewer.whyNotReadMetrics(), viewer.whyNotEnter(false), viewer.whyNotEnter(true)]).toEqual([
     undefined,
     undefined,
-    verdict('may not change apps and jobs: level operate is required'),
+    verdict('may not change apps and jobs: level deploy or operate is required'),
   ]);
 });
 

@@ -137,7 +137,7 @@ export function translateSandboxReadError(
   if (error.details.reason === FORBIDDEN.message)
     return new MesoError(
       'NOT_ALLOWED',
-      `cannot read the ${subject} of ${replaceControlChars(match.task?.task_id.value ?? 'the task')}: permission denied. The account needs the level "operate" in the task's role, and the task's Unix user if it is bound to users (--run-as). With --acls, access_sandboxes must also allow it`,
+      `cannot read the ${subject} of ${replaceControlChars(match.task?.task_id.value ?? 'the task')}: permission denied. The account needs the level "deploy" or "operate" in the task's role, and the task's Unix user if it is bound to users (--run-as). With --acls, access_sandboxes must also allow it`,
       { details: error.details, suggestions: ['mesoctl whoami'] },
     );
   if (error.code === 'NOT_FOUND') {

@@ -17,6 +17,6 @@ export async function requireOperatorOf(
   if ((level === 'VIEW' && deploy !== true) || level === 'FRAMEWORK' || (roles.length > 0 && !isBoundTo(roles, role)))
     throw new MesoError(
       'NOT_ALLOWED',
-      `Permission denied for ${principal}: backing up ${name} requires level operate in role ${role}`,
+      `Permission denied for ${principal}: backing up ${name} requires level deploy or operate in role ${role}`,
     );
 }

@@ -19,7 +19,7 @@ export async function requireOperateLevel(context: BrowserClientContext, objects
   if ((whoami?.level === 'VIEW' && whoami.deploy !== true) || whoami?.level === 'FRAMEWORK')
     throw new MesoError(
       'NOT_ALLOWED',
-      `Permission denied for ${whoami.principal}: changing ${objects} requires level operate`,
+      `Permission denied for ${whoami.principal}: changing ${objects} requires level deploy or operate`,
     );
 }
 

@@ -44,7 +44,7 @@ export function AdviceButtons({ actions, children }: AdviceButtonsProps) {
 
 function AdviceButton({ action, name, table }: AdviceAction) {
   const isAgent = table === 'agents';
-  const isDenied = usePermissionDeniedReason(isAgent ? 'machines' : 'operate') !== '';
+  const isDenied = usePermissionDeniedReason(isAgent ? 'machines' : 'deploy') !== '';
   const agentId = useAgentId(isAgent && !isDenied ? name : undefined);
   const key = isAgent ? agentId : table === 'jobs' ? name.replaceAll('/', '.') : name;
   if (key === undefined || (isDenied && action !== 'logs' && action !== 'history')) return null;

@@ -20,7 +20,7 @@ interface ConfirmDialogProps {
   readonly names?: readonly string[];
   /** Text that the user must type to confirm an irreversible change. */
   readonly typed?: string;
-  /** The permission that the change requires. Defaults to `operate`. */
+  /** The permission that the change requires. Defaults to `deploy`. */
   readonly permission?: RequiredPermission;
   /** The CLI command that makes the same change. It must not contain a secret. */
   readonly command?: string | undefined;

@@ -122,6 +122,7 @@ function OtherRole() {
     <ConfirmButton
       name="Quota for another role…"
       title="Quota for a role that is not listed"
+      permission="operate"
       action="Continue"
       isNonDestructive
       onConfirm={open}

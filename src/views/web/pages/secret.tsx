@@ -22,7 +22,7 @@ export default function Secret({ params: { secret: name = '' } }: PageProps) {
           {(onClose) => <RollBackSecretDialog secret={secret} onClose={onClose} />}
         </DialogButton>
       )}
-      <DialogButton name="Delete…">
+      <DialogButton name="Delete…" permission="operate">
         {(onClose) => <DeleteSecretDialog secret={secret} onClose={onClose} />}
       </DialogButton>
     </ForOperators>

@@ -33,9 +33,9 @@ function VolumePage({ reference }: { readonly reference: string }) {
   // Only the links to the volumes of other frameworks name an agent.
   const [agent] = useQueryParam('agent');
   const payload = useSubscription({ part: 'volumes', text: reference, all: agent !== '' });
-  const isOperator = usePermissionDeniedReason() === '';
+  const mayBackUp = usePermissionDeniedReason() === '';
   // The activity outlives the row, because a restore onto another agent replaces the volume.
-  const activity = useVolumeActivity(reference, isOperator && agent === '');
+  const activity = useVolumeActivity(reference, mayBackUp && agent === '');
   if (payload === undefined) return <LoadingSkeleton lines={8} />;
   const volume = payload.rows.find((row) => row.reference === reference && (agent === '' || row.agentId === agent));
   if (volume !== undefined) return <FoundVolume volume={volume} error={payload.error} activity={activity} />;
@@ -60,7 +60,7 @@ interface FoundVolumeProps {
 
 function FoundVolume({ volume, error, activity }: FoundVolumeProps) {
   const { appId, backup, host, reference, severity, state } = volume;
-  const isOperator = usePermissionDeniedReason() === '';
+  const isOperator = usePermissionDeniedReason('operate') === '';
   const canHaveBackups = appId !== undefined && state !== 'orphaned';
   const listing = useBackupList(volume, isOperator && canHaveBackups);
   const { kind, state: outcome } = activity.operation ?? {};
@@ -77,7 +77,7 @@ function FoundVolume({ volume, error, activity }: FoundVolumeProps) {
         </DialogButton>
       )}
       {state !== 'deleting' && (
-        <DialogButton name="Delete…">
+        <DialogButton name="Delete…" permission="operate">
           {(onClose) => <DeleteVolumeDialog volume={volume} onDeleted={() => navigate('/volumes')} onClose={onClose} />}
         </DialogButton>
       )}

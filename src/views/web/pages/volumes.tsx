@@ -97,7 +97,7 @@ export default function Volumes() {
     cell: (row) =>
       row.state !== 'in-use' &&
       row.state !== 'deleting' && (
-        <ForOperators>
+        <ForOperators permission="operate">
           <button type="button" className="btn volume-action" onClick={() => setDeleting(row)}>
             Delete…
           </button>

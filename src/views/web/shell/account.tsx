@@ -27,15 +27,17 @@ export function AccountControls({ className }: { readonly className: string }) {
  * The permission that a change requires. `machines` means level `operate` on an account without role restrictions,
  * because machines belong to no role. `own` is for changes that any account may make to itself.
  */
-export type RequiredPermission = 'own' | 'operate' | 'machines' | 'admin';
+export type RequiredPermission = 'own' | 'deploy' | 'operate' | 'machines' | 'admin';
+
+const REQUIRED_LEVELS = { deploy: 'deploy or operate', operate: 'operate', machines: 'operate', admin: 'admin' };
 
 /** Returns why the user lacks a permission. Empty if the user has it, or if only the master can decide. */
-export function usePermissionDeniedReason(permission: RequiredPermission = 'operate'): string {
+export function usePermissionDeniedReason(permission: RequiredPermission = 'deploy'): string {
   const session = useSession();
   if (permission === 'own') return '';
   const identity = session?.user ?? 'this session';
-  if (session?.level === 'view' || (session?.level === 'deploy' && permission !== 'operate'))
-    return `Permission denied for ${identity}: requires level ${permission === 'admin' ? permission : 'operate'}`;
+  if (session?.level === 'view' || (session?.level === 'deploy' && permission !== 'deploy'))
+    return `Permission denied for ${identity}: requires level ${REQUIRED_LEVELS[permission]}`;
   if (permission === 'machines' && session?.roles !== undefined)
     return `Permission denied for ${identity}: the account is limited to roles ${session.roles.join(', ')}`;
   return permission === 'admin' && session?.level === 'operate'
@@ -43,7 +45,12 @@ export function usePermissionDeniedReason(permission: RequiredPermission = 'oper
     : '';
 }
 
-/** Hides its children from accounts that may only view. */
-export function ForOperators({ children }: { readonly children: ReactNode }): ReactNode {
-  return usePermissionDeniedReason() === '' && children;
+interface ForOperatorsProps {
+  readonly permission?: RequiredPermission;
+  readonly children: ReactNode;
+}
+
+/** Hides its children from accounts that lack the permission. By default, those are the accounts that may only view. */
+export function ForOperators({ permission, children }: ForOperatorsProps): ReactNode {
+  return usePermissionDeniedReason(permission) === '' && children;
 }

@@ -61,7 +61,7 @@ export default function Receivers() {
     );
   });
   const add = (
-    <DialogButton name="Add a receiver…">
+    <DialogButton name="Add a receiver…" permission="operate">
       {(onClose) => <AddReceiverDialog destinations={destinations} onChange={list.refresh} onClose={onClose} />}
     </DialogButton>
   );

@@ -30,7 +30,7 @@ export default function DeleteDialog({ project, onClose }: { readonly project: s
       names={volumes ? [...data, ...services] : services}
       action={volumes ? 'Delete with all data' : 'Delete the project'}
       command={shellCommand(['mesoctl', 'project', 'delete', project, ...(volumes ? ['--volumes'] : [])])}
-      {...(volumes && { typed: project })}
+      {...(volumes && { typed: project, permission: 'operate' })}
       onConfirm={send}
       onClose={onClose}
     >

@@ -33,12 +33,12 @@ interface BackupsPanelProps {
 
 export function BackupsPanel(props: BackupsPanelProps) {
   const { isLoading, reload, result } = props.listing;
-  const isViewer = usePermissionDeniedReason() !== '';
+  const isDenied = usePermissionDeniedReason('operate') !== '';
   // A volume without a backup job may still have backups, for example if it was lost with its agent.
   const isNotSetUp =
     props.volume.backup === undefined &&
-    (isViewer || (result.state === 'error' && NOT_SET_UP.includes(result.error.code)));
-  const refresh = !isViewer && !isNotSetUp && (
+    (isDenied || (result.state === 'error' && NOT_SET_UP.includes(result.error.code)));
+  const refresh = !isDenied && !isNotSetUp && (
     <button type="button" className="btn" disabled={isLoading} onClick={reload}>
       {isLoading ? 'Loading…' : 'Refresh'}
     </button>
@@ -47,8 +47,8 @@ export function BackupsPanel(props: BackupsPanelProps) {
     <Panel title="Backups" side={refresh} wide={7}>
       {isNotSetUp ? (
         <BackupSetup volume={props.volume} />
-      ) : isViewer ? (
-        <p>Listing the backups runs a job, which requires the level operate.</p>
+      ) : isDenied ? (
+        <p>Listing the backups reads their secret, which requires the level operate.</p>
       ) : (
         <Backups {...props} />
       )}
