@@ -12,6 +12,8 @@ interface Scenario {
   /** The verdicts of the release and of its only service. */
   readonly code?: VerdictCode;
   readonly web?: VerdictCode;
+  /** The verdict of the project. */
+  readonly project?: VerdictCode;
   readonly subject?: object;
   readonly state?: string;
   readonly action?: string;
@@ -58,9 +60,10 @@ async function wait(scenario: Scenario) {
   const release = { state, action, services: [step], verdict: verdictOf('shop', code, scenario.subject) };
   const service = { ...step, ready: 1, wanted: 2, images: [{ name: 'web:1' }], verdict: verdictOf('web', web) };
   const unrelated = { name: 'old', verdict: verdictOf('old', 'crash-loop') };
+  const verdict = { ...verdictOf('shop', scenario.project ?? 'ready'), try: ['mesoctl project start shop'] };
   let reads = 0;
   const native = {
-    project: async () => (deleted === 'project' ? undefined : { services: [unrelated, service] }),
+    project: async () => (deleted === 'project' ? undefined : { services: [unrelated, service], verdict }),
     async release(_: unknown, signal: AbortSignal) {
       // The second and third reads each take most of the timeout.
       if (scenario.runState !== undefined && reads > 0) vi.advanceTimersByTime(TIMEOUT_MS - 1);
@@ -109,6 +112,14 @@ test.each<[Scenario, number | string, RegExp]>([
   [{ deleted: 'release' }, 'REFUSED', /was deleted/],
 ])('the wait for %j ends with %s', async (scenario, outcome, message) => {
   expect(await wait(scenario)).toMatchObject({ outcome, last: expect.stringMatching(message) });
+});
+
+test('says that the project is stopped again, and how to start it, only after a rollback to a stopped project', async () => {
+  const failed = { code: 'crash-loop', state: 'rolled-back' } as const;
+  const stopped = await wait({ ...failed, project: 'stopped' });
+  expect(stopped).toMatchObject({ outcome: 'TASK_FAILED', last: 'shop is crash-loop. The project is stopped again.' });
+  expect(stopped.error?.suggestions).toContain('mesoctl project start shop');
+  expect((await wait(failed)).last).toBe('shop is crash-loop.');
 });
 
 const DATA_STAYS = 'rolled back, but what its runs wrote stays. To run this version: mesoctl job run shop/web';

@@ -9,7 +9,12 @@ import { appIdFromInstanceId, parseTaskId } from '../../../services/records/inst
 import { isReleaseActive } from '../../../services/records/projects.js';
 import { jobIdFromRunId } from '../../../services/records/run-id.js';
 import type { Verdict } from '../../../services/records/verdict.js';
-import { describeStep, type ProjectService, type ReleaseStep } from '../../../views/fields/services/project-rows.js';
+import {
+  describeStep,
+  type ProjectService,
+  type ReleaseStep,
+  releaseVerdictOf,
+} from '../../../views/fields/services/project-rows.js';
 import { LogReader } from '../../shared/logs/log-reader.js';
 import { createTaskOutputWriter } from '../../shared/logs/task-output.js';
 import type { ChangeSession } from '../../shared/sessions/change-session.js';
@@ -37,7 +42,7 @@ const OUTCOMES: Partial<Record<ReleaseResource['action'], string>> = {
 };
 
 class ReleaseWait extends VerdictWait {
-  /** The release as it was last read. */
+  /** The release as it was last read. Its verdict also says if a rollback has left the project stopped. */
   release: ReleaseResource | undefined;
   #services: ProjectResource['services'] = [];
   readonly #migrations: LogReader;
@@ -97,7 +102,8 @@ class ReleaseWait extends VerdictWait {
       throw new MesoError('REFUSED', `${name} was deleted during release ${number}`, {
         suggestions: ['mesoctl project list'],
       });
-    [this.release, this.#services] = [release, project.services];
+    this.release = { ...release, verdict: releaseVerdictOf({ release, verdict: project.verdict }) };
+    this.#services = project.services;
     let isMigrating = false;
     for (const { name: label, run: id } of release.services) {
       if (id === undefined || this.#shown.has(id)) continue;
