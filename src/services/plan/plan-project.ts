@@ -220,13 +220,21 @@ export function planRollback({ plan, steps }: Release, state: ProjectState) {
   };
 }
 
-/** Adds to each service's summary the migration jobs for which the release, as the core has prepared it, stops an app. */
-export function withStopsForJobs(services: ProjectPlan['services'], { plan, steps }: Release, state: PlanState) {
+/**
+ * Adds to each service's summary the migration jobs for which the release, as the core has prepared it, stops an app.
+ * `deployed` must be from before the request, because a stored release may already have stopped the app.
+ */
+export function withStopsForJobs(
+  services: ProjectPlan['services'],
+  { plan, steps }: Release,
+  deployed: Readonly<Record<string, ServiceSpec>>,
+) {
   const due = Object.entries(steps).filter(([, { migration }]) => migration === 'due' && plan.isStopped !== true);
   return services.map((service) => {
     const sentences = due.flatMap(([job, { switches = [] }]) =>
       switches.flatMap(({ from, to, volumes }) => {
-        if (serviceNameOf(to) !== service.name || !state.app(from)?.spec.instances) return [];
+        const old = deployed[from];
+        if (serviceNameOf(to) !== service.name || old?.kind !== 'app' || old.spec.instances === 0) return [];
         const subject = from === to ? 'Stops' : `${serviceNameOf(from)} stops`;
         return `${subject} before the job ${serviceNameOf(job)} mounts ${volumes.join(', ')}, and is down while it runs.`;
       }),

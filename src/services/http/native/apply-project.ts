@@ -108,7 +108,7 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
           name,
           release: release.number,
           new: isNew,
-          services: withStopsForJobs(services, release, state),
+          services: withStopsForJobs(services, release, state.deployed),
           migrations,
           volumes,
           removed,

@@ -81,6 +81,20 @@ describe('plan and apply', () => {
     expect(await stopsIn({ no_start: true })).toEqual([]);
   });
 
+  it('say that a service stops for a job even if the release stops it at once', async () => {
+    const volumes = { data: '64M', next: '64M' };
+    const copy = { kind: 'job', cmd: './copy', volumes: { old: 'data', new: 'next' } };
+    const { apply, machine } = await startWith([
+      shop({ copy, db: { ...WEB, volumes: { data: 'data' } } }, { volumes }),
+    ]);
+    const db = { ...WEB, volumes: { data: 'next' }, needs: { copy: 'succeeded' } };
+    const { project } = (await apply([shop({ copy, db }, { volumes })])).json;
+    expect(machine.view.apps.get('/shop/db')?.spec.instances).toBe(0);
+    expect(project.services).toContainEqual(
+      expect.objectContaining({ name: 'db', summary: expect.stringContaining('Stops before the job copy') }),
+    );
+  });
+
   it('remove only the services that prune names and keep does not', async () => {
     const { apply, converge, machine, plan } = await startWith([shop({ web: WEB, old: WEB, debug: WEB })]);
     expect((await plan([shop()], { keep: ['debug'] })).json.project).toMatchObject({ removed: [], left_over: ['old'] });
