@@ -11,6 +11,7 @@ import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secre
 import type { AppReport } from '../api/reports.js';
 import { GRACE_MS } from '../records/grace-periods.js';
 import { effectiveHealthChecks, type Instance, isCompleted, isQueued, taskIdOf } from '../records/instances.js';
+import type { ReleaseStep } from '../records/projects.js';
 import type { OrphanedCopy, SharedVolumeStatus } from '../records/reservations.js';
 import type { LostIngress } from '../records/routes.js';
 import type { Advice, VerdictCode } from '../records/verdict.js';
@@ -62,6 +63,8 @@ export interface AppFacts
   /** True if the app has no earlier version. */
   readonly isFirstVersion: boolean;
   readonly isHeldByRestore?: boolean | undefined;
+  /** Set while a release keeps the app stopped for a job that mounts its volume. */
+  readonly stopForJob?: ReleaseStep['stop'];
   /** The id of an app in an earlier step of the deployment, for which a blocked rollout waits. */
   readonly awaitedAppId?: string | undefined;
   readonly awaitedIngress?: LostIngress | undefined;

@@ -8,6 +8,7 @@ import { type ChangeFailure, isRolloutActive, type Rollout } from '../records/ap
 import { type FailureStreak, isCompleted, type TaskFailure, taskIdOf } from '../records/instances.js';
 import { type Advice, STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../records/verdict.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
+import { projectNameOf } from '../spec/project-spec.js';
 import { adviseOnFailure, GENERAL_ADVICE, lacksClusterImage } from './app-advice.js';
 import type { AppFacts, Obstacle } from './app-obstacle.js';
 import { describeLoop, LOOP_FAILURES } from './failure-streak.js';
@@ -215,6 +216,17 @@ function judgeCanaries({ rollout, spec }: AppFacts): Finding | undefined {
   return { code: 'awaiting-promotion', text, commands: ['app promote', 'app abort'] };
 }
 
+function judgeStopped({ spec, stopForJob }: AppFacts): Finding {
+  const code = 'stopped';
+  if (stopForJob === undefined) return { code, text: ' is scaled to 0 instances.', commands: ['app scale 1'] };
+  const commands = [sh`mesoctl why project ${projectNameOf(spec.id) ?? ''}`];
+  const text =
+    stopForJob.resumesWith === undefined
+      ? 'Do not scale it up: the job is irreversible, and may have changed the data. If the release has failed, deploy a corrected definition.'
+      : 'Do not scale it up. It starts again by itself after the job has ended.';
+  return { code, text: ' was stopped by a release, for a job that mounts its volume.', advice: { text, commands } };
+}
+
 function judgeProgress(app: ExaminedApp): Finding {
   const { instances, isUnproven, obstacle, outdated = 0, ready, rollout, spec, streak, wait, wanted } = app;
   const count = `${ready} of ${formatCountWithNoun(wanted, 'instance')} ready`;
@@ -240,7 +252,7 @@ function judgeProgress(app: ExaminedApp): Finding {
     const old = outdated > 0 ? `, with ${outdated} on an earlier definition` : '';
     return { ...details, code, text: ` ${verb} ${count}${old}${because(obstacle?.cause)}` };
   }
-  if (spec.instances === 0) return { code: 'stopped', text: ' is scaled to 0 instances.', commands: ['app scale 1'] };
+  if (spec.instances === 0) return judgeStopped(app);
   if (instances.length > 0 && instances.every(isCompleted))
     return { code: 'completed', text: ' has completed.', task: instances[0]?.finished?.taskId, commands: ['app logs'] };
   // A version that has passed its stability period is reported as stabilizing again only after more than one

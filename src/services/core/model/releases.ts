@@ -176,6 +176,11 @@ export function neededBy(spec: ProjectSpec, id: string): readonly string[] {
   return parentsFirst([id], (one) => prerequisitesOf(spec, one)).order;
 }
 
+/** Returns the record of the stop, if a release has stopped the app for a job. */
+export function stopForJobOf({ projects }: Projects, { spec }: App): ReleaseStep['stop'] {
+  return projects.get(projectNameOf(spec.id) ?? '')?.[0].steps[spec.id]?.stop;
+}
+
 /** Returns an app that a release has stopped for a job as it is when it resumes, and any other service unchanged. */
 export function asResumed(deployed: DeployedService, step: ReleaseStep | undefined): DeployedService {
   const count = step?.stop?.resumesWith;

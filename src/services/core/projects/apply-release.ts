@@ -12,12 +12,14 @@ import type { ServicesContext } from '../step/context.js';
 import { findKeptServices } from './data-risk.js';
 import { appStatusOf, changeRun, deployService, handOverRoutes } from './services.js';
 import { awaitPredecessors, awaitsRouteMove, watchApp, withStep } from './steps.js';
-import { awaitSwitch, findAppsToStop, stopApp } from './volume-switches.js';
+import { awaitSwitch, findAppsToStop, findInterruptedSwitch, stopApp } from './volume-switches.js';
 
 type Outcome = Partial<ReleaseStep> | ReleaseFailure;
 
 /** Returns the release with the progress of its steps, and the first failure among them. */
 export function applySteps(context: ServicesContext, active: Release): readonly [Release, ReleaseFailure?] {
+  const interruption = findInterruptedSwitch(context, active);
+  if (interruption !== undefined) return [active, interruption];
   let release = keepUpgradedServices(context, active);
   const ids = Object.keys(release.steps);
   for (const id of release.plan.isStopped ? ids.toReversed() : ids) {

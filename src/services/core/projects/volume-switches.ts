@@ -18,7 +18,7 @@ import {
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { JobSpec } from '../../spec/job-spec.js';
 import { holdsData, listMounts } from '../../spec/mounts.js';
-import type { ProjectSpec } from '../../spec/project-spec.js';
+import { type ProjectSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { findLeftVolumes } from '../../spec/succession.js';
 import { findService, neededBy, runsMigrations } from '../model/releases.js';
 import { deployedServiceOf } from '../state/projects.js';
@@ -101,6 +101,23 @@ export function stopApp(context: ServicesContext, release: Release, id: string):
     return { code: 'refused', serviceId: id, reason: `${nameOf(id)} could not stop: ${result.message}.` };
   const { allAgents, instances } = app.spec;
   return withStep(release, id, { stop: { resumesWith: { instances, allAgents } } });
+}
+
+/**
+ * Returns a failure if a request from outside the release has started an app that is stopped for a job which has begun.
+ * The job's results would lack what the app writes from now on.
+ */
+export function findInterruptedSwitch({ state }: ServicesContext, { steps }: Release): ReleaseFailure | undefined {
+  for (const [jobId, { state: progress, switches = [] }] of Object.entries(steps)) {
+    if (progress === 'waiting') continue;
+    for (const { from, to, volumes } of switches) {
+      const isStarted = steps[from]?.stop !== undefined && (state.apps.get(from)?.spec.instances ?? 0) > 0;
+      if (!isStarted || steps[to]?.state !== 'waiting') continue;
+      const reason = `${nameOf(from)} was started on ${volumes.join(', ')} while it was stopped for the job ${serviceNameOf(jobId)}, whose results would lack its writes.`;
+      return { code: 'refused', reason };
+    }
+  }
+  return undefined;
 }
 
 /**

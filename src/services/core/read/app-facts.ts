@@ -8,7 +8,7 @@ import type { Instance } from '../../records/instances.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent-agents.js';
 import { findHeldInstance } from '../decisions/restart-blockers.js';
-import { projectUndoOf } from '../model/releases.js';
+import { projectUndoOf, stopForJobOf } from '../model/releases.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
 import { isHeldByRestore } from '../restore/restored-projects.js';
 import { requestFailureOf } from '../rollouts/check-requests.js';
@@ -43,6 +43,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     orphanedCopy: view.orphanedCopyOf(app.spec),
     backup: backupSettingsOf(view, spec),
     isHeldByRestore: isHeldByRestore(view, app),
+    stopForJob: stopForJobOf(view, app),
     awaitedAppId: rollout?.state === 'blocked' ? findAwaitedApp(view, rollout.deploymentId) : undefined,
     awaitedIngress: spec.routes && view.ingressHolds.get(spec.id)?.ingress,
     projectUndo: projectUndoOf(view, app),

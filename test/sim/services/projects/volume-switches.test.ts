@@ -150,6 +150,33 @@ describe('a service that has stopped for a job', () => {
     expect(shop.timeline).toEqual([OLD, COPY, OLD]);
   });
 
+  it.each([
+    [false, /starts again by itself/],
+    [true, /irreversible/],
+  ])('gets no advice to scale it up, with irreversible: %s', (isIrreversible, advice) => {
+    const { services } = whileCopying(fileOf([{ ...copier(), isIrreversible }, MOVED_DB])).world.summary;
+    expect(services.find(({ name }) => name === 'db')?.verdict).toMatchObject({
+      advice: expect.stringMatching(advice),
+      try: ['mesoctl why project shop'],
+    });
+  });
+
+  it.each([
+    ['rollback', 'rolled-back'],
+    ['none', 'failed'],
+  ] as const)('keeps its old volume if it is scaled up during the job, with on_failure: %s', (onFailure, state) => {
+    const file = fileOf([copier(), MOVED_DB], onFailure);
+    const shop = whileCopying(file);
+    const db = shop.world.core.view.apps.get('/shop/db');
+    const change = { id: '/shop/db', spec: { ...(db?.spec as AppSpec), instances: 1 }, basedOn: db?.version };
+    expect(shop.ask({ type: 'apps', apps: [change], force: false }).type).toBe('deployed');
+    expect(shop.finish()).toBe(state);
+    expect(shop.world.summary.release.verdict.message).toContain('shop/db was started on shop:old');
+    expect(shop.world.started).not.toContain(NEW);
+    shop.begin(file);
+    expect([shop.finish(), ...shop.timeline.slice(-3)]).toEqual(['succeeded', OLD, COPY, NEW]);
+  });
+
   it('stays stopped with its project, and starts with it', () => {
     const shop = whileCopying();
     shop.request({ action: 'stop' });
