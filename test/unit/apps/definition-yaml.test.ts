@@ -9,7 +9,7 @@ import { readNativeDocument } from '../../../src/services/formats/native/read-do
 import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { workloadPlacementFields } from '../../../src/views/fields/details/workload.js';
 import { formatDefinition } from '../../../src/views/fields/services/definition.js';
-import { deployDefinition } from '../../../src/views/web-backend/operations/definitions.js';
+import { DEFINITION_REQUESTS } from '../../../src/views/web-backend/operations/definitions.js';
 import type { BrowserClientContext } from '../../../src/views/web-backend/subscriptions/subscription.js';
 import { FULL_APPS, FULL_JOBS } from '../../upgrade/full-definitions.js';
 
@@ -36,10 +36,11 @@ test.each([
   expect(valid(readNativeDocument(shown, { existing: spec }))).toEqual(spec);
 });
 
-function previewAs(level: string | undefined, text: string) {
+async function previewAs(level: string | undefined, text: string) {
   const client = { callExtension: async () => ({ whoami: { principal: 'ann', level } }) };
   const request = { ask: 'deploy', kind: 'job', text, isDryRun: true, force: false } as const;
-  return deployDefinition({ client } as unknown as BrowserClientContext, request);
+  const handler = DEFINITION_REQUESTS.find(({ name }) => name === request.ask);
+  return await handler?.handle({ client } as unknown as BrowserClientContext, request, new AbortController().signal);
 }
 
 test.each([
