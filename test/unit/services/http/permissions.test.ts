@@ -491,7 +491,7 @@ it('lists the pushed images of the apps, earlier versions and jobs that the call
   await as('ops')('POST', '/v2/apps', { id: '/other', ...using('b', imageOf('4')) });
   expect((await (await open('ann', '/mesoctl/v1/image-uses')).json()).uses).toEqual([
     { id: '/web', image: imageOf('2'), isCurrent: true },
-    { id: '/web', image: imageOf('1'), isCurrent: false },
+    { id: '/web', image: imageOf('1'), isCurrent: false, isNeeded: true },
     { id: 'report', image: imageOf('3'), isCurrent: true },
   ]);
 });
