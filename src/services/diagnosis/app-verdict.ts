@@ -223,7 +223,7 @@ function judgeStopped({ spec, stopForJob }: AppFacts): Finding {
   const text =
     stopForJob.resumesWith === undefined
       ? 'Do not scale it up: the job is irreversible, and may have changed the data. If the release has failed, deploy a corrected definition.'
-      : 'Do not scale it up. It starts again by itself after the job has ended.';
+      : 'Do not scale it up. It restarts automatically after the job has ended.';
   return { code, text: ' was stopped by a release, for a job that mounts its volume.', advice: { text, commands } };
 }
 

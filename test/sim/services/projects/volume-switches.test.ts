@@ -151,7 +151,7 @@ describe('a service that has stopped for a job', () => {
   });
 
   it.each([
-    [false, /starts again by itself/],
+    [false, /restarts automatically/],
     [true, /irreversible/],
   ])('gets no advice to scale it up, with irreversible: %s', (isIrreversible, advice) => {
     const { services } = whileCopying(fileOf([{ ...copier(), isIrreversible }, MOVED_DB])).world.summary;
