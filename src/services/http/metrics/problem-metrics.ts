@@ -49,13 +49,15 @@ export async function formatProblemMetrics(
     const wanted = desiredInstancesOf(view, app.spec);
     apps.push({ labels: `app=${quoted(id)},role=${quoted(role)}`, problem, wanted, ready, load: view.usage.get(id) });
   });
+  // A migration's failure stays in the metrics after its rollback, which may finish before an alert has fired.
+  const withoutProjects = { backupGaps: view.backupGaps, projects: new Map() };
   // Prometheus uses the label `job` for its scrape job.
   const visibleJobs = [...jobs.jobs.values()]
     .filter(({ spec }) => maySee(spec.run))
     .map((job) => ({
       labels: `job_id=${quoted(job.spec.id)},role=${quoted(job.spec.run.role)}`,
       load: view.usage.get(job.spec.id),
-      problem: findJobProblem(job, jobs, view.secrets, now, view),
+      problem: findJobProblem(job, jobs, view.secrets, now, withoutProjects),
     }));
   const listedApps = mostUrgent(apps);
   const listedJobs = mostUrgent(visibleJobs);

@@ -1,6 +1,7 @@
 /** Problems and advice describe the project as it is now, and their commands lead to a running project. */
 import { describe, expect, test } from 'vitest';
 import { generateSymptoms } from '../../../../src/services/core/read/symptoms.js';
+import { formatProblemMetrics } from '../../../../src/services/http/metrics/problem-metrics.js';
 import { DEFAULT_RELEASE_SETTINGS } from '../../../../src/services/spec/project-spec.js';
 import { findAdviceActions } from '../../../../src/views/fields/health/advice-actions.js';
 import { causeOf } from '../../../../src/views/fields/services/project-rows.js';
@@ -32,6 +33,15 @@ describe('a failed migration', () => {
     expect(symptomsOf(world)).toMatchObject([
       { id: 'project/shop', severity: 'WARNING', reason: expect.stringContaining('shop.migrate failed') },
     ]);
+  });
+
+  test('stays in the metrics after an automatic rollback, so that its alert fires', async () => {
+    const world = deployed();
+    expect(world.release(file('crash 1'))).toBe('rolled-back');
+    const { jobs, view } = world.core;
+    expect(await formatProblemMetrics(view, { jobs, maySee: () => true }, world.unixMs)).toMatch(
+      /^mesoctl_services_job_problem\{job_id="shop\.migrate",.*problem="run-failed"\} 1$/m,
+    );
   });
 
   test('does not return as a problem while the next migration runs', () => {
