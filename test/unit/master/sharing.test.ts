@@ -1,6 +1,7 @@
 /** What the master tells the allocator about tasks that end (src/daemon/master/core/tasks/sharing.ts). */
 import { expect, it } from 'vitest';
 import { ClaimCluster } from './support/claim-cluster.js';
+import { cpusMem } from './support/harness.js';
 
 it.each([
   ['finishes', undefined, 0],
@@ -36,4 +37,30 @@ it.each([
   cluster.run('b', 0, 'web');
   cluster.claim('a', 4);
   expect(cluster.claim('a', 4).state).toBe(state);
+});
+
+it.each([
+  ['its only task', ''],
+  ['one of its tasks', 'sibling '],
+])('ends the place in a custom executor when %s is replaced under another name', (_, siblings) => {
+  const cluster = new ClaimCluster(1);
+  const executor = { executor_id: { value: 'own' }, command: { value: 'run' }, resources: cpusMem(0.1, 64) };
+  const run = (ids: string) => cluster.run('b', 0, ids, { command: undefined, executor });
+  const heldCpus = () => {
+    cluster.claim('a', 4);
+    return (
+      cluster.harness.allocator
+        .roles()
+        .find(({ name }) => name === 'b')
+        ?.held.get('cpus') ?? 0
+    );
+  };
+  run(`${siblings}first`);
+  cluster.run('c', 0, 'other');
+  cluster.claim('a', 4);
+  cluster.agent(0).update('first', 'TASK_FAILED');
+  expect(heldCpus()).toBeGreaterThan(0);
+  run('second');
+  cluster.agent(0).update('second', 'TASK_FINISHED');
+  expect(heldCpus()).toBe(0);
 });

@@ -14,12 +14,22 @@ export function isMarkedLongRunning({ config }: Context, { id, info }: Framework
 }
 
 export function reportTaskAdded(context: Context, task: TaskRecord): void {
-  const { allocator, now, state } = context;
+  const { allocator, now } = context;
+  allocator.sharing.onTaskAdded(describe(context, task, resourcesOfLaunch(context, task)), now.monotonicMs);
+}
+
+/**
+ * Returns what the task has needed in one offer. A custom executor counts only with its sole task, as it does when that
+ * task ends. Otherwise no launch would have the size of a failed task, and its place would never end.
+ */
+function resourcesOfLaunch({ state }: Context, task: TaskRecord): Resources {
   const executor = state.findExecutorOf(task);
-  // The tasks of a group need one offer together.
-  const group = executor !== undefined && executor.info.command === undefined ? state.listTasksOf(executor) : [task];
-  const resources = executor && Resources.sum([executor, ...group].map((one) => one.resources));
-  allocator.sharing.onTaskAdded(describe(context, task, resources), now.monotonicMs);
+  if (executor === undefined) return task.resources;
+  const tasks = state.listTasksOf(executor);
+  const isGroup = executor.info.command === undefined;
+  return isGroup || tasks.length === 1
+    ? Resources.sum([executor, ...tasks].map((one) => one.resources))
+    : task.resources;
 }
 
 /** Call this when the task releases its resources, while the indexes and its framework's usage still include it. */
