@@ -58,7 +58,7 @@ export interface Daemon {
   readonly ready: Readonly<Record<string, unknown>>;
   readonly exited: Promise<Exit>;
   readonly running: boolean;
-  /** The end of its output, all starts together. */
+  /** Its whole output, all starts together. */
   log(): string;
   signal(signal: NodeJS.Signals): void;
   /** SIGTERM; an agent leaves its tasks running. SIGKILL at the deadline (45 s). */
@@ -78,7 +78,7 @@ export interface Cluster {
   readonly masters: readonly Daemon[];
   readonly agents: readonly Daemon[];
   addAgent(options?: Partial<AgentOptions>): Promise<Daemon>;
-  /** The last output of every daemon, for failure messages. */
+  /** The output of every daemon. */
   logs(): string;
   /** Ends everything, tasks included, and removes the scratch directory. */
   stop(): Promise<void>;

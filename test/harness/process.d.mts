@@ -51,7 +51,7 @@ export class StartedProcess {
   /** Never rejects. */
   readonly exited: Promise<Exit>;
   readonly running: boolean;
-  /** The end of what it wrote to stdout and stderr. */
+  /** All that it wrote to stdout and stderr. */
   log(): string;
   signal(signal: NodeJS.Signals): void;
   /** Sends `signal` (default SIGTERM), waits, sends SIGKILL at the deadline (default 45 s). */

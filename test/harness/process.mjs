@@ -25,7 +25,6 @@ export const projectRoot = join(dirname(fileURLToPath(import.meta.url)), '../..'
 /** The command under test. */
 export const mesoctlPath = join(projectRoot, 'bin/run.js');
 
-const LOG_TAIL_CHARS = 8000;
 /** The first interval of `until`. The QEMU guest sets a longer one, because each probe costs milliseconds there. */
 const POLL_MS = Number(process.env.MESOCTL_TEST_POLL_MS ?? 20);
 
@@ -127,10 +126,9 @@ export class StartedProcess {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** Returns the tail of the process's stdout and stderr. */
+  /** Returns the process's stdout and stderr. */
   log() {
-    if (!existsSync(this.logPath)) return '';
-    return readFileSync(this.logPath, 'utf8').slice(-LOG_TAIL_CHARS);
+    return existsSync(this.logPath) ? readFileSync(this.logPath, 'utf8') : '';
   }
 
   /** Sends a signal unless the process has exited. */
