@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, vi } from 'vites
 import { parse } from 'yaml';
 import type * as api from '../../src/wire/gen/mesoctl-api.js';
 import { SSO_PATH, type SsoInfo } from '../../src/wire/sso-protocol.js';
-import { CliRun } from '../e2e/cli-process.js';
+import { type CliResult, CliRun } from '../e2e/cli-process.js';
 import { CLIENTS } from '../failover/network.js';
 import { parsePage } from '../guides/harness/page.js';
 import { isLong } from '../harness/long.js';
@@ -239,7 +239,9 @@ describe.each([
   step('the device flow gives the levels of the groups', async () => {
     const groups = { [admin]: 'platform', [mover]: 'shop-dev', [leaver]: 'shop-dev', [outsider]: 'sales' };
     for (const [name, group] of Object.entries(groups)) await provider().setPerson(name, [group]);
-    const results = await Promise.all(Object.keys(groups).map((name) => deviceLogin(provider(), name)));
+    // The logins take turns, because Glewlwyd's threads share one SQLite connection, and with it the last row's id.
+    const results: CliResult[] = [];
+    for (const name of Object.keys(groups)) results.push(await deviceLogin(provider(), name));
     expect(
       results.map(({ status }) => status),
       JSON.stringify(results),

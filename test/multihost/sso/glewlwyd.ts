@@ -61,7 +61,10 @@ export async function startGlewlwyd(
     },
     async confirm(client, url, name) {
       await consent(client, name);
-      await client.get(`${url}&g_continue`);
+      // A failure is also a redirect to the login page.
+      const page = (await client.get(`${url}&g_continue`)).url();
+      if (!page.includes('prompt=deviceComplete'))
+        throw new Error(`Glewlwyd did not confirm the code of ${name}: ${page}\n${server.log().slice(-4000)}`);
     },
   };
 }
