@@ -2,6 +2,7 @@
 
 import type { AgentFeatures } from '../../wire/agent-features.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { VolumeIdentity } from '../../wire/volume-identity.js';
 import type { TaskSize } from '../records/queues.js';
 
 /** What decides whether an agent can run a task, apart from its resources and attributes. */
@@ -41,6 +42,8 @@ export interface SchedulerAgent extends AgentSupport {
   readonly attributes: readonly mesos.Attribute[];
   /** The agent's resources whose reservation has labels. Undefined if the master is older than 0.2.0+142d5a1. */
   readonly reserved?: readonly mesos.Resource[] | undefined;
+  /** The identities of the agent's persistent volumes. Undefined if the agent is away, or it or the master is older than 0.5.0. */
+  readonly volumes?: readonly VolumeIdentity[] | undefined;
   /** True if `reserved` includes the effect of operations that the agent has not confirmed. */
   readonly hasPendingOperations?: boolean | undefined;
   readonly region?: string | undefined;
