@@ -116,6 +116,8 @@ export interface AppSpec extends Omit<TaskTemplate, 'borrows' | 'isRun' | 'unint
   readonly aliases?: readonly string[] | undefined;
   /** False if failed requests neither fail a deployment nor are a problem. */
   readonly requestCheck?: false | undefined;
+  /** The `protect` key of each own volume and driver volume that has one, by the volume's name. Never empty. */
+  readonly volumeProtection?: Readonly<Record<string, boolean>> | undefined;
 }
 
 /** A stored route, which has either `url` or `listen`. `routesOf` in `network/routes.ts` resolves it. */

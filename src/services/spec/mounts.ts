@@ -14,6 +14,8 @@ export interface Mount {
   /** The name of the container, in a pod. */
   readonly container?: string | undefined;
   readonly isWritable: boolean;
+  /** The `protect` key of an own volume or a driver volume. That of a shared volume is in its project's definition. */
+  readonly protect?: boolean | undefined;
 }
 
 /** Returns the mounts in order. If two have the same path, the later hides the earlier. */
@@ -52,7 +54,9 @@ export function listMounts(spec: AppSpec | JobSpec): readonly Mount[] {
   ];
   const isBound = (name: string) =>
     mounts.some((one) => one.kind === 'own volume' && one.name === name && !one.subpath);
-  return [...[...own.keys()].flatMap((name) => (isBound(name) ? [] : bind(name, name, true))), ...mounts];
+  const all = [...[...own.keys()].flatMap((name) => (isBound(name) ? [] : bind(name, name, true))), ...mounts];
+  const protection = new Map(Object.entries(('run' in spec ? undefined : spec.volumeProtection) ?? {}));
+  return all.map((one) => (protection.has(one.name) ? { ...one, protect: protection.get(one.name) } : one));
 }
 
 /** Whether the mount is a volume of the cluster, or other storage in which the task can keep data. */

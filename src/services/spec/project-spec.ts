@@ -58,6 +58,8 @@ export interface ProjectVolume {
   readonly isFilled: boolean;
   /** Whether a rollback may run an older image on data that a newer image has written. */
   readonly allowsRollback: boolean;
+  /** True if the data matters, false for a cache, and undefined if the file does not say. */
+  readonly protect?: boolean | undefined;
 }
 
 export interface ReleaseSettings {
