@@ -2,6 +2,7 @@
 
 import { FRAMEWORK_LABEL } from '../../wire/app-reservations.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { VolumeIdentity } from '../../wire/volume-identity.js';
 import type { ArchivedVersion, DataVersion } from '../../wire/volume-transfer.js';
 import { uuidOf } from './instance-id.js';
 import type { InstancePlacement } from './instances.js';
@@ -49,6 +50,8 @@ export interface Reservation {
   readonly cpus?: number | undefined;
   /** The version of the volumes' content. Read it with `dataVersionOf`. */
   readonly data?: DataVersion | undefined;
+  /** What the agent has reported about each volume. A volume of an agent before 0.5.0 has no entry. */
+  readonly identities?: readonly KnownIdentity[] | undefined;
   /** The generations that an import has skipped. The content lacks what was written between them. */
   readonly gap?: { readonly after: number; readonly before: number } | undefined;
   /** True for an outdated copy that may have writes which the copy that replaced it lacks. */
@@ -100,6 +103,24 @@ export interface Reservation {
   readonly reason?: string | undefined;
   /** When the record of a failed or released reservation expires, in Unix ms. */
   readonly until?: number | undefined;
+}
+
+/** The identity of a volume with the highest generation reported since its last accepted loss. */
+export interface KnownIdentity extends Omit<VolumeIdentity, 'role'> {
+  /** The volume's latest loss. An import or the return of the newer disk clears it. */
+  readonly loss?: VolumeLoss | undefined;
+}
+
+/** The fact that a volume lacks data which it had before. */
+export interface VolumeLoss {
+  /** `older`: the agent has reported a lower generation than the known one. `emptied`: all its files have vanished. */
+  readonly kind: 'older' | 'emptied';
+  /** When the scheduler learned of the loss, in Unix ms. */
+  readonly at: number;
+  /** The highest generation that is known to have had the data. A backup with a higher one was made after the loss. */
+  readonly lastGeneration: number;
+  /** True once an operator has accepted the remaining data with `--accept-data-risk`. */
+  readonly isAccepted?: true | undefined;
 }
 
 /** Why an agent cannot start tasks. `draining` also covers an agent that is deactivated or full. */

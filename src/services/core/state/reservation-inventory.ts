@@ -5,6 +5,7 @@
  */
 
 import { getOrInsert } from '../../../base/get-or-insert.js';
+import type { VolumeIdentity } from '../../../wire/volume-identity.js';
 import { type ReservationContents, reservationContentsOf } from '../../placement/reservation-sizing.js';
 import { type InstanceReservedResources, reservedResourcesByInstance } from '../../placement/reserved-resources.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
@@ -21,12 +22,16 @@ export interface InventoryEntry extends InstanceReservedResources {
   readonly contents: ReservationContents;
   /** When this scheduler first saw these contents, in Unix ms. */
   readonly since: number;
+  /** Returns the identity that the agent last reported for a volume. A new report does not replace the entry. */
+  identityOf(persistenceId: string): VolumeIdentity | undefined;
 }
 
 export class ReservationInventory {
   /** Entries by agent id, then by role and instance id. Agents without reservations are omitted. */
   readonly #byAgent = new Map<string, ReadonlyMap<string, InventoryEntry>>();
   readonly #agentIdsByApp = new Map<string, Set<string>>();
+  /** The last reported identities by agent id, then by role and persistence id. */
+  readonly #identitiesByAgent = new Map<string, ReadonlyMap<string, VolumeIdentity>>();
 
   get agentIds(): Iterable<string> {
     return this.#byAgent.keys();
@@ -55,11 +60,13 @@ export class ReservationInventory {
   }
 
   /** Replaces the agent's entries. The master does not know the resources of an unreachable agent, so those are retained. */
-  update({ host, id: agentId, isAway, reserved = [] }: SchedulerAgent, unixMs: number): void {
+  update({ host, id: agentId, isAway, reserved = [], volumes }: SchedulerAgent, unixMs: number): void {
     if (reserved.length === 0) {
       if (isAway !== true) this.delete(agentId);
       return;
     }
+    if (volumes !== undefined || isAway !== true)
+      this.#identitiesByAgent.set(agentId, new Map(volumes?.map((one) => [keyOf(one.role, one.id), one])));
     const entries = new Map<string, InventoryEntry>();
     const roles = reserved.map(({ reservations }) => reservations?.at(-1)?.role ?? '');
     for (const role of new Set(roles)) {
@@ -77,6 +84,7 @@ export class ReservationInventory {
             role,
             contents: reservationContentsOf(own.resources),
             since: unixMs,
+            identityOf: this.#identityReader(agentId, role),
           });
       }
     }
@@ -87,6 +95,11 @@ export class ReservationInventory {
   delete(agentId: string): void {
     this.#indexApps(agentId, []);
     this.#byAgent.delete(agentId);
+    this.#identitiesByAgent.delete(agentId);
+  }
+
+  #identityReader(agentId: string, role: string): InventoryEntry['identityOf'] {
+    return (id) => this.#identitiesByAgent.get(agentId)?.get(keyOf(role, id));
   }
 
   #indexApps(agentId: string, entries: readonly InventoryEntry[]): void {
@@ -103,6 +116,6 @@ export function isInventoryConfirmed(agent: SchedulerAgent | undefined): boolean
   return agent !== undefined && agent.isAway !== true && agent.hasPendingOperations !== true;
 }
 
-function keyOf(role: string, instanceId: string): string {
-  return `${role} ${instanceId}`;
+function keyOf(role: string, id: string): string {
+  return `${role} ${id}`;
 }
