@@ -153,6 +153,18 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     deploy({ volume: 'other' }),
     'project restart shop',
   ],
+  "restores a former instance's backup into a second instance that has never started": [
+    deploy({ isPerInstance: true, hasWal: true }),
+    'volume backup shop',
+    'app wipe $INSTANCE',
+    'schedule',
+    'project stop shop',
+    'volume export $VOLUME $FILE',
+    'volume import $VOLUME $FILE --agent $AGENT --replace --finish',
+    'app scale shop/db 2',
+    'project stop shop',
+    { do: 'volume restore shop --replace', interruptAfter: 3 },
+  ],
   'retains the backup before a collapse after the volume has left the service': [
     deploy({ isPerInstance: true }),
     'schedule',

@@ -205,7 +205,9 @@ export class Oracle {
         this.#unfinished.get(directory)?.replaced ??
         candidates.find((one) => one.rows[0] === rows[0]) ??
         candidates[0];
-      if (snapshot !== undefined && !hasId) this.#checkNewest(snapshot, volume, replaced);
+      // A further instance gets the newest backup of data that the restore has not given to another instance.
+      const taken = replaced === undefined ? all.filter(isFilled).map((one) => one.rows[0]) : [];
+      if (snapshot !== undefined && !hasId) this.#checkNewest(snapshot, volume, replaced, taken);
       const isStale =
         replaced !== undefined && replaced.rows[0] === rows[0] && (replaced.rows.at(-1) ?? 0) > (rows.at(-1) ?? 0);
       if (snapshot === undefined && isStale && isFinished && !replaces && !hasWarned)
@@ -326,12 +328,21 @@ export class Oracle {
   }
 
   /** Without an ID, the operator has asked for the newest backup of the volume's own data, if that has any. */
-  #checkNewest(snapshot: StoredSnapshot, volume: string, replaced: Dataset | undefined): void {
+  #checkNewest(
+    snapshot: StoredSnapshot,
+    volume: string,
+    replaced: Dataset | undefined,
+    taken: readonly unknown[],
+  ): void {
     const own = replaced?.rows.length ? this.#backupsOf(volume, replaced.rows).at(-1) : undefined;
     // A volume without any backup may get that of its predecessor at the same path.
     const isRenamed = this.#backupsOf(volume).length === 0 && [volume, snapshot.volume].every(isDataVolume);
     const source = isRenamed ? snapshot.volume : volume;
-    const wanted = own ?? this.#backupsOf(source, this.#everScaled.has(source) ? snapshot.rows : []).at(-1);
+    const wanted =
+      own ??
+      (this.#everScaled.has(source)
+        ? this.#backupsOf(source, snapshot.rows).at(-1)
+        : this.#backupsOf(source).findLast(({ rows }) => !taken.includes(rows[0])));
     if (snapshot.volume !== source || !areEqual(snapshot.rows, wanted?.rows))
       throw new Violation(
         'restores the newest backup',
