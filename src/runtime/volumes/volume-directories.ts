@@ -10,13 +10,18 @@
 import type { Dirent } from 'node:fs';
 import { chmod, lstat, mkdir, readdir, rename, rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import type { Clock } from '../../base/clock.js';
 import { findErrno, getErrorMessage, MesoError } from '../../base/error.js';
+import { systemClock } from '../../base/system/clock.js';
 import { isDiskFull } from '../../base/system/disk-full.js';
 import type { Logger } from '../../base/system/logger.js';
 import { removeTree, removeTreeByRawName } from '../sandbox/remove-tree.js';
 import { exists, LOST_AND_FOUND, openDirectory, syncDirectory } from './directory-io.js';
 import { isMountPoint as isMounted } from './disk-roots.js';
+import { hasAnyFile } from './identity/find-file.js';
+import { VolumeIdentities } from './identity/volume-identities.js';
 import { ImportStaging } from './transfer/import-staging.js';
+import { COMMAND_OUTPUT_PREFIX } from './transfer/pack-volume.js';
 import { VolumeImporters } from './transfer/volume-importers.js';
 import {
   describeVolume,
@@ -44,16 +49,25 @@ export interface VolumeChange {
 export interface VolumeDirectoriesOptions {
   readonly workDir: string;
   readonly logger: Logger;
+  readonly clock?: Clock;
   /** Replaces the lookup in the kernel's mount table. */
   isMountPoint?(path: string): Promise<boolean>;
 }
 
 export class VolumeDirectories {
   readonly locks = new VolumeLocks();
+  readonly identities: VolumeIdentities;
   readonly #options: VolumeDirectoriesOptions;
 
   constructor(options: VolumeDirectoriesOptions) {
     this.#options = options;
+    this.identities = new VolumeIdentities({
+      clock: systemClock,
+      ...options,
+      isPresent: async (volume) => (await this.findMissing([volume])).length === 0,
+      isPartlyReplaced: (volume) => this.stagingOf(volume).isPartlyReplaced(),
+      hasFiles: (volume, syncs) => this.#hasFiles(volume, syncs),
+    });
   }
 
   path(volume: Volume): string {
@@ -61,7 +75,7 @@ export class VolumeDirectories {
   }
 
   stagingOf(volume: Volume): ImportStaging {
-    return new ImportStaging(this.#options.workDir, volume);
+    return new ImportStaging(this.#options.workDir, volume, (atMs) => this.identities.recordImport(volume, atMs));
   }
 
   importersOf(volume: Volume): VolumeImporters {
@@ -71,6 +85,7 @@ export class VolumeDirectories {
   /** Applies a change. On failure, throws DISK and rolls back everything except data deleted from a MOUNT disk. */
   async change({ key, create, destroy }: VolumeChange): Promise<void> {
     await this.#createAll(create);
+    for (const volume of create) await this.identities.reset(volume);
     while (this.locks.isAnyLocked(destroy))
       await this.locks.cancel(destroy, new Error('the volume is being destroyed'));
     await this.locks.hold(destroy, 'deletion', () => this.#destroyAll(key, destroy));
@@ -168,6 +183,13 @@ export class VolumeDirectories {
     }
   }
 
+  /** Resolves to undefined if the volume cannot be searched, for example by an agent without root. */
+  #hasFiles(volume: Volume, syncs: boolean): Promise<boolean | undefined> {
+    const { reservedNames, volumeDir } = this.stagingOf(volume);
+    const isExcluded = (name: string) => reservedNames.includes(name) || name.startsWith(COMMAND_OUTPUT_PREFIX);
+    return hasAnyFile(volumeDir, { isExcluded, syncs }).catch(() => undefined);
+  }
+
   async #requireNoTransfer(volume: Volume): Promise<void> {
     const activity = this.locks.activityOf(volume);
     if (activity !== undefined) throw diskError(`it is in use by a running ${activity}`);
@@ -203,6 +225,7 @@ export class VolumeDirectories {
       throw diskError(`cannot destroy the ${names}: ${getErrorMessage(error)}`, error);
     }
     for (const volume of volumes) await this.importersOf(volume).clear();
+    for (const volume of volumes) await this.identities.remove(volume);
     for (const { to } of moves) await this.#remove(to);
   }
 

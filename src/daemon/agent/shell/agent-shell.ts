@@ -19,6 +19,7 @@ import { readGpus } from '../../../runtime/devices/nvidia-smi.js';
 import type { Poller } from '../../../runtime/monitoring/poller.js';
 import type { PrivatePortStore } from '../../../runtime/network/private-port-store.js';
 import { agentScopeKey, type ScopeStore } from '../../../runtime/network/scope-store.js';
+import { readExpectedVolumes } from '../../../runtime/volumes/identity/expectations.js';
 import type { VolumeClones } from '../../../runtime/volumes/transfer/volume-clones.js';
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import { BACKUP_PLAN_VARIABLE, isBackupTask } from '../../../wire/backup-task.js';
@@ -116,7 +117,7 @@ export class AgentShell {
     this.#options = options;
     this.#volumes = new TaskVolumes(options.volumes, () => liveTasksIn(core.view));
     this.#preparer = new LaunchPreparer(options, this.#volumes, (event) => this.#driver.post(event));
-    this.backups = new BackupTasks(options.clones, core.view);
+    this.backups = new BackupTasks(options.clones, core.view, options.volumes.identities);
     this.#driver = new CoreDriver({
       core,
       clock,
@@ -317,7 +318,8 @@ export class AgentShell {
     if ((request.executor ?? request.within) !== undefined || !isBackupTask(request.task))
       throw new Error(`${BACKUP_PLAN_VARIABLE} is reserved for backup tasks, which have no image, volumes or checks`);
     const { isolation } = this.#options.containerizer.featuresFor(spec.containerInfo);
-    return this.backups.prepare(request, spec, await this.#preparer.idsOf(spec.user), isolation);
+    const owner = await this.#preparer.idsOf(spec.user);
+    return this.backups.prepare(request, spec, owner, isolation, readExpectedVolumes([request.task]));
   }
 
   #perform(effect: ShellEffect): void {

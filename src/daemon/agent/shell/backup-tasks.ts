@@ -10,9 +10,11 @@ import type { ContainerSpec } from '../../../runtime/containerizer.js';
 import type { Owner } from '../../../runtime/sandbox/mkdir-beneath.js';
 import { awaitArchive } from '../../../runtime/volumes/backup/archive-socket.js';
 import { serveClone } from '../../../runtime/volumes/backup/clone-socket.js';
+import type { VolumeIdentities } from '../../../runtime/volumes/identity/volume-identities.js';
 import { requireSearchPermission } from '../../../runtime/volumes/search-permission.js';
 import type { ArchiveSource } from '../../../runtime/volumes/transfer/transfer-process.js';
 import type { VolumeClones } from '../../../runtime/volumes/transfer/volume-clones.js';
+import type { Volume } from '../../../runtime/volumes/volume.js';
 import {
   BACKUP_INIT_VARIABLE,
   BACKUP_PLAN_VARIABLE,
@@ -23,6 +25,7 @@ import {
   type BackupPlan,
 } from '../../../wire/backup-task.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { ExpectedVolume } from '../../../wire/volume-identity.js';
 import type { AgentView } from '../core/model/view.js';
 import type { LaunchRequest } from '../core/protocol.js';
 import { volumesIn } from './expected-volumes.js';
@@ -47,17 +50,19 @@ export class BackupTasks {
   constructor(
     private readonly clones: Pick<VolumeClones, 'with'>,
     private readonly view: Pick<AgentView, 'total'>,
+    private readonly identities: Pick<VolumeIdentities, 'admit'>,
   ) {}
 
   /**
    * Opens the task's volume socket, and returns a spec that runs the backup worker instead of the task's command. Only
-   * the backup variables are taken from that command, and the plan in them is untrusted.
+   * the backup variables are taken from that command, and the plan in them is untrusted. Throws RefusedVolumesError.
    */
   async prepare(
     { framework }: Pick<LaunchRequest, 'framework'>,
     spec: ContainerSpec,
     owner: Owner | undefined,
     isolation: readonly string[],
+    expected: readonly ExpectedVolume[] = [],
   ): Promise<ContainerSpec> {
     const { containerId, role = '', sandboxDir, team } = spec;
     const { [BACKUP_PLAN_VARIABLE]: plan = '', [BACKUP_READ_VARIABLE]: read = '' } = spec.environment;
@@ -65,7 +70,7 @@ export class BackupTasks {
     this.release(containerId);
     const socket = read
       ? await awaitArchive(sandboxDir, owner)
-      : { close: await this.#serveClone(framework, spec, owner) };
+      : { close: await this.#serveClone(framework, spec, owner, expected) };
     this.#sockets.set(containerId, { ...socket, role });
     const dist = fileURLToPath(new URL('../../../../dist', import.meta.url));
     // The single executable resolves symlinks, so it uses the real `dist` path instead of the sandbox path. That works
@@ -121,22 +126,38 @@ export class BackupTasks {
     for (const containerId of this.#sockets.keys()) this.release(containerId);
   }
 
-  #serveClone(
+  async #serveClone(
     framework: mesos.FrameworkInfo,
-    { environment, role = '', sandboxDir, user }: ContainerSpec,
+    spec: ContainerSpec,
     owner: Owner | undefined,
+    expected: readonly ExpectedVolume[],
   ): Promise<() => void> {
+    const { sandboxDir, user } = spec;
+    const admit = (sources: readonly { readonly volume: Volume }[], access: 'clone' | 'read') =>
+      this.identities.admit(
+        sources.map(({ volume }) => ({ volume, access })),
+        expected,
+      );
+    if (expected.length > 0) await admit(this.#readPlan(framework, spec).sources, 'read');
     return serveClone(sandboxDir, owner, (signal, use) => {
-      const { maxPauseMs, volumes } = JSON.parse(environment[BACKUP_PLAN_VARIABLE] ?? '') as BackupPlan;
-      const own = volumesIn(this.view.total.toWire().filter((one) => isReservedBy(one, framework)));
-      const sources = volumes.map(({ id, user: named }) => {
-        const volume = own.find((one) => one.id === id && one.role === role);
-        if (volume === undefined) throw new Error(`this agent has no volume ${id} of the task's role and framework`);
-        return { volume, user: named && { ...named, name: named.name || framework.user } };
-      });
+      const { maxPauseMs, sources } = this.#readPlan(framework, spec);
       const runAs = user === undefined || owner?.uid === 0 ? undefined : [user];
-      return this.clones.with({ sources, maxPauseMs, runAs, signal }, use);
+      return this.clones.with({ sources, maxPauseMs, runAs, signal }, async (clone) =>
+        use({ ...clone, identities: await admit(sources, 'clone') }),
+      );
     });
+  }
+
+  /** Throws if the plan names a volume that the task may not clone. */
+  #readPlan(framework: mesos.FrameworkInfo, { environment, role = '' }: ContainerSpec) {
+    const { maxPauseMs, volumes } = JSON.parse(environment[BACKUP_PLAN_VARIABLE] ?? '') as BackupPlan;
+    const own = volumesIn(this.view.total.toWire().filter((one) => isReservedBy(one, framework)));
+    const sources = volumes.map(({ id, user: named }) => {
+      const volume = own.find((one) => one.id === id && one.role === role);
+      if (volume === undefined) throw new Error(`this agent has no volume ${id} of the task's role and framework`);
+      return { volume, user: named && { ...named, name: named.name || framework.user } };
+    });
+    return { maxPauseMs, sources };
   }
 }
 

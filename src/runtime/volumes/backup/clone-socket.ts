@@ -11,6 +11,8 @@ import type { Clone } from '../transfer/volume-clones.js';
 import { lostAgent, requestAgent, serveInSandbox } from './sandbox-socket.js';
 
 const CLONE_HEADER = 'mesoctl-clone';
+/** The header has about 600 bytes for each volume. */
+const MAX_HEADER_BYTES = 1 << 20;
 
 type WithClone = (signal: AbortSignal, use: (clone: Clone) => Promise<void>) => Promise<void>;
 
@@ -29,7 +31,7 @@ export function serveClone(sandboxDir: string, owner: Owner | undefined, withClo
     if (url === '/clone')
       return withClone(abandoned.signal, async (clone) => {
         current = clone;
-        response.writeHead(200, { [CLONE_HEADER]: JSON.stringify(clone) }).flushHeaders();
+        response.writeHead(200, { [CLONE_HEADER]: toHeaderJson(clone) }).flushHeaders();
         await closed;
         current = undefined;
       });
@@ -45,11 +47,16 @@ export function serveClone(sandboxDir: string, owner: Owner | undefined, withClo
   return serveInSandbox(sandboxDir, owner, ({ url = '' }, response) => handle(url, response));
 }
 
+/** A header cannot hold every character of a role or a persistence id. */
+function toHeaderJson(value: unknown): string {
+  return JSON.stringify(value).replace(/[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
 /** Requests a clone through the socket in `directory`. It sets no timeout, because the agent enforces the deadlines. */
 export async function requestClone(directory: string, signal: AbortSignal): Promise<RemoteClone> {
   async function request(path: string): Promise<IncomingMessage> {
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
-      requestAgent(directory, { path, signal })
+      requestAgent(directory, { path, signal, maxHeaderSize: MAX_HEADER_BYTES })
         .on('response', resolve)
         .on('error', (cause) => reject(lostAgent(cause)))
         .end(),

@@ -5,8 +5,9 @@
  */
 import { createHash } from 'node:crypto';
 import type { Dirent, OpenDirOptions, Stats } from 'node:fs';
-import { chmod, lstat, mkdir, opendir, rename, rmdir } from 'node:fs/promises';
+import { chmod, lstat, mkdir, opendir, readFile, rename, rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { writeDurably } from '../../../base/system/durable-file.js';
 import { joinPathBytes } from '../../sandbox/opened-node.js';
 import { removeTree } from '../../sandbox/remove-tree.js';
 import { describeSystemError } from '../../util/system-error.js';
@@ -21,14 +22,19 @@ const RAW_NAMES = { encoding: 'buffer' } as unknown as OpenDirOptions;
 /** An import could be neither completed nor cleaned up. A later recovery tries again. */
 export class IncompleteImportError extends Error {}
 
+/** Records a complete import in the volume's identity. Resolves to false if it could not, as on a full disk. */
+type RecordImport = (committedAtMs: number) => Promise<boolean>;
+
 export class ImportStaging {
   /** Top-level names in the volume's directory that are not its data. */
   readonly reservedNames: readonly string[];
   /** The volume's directory. Only the operator's path of a MOUNT disk may be a symbolic link. */
   readonly volumeDir: string;
   readonly #stagingDir: string;
+  readonly #recordImport: RecordImport;
 
-  constructor(workDir: string, volume: Volume) {
+  constructor(workDir: string, volume: Volume, recordImport: RecordImport) {
+    this.#recordImport = recordImport;
     const isMount = volume.backingDisk.kind === 'mount';
     const name = isMount ? STAGING_NAME : `imports/${createHash('sha256').update(volumeKey(volume)).digest('hex')}`;
     this.reservedNames = isMount ? [STAGING_NAME, LOST_AND_FOUND] : [];
@@ -64,6 +70,7 @@ export class ImportStaging {
         const result = await fill(`${staging}/unpacking`);
         // Moving the entries out changes the tree's modification time, so an empty directory preserves it.
         await applyAttributes(`${staging}/attributes`, await lstat(`${staging}/unpacking`));
+        await writeDurably(`${staging}/committed-at`, String(Date.now()));
         await rename(`${staging}/unpacking`, `${staging}/committed`);
         return result;
       });
@@ -76,10 +83,13 @@ export class ImportStaging {
   async recover(): Promise<void> {
     if (!(await this.needsRecovery())) return;
     try {
-      const attributes = await this.#withStaging((staging) => this.#install(staging));
+      const installed = await this.#withStaging((staging) => this.#install(staging));
       await this.discard();
+      if (installed === undefined) return;
+      // Deleting the old files may have made space for the identity file.
+      if (!installed.isRecorded) await this.#recordImport(installed.committedAtMs);
       // On a MOUNT disk, deleting the staging directory has changed the modification time.
-      if (attributes !== undefined) await applyAttributes(this.volumeDir, attributes);
+      await applyAttributes(this.volumeDir, installed.attributes);
     } catch (cause) {
       throw new IncompleteImportError(
         `cannot finish the import staged in ${this.#stagingDir}: ${describeSystemError(cause)}. Fix the cause and restart the agent`,
@@ -94,8 +104,8 @@ export class ImportStaging {
     if (removal.state === 'failed') throw removal.error;
   }
 
-  /** Returns the new attributes of the volume's directory, or undefined if nothing was committed. */
-  async #install(staging: string): Promise<Stats | undefined> {
+  /** Returns undefined if nothing was committed. `attributes` are the new ones of the volume's directory. */
+  async #install(staging: string) {
     if (await exists(`${staging}/committed`)) {
       await syncDirectory(staging);
       const hasLostAndFound = await exists(`${staging}/committed/${LOST_AND_FOUND}`);
@@ -108,9 +118,12 @@ export class ImportStaging {
     await moveEntries(`${staging}/installing`, this.volumeDir, []);
     const attributes = await lstat(`${staging}/attributes`);
     await applyAttributes(this.volumeDir, attributes);
+    // An agent of an earlier release has recorded no time.
+    const committedAtMs = Number(await readFile(`${staging}/committed-at`, 'utf8').catch(() => '')) || 0;
+    const isRecorded = await this.#recordImport(committedAtMs);
     await rmdir(`${staging}/installing`);
     await syncDirectory(staging);
-    return attributes;
+    return { attributes, committedAtMs, isRecorded };
   }
 
   /** Pins the staging directory, because the owner of a MOUNT disk could substitute another. */

@@ -12,6 +12,7 @@ import { MAX_PAUSE_MS, TRANSFER_IDLE_TIMEOUT_MS } from '../../../wire/volume-tra
 import { PauseExpiredError, thaw, whileFrozen } from '../../cgroups/freezer.js';
 import { measureDirectory } from '../../disk/disk-meter.js';
 import { removeTree } from '../../sandbox/remove-tree.js';
+import type { AdmittedIdentity } from '../identity/volume-identities.js';
 import { type Volume, type VolumeDisk, volumesDirectory } from '../volume.js';
 import type { VolumeLocks } from '../volume-locks.js';
 import type { CloneOptions, CloneSize } from './clone-volume.js';
@@ -42,6 +43,11 @@ export interface Clone {
   readonly pauseMs: number;
   /** For each volume, the bytes that an import could write to its disk before the clone, whatever the volume's size. */
   readonly importSpace?: readonly number[];
+  /**
+   * For each volume of a backup, its identity before and after the backup raised it. The raise follows the copy, so
+   * `raised.emptiedAt` covers a volume that was cloned empty.
+   */
+  readonly identities?: readonly AdmittedIdentity[];
   export(index: number, sink: ArchiveSink, signal: AbortSignal): Promise<void>;
 }
 

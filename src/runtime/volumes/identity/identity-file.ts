@@ -1,0 +1,69 @@
+/** Reads and writes the identity file of one persistent volume. See docs/reference/volumes.md#identity-files. */
+import { createHash } from 'node:crypto';
+import { mkdir, readFile, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { findErrno } from '../../../base/error.js';
+import { syncDirectory, writeDurably } from '../../../base/system/durable-file.js';
+import type { VolumeIdentity } from '../../../wire/volume-identity.js';
+import { type Volume, volumesDirectory } from '../volume.js';
+
+/** The content of the file. It may have further keys, from a later release, which a rewrite must preserve. */
+export interface StoredIdentity extends VolumeIdentity {
+  /** Whether the volume has had a file since it was created, imported or last found emptied. */
+  readonly hadFiles?: boolean | undefined;
+}
+
+/** Errors that say nothing about the file. Replacing the file after one of them could hide an older disk. */
+const TRANSIENT_ERRORS: readonly unknown[] = ['EMFILE', 'ENFILE', 'ENOMEM'];
+
+export class IdentityFile {
+  readonly path: string;
+  readonly #volume: Volume;
+
+  constructor(workDir: string, volume: Volume) {
+    const { backingDisk, id, role } = volume;
+    // A task can access the whole of a MOUNT disk. The name omits the disk's path, which may differ between agents.
+    const directory = volumesDirectory(workDir, backingDisk.kind === 'mount' ? { kind: 'root' } : backingDisk);
+    this.path = `${directory}/identities/${createHash('sha256').update(`${role} ${id}`).digest('hex')}`;
+    this.#volume = volume;
+  }
+
+  /** Returns undefined if the file is missing, damaged or belongs to another volume. */
+  async read(): Promise<StoredIdentity | undefined> {
+    try {
+      const stored = JSON.parse(await readFile(this.path, 'utf8')) as StoredIdentity;
+      const { emptiedAt = 0, generation, id, role, writtenAt = 0 } = stored;
+      const isOwn = id === this.#volume.id && role === this.#volume.role;
+      return isOwn && [generation, writtenAt, emptiedAt].every(isCounter) ? stored : undefined;
+    } catch (error) {
+      if (TRANSIENT_ERRORS.includes(findErrno(error))) throw error;
+      return undefined;
+    }
+  }
+
+  /** Makes the file durable, in case its writer failed or crashed after the rename. */
+  sync(): Promise<void> {
+    return syncDirectory(dirname(this.path));
+  }
+
+  /** Durably creates the file's directory, and removes whatever is at the file's path. */
+  async prepare(): Promise<void> {
+    const directory = dirname(this.path);
+    await mkdir(directory, { recursive: true });
+    await this.remove();
+    await syncDirectory(dirname(directory));
+    await syncDirectory(dirname(dirname(directory)));
+  }
+
+  write(identity: StoredIdentity): Promise<void> {
+    return writeDurably(this.path, `${JSON.stringify(identity)}\n`);
+  }
+
+  async remove(): Promise<void> {
+    for (const path of [this.path, `${this.path}.new`]) await rm(path, { force: true, recursive: true });
+  }
+}
+
+function isCounter(value: number): boolean {
+  return Number.isInteger(value) && value >= 0 && value < 2 ** 52;
+}
