@@ -18,7 +18,7 @@ import {
 } from '../records/reservations.js';
 import type { Advice, VerdictCode } from '../records/verdict.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { isResidentApp } from '../spec/app-traits.js';
+import { effectiveUnreachableStrategy, isResidentApp } from '../spec/app-traits.js';
 import { backupMountsOf } from '../spec/backup-coverage.js';
 import type { BackupSettings } from '../spec/common-spec.js';
 import {
@@ -175,6 +175,8 @@ export function adviseOnLostAgent(spec: AppSpec, host: string): Advice {
     (spec.allAgents && 'Its instance is not replaced, because the app runs one on each agent.') ||
     (spec.unreachableStrategy === 'disabled' &&
       'Its instances are not replaced, because "marathon.unreachableStrategy" is disabled.') ||
+    (effectiveUnreachableStrategy(spec) === 'disabled' &&
+      'Its instance is not replaced, because its task may still write to a protected volume.') ||
     'Otherwise its instances are replaced after the master marks the agent unreachable.';
   return {
     text: `Check that machine, its network and its agent. ${outcome}`,

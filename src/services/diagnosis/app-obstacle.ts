@@ -2,6 +2,7 @@
 
 import { formatAge } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { adviseOnAwaitedWriter } from '../api/messages/driver-writers.js';
 import { describeFailedCheck, findFailedCheck } from '../api/messages/failed-check.js';
 import { describeIngressHold } from '../api/messages/ingress-loss.js';
 import { describeOfferRejections, formatFullAgents } from '../api/messages/offer-rejections.js';
@@ -14,6 +15,7 @@ import { effectiveHealthChecks, type Instance, isCompleted, isQueued, taskIdOf }
 import type { ReleaseStep } from '../records/projects.js';
 import type { OrphanedCopy, SharedVolumeStatus } from '../records/reservations.js';
 import type { LostIngress } from '../records/routes.js';
+import type { AwaitedWriter } from '../records/unreachable-writers.js';
 import type { Advice, VerdictCode } from '../records/verdict.js';
 import { effectiveRolloutPolicy, isResidentApp } from '../spec/app-traits.js';
 import type { BackupSettings } from '../spec/common-spec.js';
@@ -68,6 +70,7 @@ export interface AppFacts
   /** The id of an app in an earlier step of the deployment, for which a blocked rollout waits. */
   readonly awaitedAppId?: string | undefined;
   readonly awaitedIngress?: LostIngress | undefined;
+  readonly awaitedWriter?: AwaitedWriter | undefined;
   /** For a service of a project, the commands that replace `app rollback` and `app abort`. Empty if none applies. */
   readonly projectUndo?: readonly string[] | undefined;
   /**
@@ -214,8 +217,14 @@ function findVolumeObstacle(app: AppFacts): Obstacle | undefined {
   );
 }
 
-function findAgentObstacle({ heldInstance, instances, spec }: AppFacts): Obstacle | undefined {
+function findAgentObstacle({ awaitedWriter, heldInstance, instances, spec }: AppFacts): Obstacle | undefined {
   const code = 'agent-unreachable';
+  if (awaitedWriter !== undefined)
+    return {
+      code,
+      cause: `a task that became unreachable on ${awaitedWriter.host} may still write to the volume ${awaitedWriter.volume}`,
+      advice: adviseOnAwaitedWriter(awaitedWriter),
+    };
   const unreachable = instances.find(({ phase }) => phase === 'unreachable')?.place;
   if (unreachable !== undefined)
     return { code, cause: `${unreachable.host} is unreachable`, advice: adviseOnLostAgent(spec, unreachable.host) };

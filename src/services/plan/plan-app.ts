@@ -2,6 +2,7 @@
 import { isJsonObject } from '../../base/json-object.js';
 import { BACKUP_REMOVAL_WARNING, canUpdateWithoutRestart, describeChange } from '../api/messages/describe-change.js';
 import { fileEncodingWarnings } from '../api/messages/describe-files.js';
+import { warnOfSecondWriters } from '../api/messages/driver-writers.js';
 import type { AppReport } from '../api/reports.js';
 import type { ReadAppOptions } from '../formats/marathon/read-app.js';
 import { readAppOrPod } from '../formats/marathon/read-pod.js';
@@ -36,6 +37,7 @@ export function compareApp(definition: Definition, spec: AppSpec, before: Planne
   const change = hasChanges ? changeOf(before, spec) : 'none';
   const restarts = change === 'retry' ? (before?.outdated ?? 0) > 0 : change === 'restart' && before?.wanted !== 0;
   const warnings = [...fileEncodingWarnings(before?.spec, spec), ...warnOfUncoveredMounts(spec, spec.backup)];
+  warnings.push(...warnOfSecondWriters(spec));
   if (before?.spec.backup && !spec.backup) warnings.push(BACKUP_REMOVAL_WARNING);
   return { kind: 'app', definition, spec, before, change, restarts, summary, warnings };
 }

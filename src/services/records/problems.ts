@@ -22,6 +22,8 @@ export const SEVERITIES = {
   'rollback-failed': 'bad',
   /** An app wants instances, and none is ready. */
   down: 'bad',
+  /** Two tasks of an app with one instance can write to its driver volume at the same time. */
+  'second-writer': 'bad',
   /** A route has lost its last ingress. */
   'ingress-lost': 'bad',
   /** About half of the requests to one of an app's routes fail, or more. */

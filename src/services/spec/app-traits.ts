@@ -39,6 +39,40 @@ export function isSingleInstance({ labels, pod }: Pick<AppSpec, 'labels' | 'pod'
   return labels[SINGLE_INSTANCE_LABEL] === 'true' && pod === undefined;
 }
 
+export interface DriverVolume {
+  /** Identifies the volume across apps, by its driver and name. */
+  readonly id: string;
+  readonly name: string;
+  readonly protect: boolean | undefined;
+  /** True if tasks on different agents are meant to mount the volume together, or get separate volumes of that name. */
+  readonly allowsWriters: boolean;
+}
+
+/** Returns the driver volumes to which the app's tasks can write. */
+export function writtenDriverVolumesOf({ container, volumeProtection }: AppSpec): readonly DriverVolume[] {
+  return (container?.volumes ?? []).flatMap((volume) => {
+    if (!('external' in volume) || volume.mode !== 'RW') return [];
+    const { name, options, shared } = volume.external;
+    const [driver, protect] = [options['dvdi/driver'], volumeProtection?.[name]];
+    return { id: `${driver}/${name}`, name, protect, allowsWriters: shared === true || driver === 'local' };
+  });
+}
+
+/** Returns the driver volumes on which a second writer would be an accident, judging by the definition. */
+export function singleWriterVolumesOf(spec: AppSpec): readonly DriverVolume[] {
+  if (spec.allAgents === true || (spec.autoscale?.max ?? spec.instances) > 1) return [];
+  return writtenDriverVolumesOf(spec).filter(({ allowsWriters, protect }) => protect ?? !allowsWriters);
+}
+
+function writesProtectedDriverVolume(spec: AppSpec): boolean {
+  return spec.volumeProtection !== undefined && writtenDriverVolumesOf(spec).some(({ protect }) => protect === true);
+}
+
+/** Whether a drain, a rollout, a restart and a lost agent must all end the app's task before they start another. */
+export function neverRunsTwice(spec: AppSpec): boolean {
+  return isSingleInstance(spec) || writesProtectedDriverVolume(spec);
+}
+
 /** Whether the protocol is one that only agents run. */
 export function isAgentCheck({ protocol }: Pick<HealthCheck, 'protocol'>): boolean {
   return protocol === 'COMMAND' || protocol.startsWith('MESOS_');
@@ -147,9 +181,12 @@ export function writtenOnFailureOf({
   return onFailure === 'none' && keepsFailedVersion !== true ? undefined : onFailure;
 }
 
-/** An `instances: all` app always waits for an unreachable instance, because no other agent can replace it. */
+/**
+ * An `instances: all` app always waits for an unreachable instance, because no other agent can replace it. So does the
+ * writer of a protected driver volume.
+ */
 export function effectiveUnreachableStrategy(spec: AppSpec): AppSpec['unreachableStrategy'] {
-  return spec.allAgents === true ? 'disabled' : spec.unreachableStrategy;
+  return spec.allAgents === true || writesProtectedDriverVolume(spec) ? 'disabled' : spec.unreachableStrategy;
 }
 
 export function isSchedulerCheck(check: HealthCheck): boolean {

@@ -184,6 +184,7 @@ export class RecordCodec {
       case 'app':
       case 'group':
       case 'deletion':
+      case 'writer':
       case 'release':
       case 'release-plan':
       case 'job':

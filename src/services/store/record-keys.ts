@@ -16,6 +16,8 @@ export const KNOWN_INGRESS_PREFIX = 'part/-8/';
 export const USAGE_KEY = 'part/-4/usage';
 /** Prefix of deleted names. They are records too, which an earlier release deletes. */
 const DELETION_PREFIX = 'part/-5/';
+/** Prefix of unreachable writers, which an earlier release deletes too. */
+const WRITER_PREFIX = 'part/-6/';
 /** Prefix of file contents, followed by their SHA-256. It is not under `part/`, so that no earlier release deletes them. */
 export const FILE_CONTENT_PREFIX = 'file/';
 /**
@@ -31,6 +33,7 @@ const ID_PREFIX_CHARS = 200;
 export function recordStoreKey(name: Exclude<StoredRecordId, { readonly kind: 'instance' }>): string {
   const id = idIn(name.id);
   if (name.kind === 'deletion') return DELETION_PREFIX + id;
+  if (name.kind === 'writer') return WRITER_PREFIX + id;
   return name.kind === 'run' ? `run/${idIn(name.jobId)}/${id}` : `${name.kind}/${id}`;
 }
 
@@ -48,8 +51,8 @@ export function valueChunkKey(number: number, at: number): string {
 
 /** Returns the number in a `part/` key, or undefined for the key of a record. */
 export function parsePartKeyNumber(key: string): number | undefined {
-  const isPart = key.startsWith('part/') && key !== USAGE_KEY && !key.startsWith(DELETION_PREFIX);
-  return isPart ? Number(key.split('/')[1]) : undefined;
+  const isRecord = key === USAGE_KEY || key.startsWith(DELETION_PREFIX) || key.startsWith(WRITER_PREFIX);
+  return key.startsWith('part/') && !isRecord ? Number(key.split('/')[1]) : undefined;
 }
 
 /**

@@ -26,7 +26,8 @@ export function withAppWarnings(report: AppReport, explanation: WhyExplanation):
 }
 
 function explainProblem({ problem, rollout, spec, verdict }: AppReport): WhyExplanation | undefined {
-  if (problem === undefined || (verdict.state !== 'ok' && !isRequestProblem(problem))) return undefined;
+  if (problem === undefined) return undefined;
+  if (verdict.state !== 'ok' && !isRequestProblem(problem) && problem.code !== 'second-writer') return undefined;
   const { name } = verdict.subject;
   const summary = `It ${problem.summary}${problem.cause ? `: ${simplifyFailureMessage(problem.cause)}` : '.'}`;
   const commands = problem.advice?.commands?.filter((command) => command !== sh`mesoctl why app ${name}`) ?? [];

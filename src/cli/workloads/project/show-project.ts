@@ -35,6 +35,7 @@ const ROW_PARTS = {
 };
 
 const DATA_PROBLEMS: readonly ServiceProblem['code'][] = [
+  'second-writer',
   'data-left-behind',
   'volume-unavailable',
   'backup-missing',

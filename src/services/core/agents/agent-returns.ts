@@ -14,6 +14,7 @@ import type { ServicesContext } from '../step/context.js';
 const REREGISTRATION_MS = 10 * 60_000;
 /** Debounce delay for reconciliation, because agents reregister in bursts. */
 const RECONCILE_DELAY_MS = 5_000;
+const TASKS_PER_CALL = 1_000;
 
 /** Must run before the event is applied to `state.agents`. */
 export function handleAgentReturns(
@@ -27,6 +28,21 @@ export function handleAgentReturns(
   else if (flipped.length > 0) context.kills.restartFor(context, new Set(flipped.map(({ id }) => id)));
   if (flipped.some(({ isAway }) => isAway !== true) && context.connectedForMs < REREGISTRATION_MS)
     reconcileSoon(context);
+  reconcileWriters(context, event);
+}
+
+/** Asks about the unreachable writers whose agents have returned or are gone, because a new leader does not know those tasks. */
+function reconcileWriters(
+  { outbox, state }: ServicesContext,
+  { changed, gone, isWhole }: Extract<ServicesEvent, { readonly kind: 'agents' }>,
+): void {
+  // A scheduler that is disconnected reconciles all tasks when it reconnects.
+  if (state.unreachableWriters.size === 0 || !state.framework.isConnected) return;
+  const agentIds = new Set([...gone, ...changed.flatMap(({ id, isAway }) => (isAway === true ? [] : id))]);
+  const tasks = [...state.unreachableWriters.values()].flatMap(({ agentId, taskId }) =>
+    isWhole || agentIds.has(agentId) ? { agentId, taskId } : [],
+  );
+  while (tasks.length > 0) outbox.push({ type: 'now', kind: 'reconcile', tasks: tasks.splice(0, TASKS_PER_CALL) });
 }
 
 /**

@@ -21,6 +21,7 @@ import { findIdClash } from '../validation/id-clashes.js';
 import { validateResidentAppChange } from '../validation/resident-changes.js';
 import { findScopeConflict } from '../validation/scope-conflicts.js';
 import { checkRoleShare, checkSharedLimits, checkTeamServicePorts } from '../validation/shared-limits.js';
+import { findWriterConflict } from '../validation/writer-conflicts.js';
 import { warnOfDataRisk, withResultWarnings } from './rollback-warnings.js';
 
 type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
@@ -129,6 +130,8 @@ function tryChange(
   const groups = changedGroups(context, change);
   const idClash = findIdClash(state, change.apps, groups) ?? findScopeConflict(state.apps, change.apps);
   if (idClash !== undefined) return refuse(422, idClash);
+  const writerConflict = findWriterConflict(state, change.apps);
+  if (writerConflict !== undefined) return refuse(422, writerConflict);
   const routeConflict =
     state.routeOwners.findConflict(change.apps) ??
     state.routeOwners.findDomainConflict(

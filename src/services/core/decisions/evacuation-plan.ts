@@ -54,7 +54,10 @@ export function findStayReason(
   return versions.some((version) => hasOtherAgent(view, version, agentId, now)) ? withOtherAgent : 'no-other-agent';
 }
 
-/** Whether the app allows only one task even during an update, or has an external volume that two tasks must not share. */
+/**
+ * Whether the app allows only one task even during an update, as one that `neverRunsTwice` does. A drain also stops first
+ * for an unprotected driver volume, whose driver may refuse a second mount.
+ */
 function mustStopFirst(spec: AppSpec): boolean {
   const volumes = spec.container?.volumes ?? [];
   return maxRunningInstances(spec) === 1 || volumes.some((it) => 'external' in it && it.external.shared !== true);

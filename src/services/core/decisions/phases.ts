@@ -5,7 +5,7 @@
 
 import type { App, Rollout } from '../../records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { isResidentApp } from '../../spec/app-traits.js';
+import { isResidentApp, neverRunsTwice } from '../../spec/app-traits.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
 
 export type Phase = {
@@ -97,6 +97,7 @@ export function canaryCountOf({ instances, rollout }: AppSpec): number {
  * stop, because its replacement needs its volumes.
  */
 export function minReadyInstances(spec: AppSpec): number {
+  if (neverRunsTwice(spec)) return 0;
   const minReady = Math.ceil(roundFloatError(spec.instances * spec.upgradeStrategy.minimumHealthCapacity));
   return isResidentApp(spec) ? Math.min(minReady, Math.max(0, spec.instances - 1)) : minReady;
 }
@@ -106,6 +107,7 @@ export function minReadyInstances(spec: AppSpec): number {
  * the rollout could not progress otherwise.
  */
 export function maxRunningInstances(spec: AppSpec): number {
+  if (neverRunsTwice(spec)) return 1;
   const limit = Math.floor(roundFloatError(spec.instances * (1 + spec.upgradeStrategy.maximumOverCapacity)));
   return Math.max(limit, minReadyInstances(spec) + 1);
 }

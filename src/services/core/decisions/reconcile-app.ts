@@ -6,7 +6,7 @@
 import type { App } from '../../records/apps.js';
 import type { Instance } from '../../records/instances.js';
 import type { Reservation } from '../../records/reservations.js';
-import { isSingleInstance } from '../../spec/app-traits.js';
+import { neverRunsTwice } from '../../spec/app-traits.js';
 import type { KillReason, ReconcileDecision } from '../model/records.js';
 import type { InstanceIndex, InstancesByStatus } from '../state/instance-index.js';
 import { countLive } from '../state/instance-index.js';
@@ -33,7 +33,7 @@ export function reconcileApp(input: ReconcileInput, limit = Number.POSITIVE_INFI
   const all = Array.from(instanceIndex.configIds(), (id) => instanceIndex.of(id));
   if (app.isDeleting) return stopAll(all, 'deleted', limit);
   const restrict = (decision: ReconcileDecision) =>
-    isSingleInstance(app.spec) ? limitToOneTask(phase, all, decision) : decision;
+    neverRunsTwice(app.spec) ? limitToOneTask(phase, all, decision) : decision;
   if (phase.name === 'moving' && phase.wanted === 0) return restrict(stopAll(all, 'surplus', limit));
   const targetsById = targetsOf(phase, instanceIndex);
   const isReplacing = phase.name === 'moving' && keepsOldInstances(phase, targetsById, instanceIndex);
@@ -155,7 +155,8 @@ function stopLeaving({ lacksSecret, wanted }: Phase, all: readonly InstancesBySt
 
 /**
  * Restricts a decision to one task. A single-instance app launches a task only when its previous task has ended, was
- * given up under `unreachableStrategy`, or was killed by an operator while it was unreachable.
+ * given up under `unreachableStrategy`, or was killed by an operator while it was unreachable. For a protected driver
+ * volume, `holdSecondWriters` waits in the last two cases too.
  */
 function limitToOneTask(
   { current, lacksSecret }: Phase,

@@ -20,6 +20,7 @@ import type {
   SharedVolumeStatus,
 } from '../../records/reservations.js';
 import type { KnownIngress, LostIngress } from '../../records/routes.js';
+import type { UnreachableWriter } from '../../records/unreachable-writers.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AppTableView } from './app-table.js';
 import type { ArchiveEntry, Deployment, Group } from './records.js';
@@ -73,6 +74,8 @@ export interface ServicesView {
   };
   /** The ingress for which a rollout waits, by app id. */
   readonly ingressHolds: ReadonlyMap<string, { readonly ingress: LostIngress }>;
+  /** The unreachable tasks that may still write to a driver volume, by task id. */
+  readonly unreachableWriters: ReadonlyMap<string, UnreachableWriter>;
   /** Returns the app's instances by id, in creation order. */
   instancesOf(appId: string): ReadonlyMap<string, Instance>;
   /**

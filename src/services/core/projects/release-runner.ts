@@ -9,7 +9,7 @@ import type { TimerHandle } from '../../../base/timers.js';
 import { findAwaitedVerdict } from '../../diagnosis/release-verdict.js';
 import { nameOf } from '../../plan/planner.js';
 import { isReleaseActive, type Release, type ReleaseFailure } from '../../records/projects.js';
-import { isResidentApp, isSingleInstance } from '../../spec/app-traits.js';
+import { isResidentApp, neverRunsTwice } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { markConfigurationHealthy } from '../apps/history.js';
 import { reserveScopeNames } from '../apps/scope-tracker.js';
@@ -170,8 +170,7 @@ export class ReleaseRunner {
       if (deployed === undefined || target?.kind !== 'app' || change !== 'update' || target.spec.instances === 0)
         continue;
       const { imageDigests, spec } = target;
-      const stopsFirst =
-        isResidentApp(spec) || isSingleInstance(spec) || spec.upgradeStrategy.minimumHealthCapacity < 1;
+      const stopsFirst = isResidentApp(spec) || neverRunsTwice(spec) || spec.upgradeStrategy.minimumHealthCapacity < 1;
       const isSame = isDeepEqual(imagesOfService(target), imagesOfService(deployed));
       const agentIds = [
         ...new Set([...state.instancesOf(serviceId).values()].flatMap(({ place }) => place?.agentId ?? [])),

@@ -23,6 +23,7 @@ import type { FailedRequestCheck } from '../../records/request-checks.js';
 import type { Reservation } from '../../records/reservations.js';
 import type { KnownIngress } from '../../records/routes.js';
 import type { TrafficReport } from '../../records/traffic.js';
+import type { UnreachableWriter } from '../../records/unreachable-writers.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../../spec/app-spec.js';
 import type { ImageDigests } from '../../spec/image-digests.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
@@ -75,11 +76,13 @@ export type StoredRecord =
   | { readonly kind: 'reservation'; readonly reservation: Reservation }
   | { readonly kind: 'deployment'; readonly deployment: Deployment }
   | { readonly kind: 'deletion'; readonly deletion: Deletion }
+  | { readonly kind: 'writer'; readonly writer: UnreachableWriter }
   | ProjectRecord
   | JobRecord;
 
 export type StoredRecordId =
   | { readonly kind: 'app' | 'versions' | 'group' | 'reservation' | 'deployment' | 'deletion'; readonly id: string }
+  | { readonly kind: 'writer'; readonly id: string }
   | { readonly kind: 'instance'; readonly appId: string; readonly id: string }
   | Pick<ProjectRecord, 'id' | 'kind'>
   | JobRecordId;

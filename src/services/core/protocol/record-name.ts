@@ -21,6 +21,8 @@ export function storedRecordIdOf(record: NamedRecord): Exclude<StoredRecordId, {
       return { kind: 'deployment', id: record.deployment.id };
     case 'deletion':
       return { kind: 'deletion', id: deletionIdOf(record.deletion) };
+    case 'writer':
+      return { kind: 'writer', id: record.writer.taskId };
     case 'release':
     case 'release-plan':
       return { kind: record.kind, id: record.id };

@@ -25,6 +25,7 @@ import type { Verdict } from '../../records/verdict.js';
 import { dataHostPathsOf } from '../../spec/app-traits.js';
 import { projectNameOf, serviceNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
+import { findSecondWriterProblem } from '../decisions/driver-writers.js';
 import { findIngressProblem } from '../decisions/lost-ingresses.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
 import { desiredInstancesOf, type FailingAgent, type OrphanedReservation, type ServicesView } from '../model/view.js';
@@ -61,9 +62,8 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
   const assessed = assessmentOf(view, app, now);
   const { instances, isDeleting, outdated = 0, ready, verdict } = assessed;
   const readySample = instances.filter(isReadyInstance);
-  const ownProblem = findAppProblem(view, app, now, assessed);
-  const found = [ownProblem, findRequestProblem(view, app, now), findIngressProblem(view, app, now)];
-  const [problem] = found.filter((one) => one !== undefined).sort(compareProblems);
+  const ownProblem = findMostUrgent([findAppProblem(view, app, now, assessed), findSecondWriterProblem(view, app)]);
+  const problem = findMostUrgent([ownProblem, findRequestProblem(view, app, now), findIngressProblem(view, app, now)]);
   return {
     verdict,
     state: stateOf(assessed),
@@ -73,6 +73,10 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
     problem,
     ownProblem,
   };
+}
+
+function findMostUrgent(problems: readonly (ServiceProblem | undefined)[]): ServiceProblem | undefined {
+  return problems.filter((one) => one !== undefined).sort(compareProblems)[0];
 }
 
 /** Returns the app's first problem. Without `assessed`, it applies only the rules that can match a steady app. */

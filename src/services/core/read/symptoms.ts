@@ -13,6 +13,7 @@ import type { ServiceProblem } from '../../records/problems.js';
 import type { Project } from '../../records/projects.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';
+import { findSecondWriterProblem } from '../decisions/driver-writers.js';
 import { findIngressProblem } from '../decisions/lost-ingresses.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
@@ -31,6 +32,9 @@ export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: numbe
     yield findAppSymptom(view, app, now);
     const ofIngress = findIngressProblem(view, app, now);
     if (ofIngress !== undefined) yield { ...toSymptom(ofIngress), role: app.spec.role, user: hostUserOf(app.spec) };
+    const ofWriters = findSecondWriterProblem(view, app);
+    if (ofWriters !== undefined)
+      yield { ...toSymptom(ofWriters), id: `writers${app.spec.id}`, role: app.spec.role, user: hostUserOf(app.spec) };
     const problem = findRequestProblem(view, app, now);
     if (problem !== undefined) yield toRequestSymptom(app, problem);
   }

@@ -29,6 +29,7 @@ import { withSafeFallback } from '../volumes/safe-fallback.js';
 import { changeVolumeKind } from '../volumes/volume-kinds.js';
 import { withHeldInstances } from './held-instances.js';
 import { reconcileAllAgentsApp } from './reconcile-all-agents.js';
+import { holdSecondWriters } from './single-writer.js';
 
 /** Maximum number of launches, and of kills, in one reconciliation of an app. */
 const MAX_ACTIONS_PER_APP = 500;
@@ -97,9 +98,10 @@ function reconcileOne(context: ServicesContext, appId: string): number {
     if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
     else stopInstance(context, appEntry, { ...instance, isRetired: true }, drainMsOf(appEntry));
   }
+  const allowed = holdSecondWriters(context, appEntry, launch);
   // Apps whose instances are bound to agents have no per-pass queue limit, so that one agent's instances cannot block
   // another's.
-  const { backlog, due } = splitBacklog(context, appEntry, launch, isResident || appEntry.slots !== undefined);
+  const { backlog, due } = splitBacklog(context, appEntry, allowed, isResident || appEntry.slots !== undefined);
   appEntry.backlog = backlog;
   const added = isResident ? queueResidentInstances(context, appEntry, due) : addAll(context, appEntry, due);
   if (appEntry.app.isDeleting && appEntry.instances.size === 0) removeApp(context, appId);

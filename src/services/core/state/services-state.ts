@@ -21,6 +21,7 @@ import {
   type SharedVolumeStatus,
 } from '../../records/reservations.js';
 import type { LostIngress } from '../../records/routes.js';
+import type { UnreachableWriter } from '../../records/unreachable-writers.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { RouteOwners } from '../../spec/network/route-owners.js';
@@ -89,6 +90,9 @@ export class ServicesState implements ServicesView {
   mountableVolumes: ReadonlyMap<string, string> = new Map();
   /** Why a shared volume could not be created or enlarged with the last offer, by volume name. */
   readonly volumeShortages = new Map<string, string>();
+  readonly unreachableWriters = new Map<string, UnreachableWriter>();
+  /** The ids of the apps to reconcile when an entry leaves `unreachableWriters`. */
+  readonly awaitingWriters = new Set<string>();
   readonly restoreRecord = new RestoreRecord();
   readonly scopes = new ScopeIndex();
   /** Definitions whose names must resolve before they are deployed, by app id. `reserveScopeNames` sets them. */

@@ -15,7 +15,7 @@ import type { TaskFailureCode } from '../../records/apps.js';
 import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from '../../records/instance-id.js';
 import { findContainerStatus, type Instance, liveTaskIds } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { effectiveUnreachableStrategy, isResidentApp, isSingleInstance } from '../../spec/app-traits.js';
+import { effectiveUnreachableStrategy, isResidentApp, neverRunsTwice } from '../../spec/app-traits.js';
 import { storeApp } from '../apps/history.js';
 import { breaksConstraintOnReturn } from '../decisions/victims.js';
 import { publishEvent, publishInstanceChange, publishStatusUpdate } from '../events/publish.js';
@@ -56,6 +56,7 @@ import {
   podHealthReportsOf,
   withContainerStatus,
 } from './pod-status.js';
+import { forgetWriter, trackWriter } from './unreachable-writers.js';
 
 const REPLACED = 'it is replaced, because its agent has not returned';
 
@@ -85,6 +86,7 @@ function handleTask(context: ServicesContext, { container, instanceId }: ParsedT
     handleUnknownTask(context, status);
     return;
   }
+  trackWriter(context, appEntry, instance, status);
   // A task that was never ready has had no requests, so its usage says nothing about the load.
   const cpus = appEntry.app.spec.autoscale && instance.hasBeenReady ? parseKillUsageLabel(status.labels) : undefined;
   if (cpus !== undefined) appEntry.killUsage.record(status.task_id.value, cpus);
@@ -107,6 +109,7 @@ function handleUnknownTask(context: ServicesContext, status: mesos.TaskStatus): 
   const statusClass = classifyTaskStatus(status);
   if (statusClass === 'ended') {
     context.kills.ended(context, taskId);
+    forgetWriter(context, taskId);
     if (instanceId === undefined || context.state.instance(instanceId) !== undefined) return;
     const body = { instanceId, runSpecId: appIdFromInstanceId(instanceId), condition: conditionOfEnd(status.state) };
     publishEvent(context, 'unknown_instance_terminated_event', body);
@@ -280,7 +283,7 @@ function updateContainerHealth(
 /* ---------------------------------------------------------------- unreachable */
 
 /**
- * Removes a stopping instance that became unreachable. A single-instance or `instances: all` app instead keeps it and
+ * Removes a stopping instance that became unreachable. An app that `neverRunsTwice` or has `instances: all` instead keeps it and
  * retries the KILL, because it must not restart while the task may still run. So does an app whose exit a job awaits.
  */
 function loseStopping(
@@ -290,7 +293,7 @@ function loseStopping(
   status: mesos.TaskStatus,
 ): void {
   const { isDeleting, spec } = appEntry.app;
-  if (isDeleting || !(isSingleInstance(spec) || spec.allAgents === true || isStoppedForJob(context.state, spec.id))) {
+  if (isDeleting || !(neverRunsTwice(spec) || spec.allAgents === true || isStoppedForJob(context.state, spec.id))) {
     appEntry.recordAgent(instance, context.now.unixMs);
     storeApp(context, appEntry);
     removeInstance(context, appEntry, instance, 'Unreachable');

@@ -53,6 +53,8 @@ function* reconcileAll(context: ServicesContext, hasDigests: boolean): Generator
       if (++seen % INSTANCES_PER_STEP === 0) yield;
     }
   yield* reconcileTasks(context, context.options.jobs?.tasksToReconcile() ?? []);
+  const writers = Array.from(context.state.unreachableWriters.values(), ({ agentId, taskId }) => ({ agentId, taskId }));
+  yield* reconcileTasks(context, writers);
   if (!hasDigests) yield* reconcileUnanswered(context);
   context.reconciliationPhase = 'waiting';
   context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });

@@ -52,6 +52,9 @@ export function load(
       case 'deletion':
         state.deletions.add(record.deletion);
         break;
+      case 'writer':
+        state.unreachableWriters.set(record.writer.taskId, record.writer);
+        break;
       case 'release':
       case 'release-plan':
         context.projectRecords.push(record);

@@ -17,6 +17,7 @@ import {
   validateTaskCheck,
 } from './network-rules.js';
 import { validateResidentApp } from './resident-rules.js';
+import { validateSingleWriter } from './single-writer-rules.js';
 
 const MAX_INSTANCES = 100_000;
 
@@ -33,6 +34,7 @@ export function validateApp(spec: AppSpec, roles: readonly string[]): readonly F
     ...validateRoles(app, roles),
     ...validateEnvironment(app),
     ...validateStrategies(app),
+    ...validateSingleWriter(app),
     ...validateNetworks(app),
     ...validatePorts(app),
     ...validateContainer(app),
