@@ -62,6 +62,10 @@ export interface AgentVolume {
   readonly used_bytes?: number | undefined;
   /** Set if the volume is unavailable for a transfer, such as `task web.1` or `a running export`. */
   readonly used_by?: string | undefined;
+  /** The generation in the volume's identity file. Undefined if it has none. */
+  readonly generation?: number | undefined;
+  /** `VolumeIdentity.writtenAt`, in Unix ms. */
+  readonly written_at?: number | undefined;
 }
 
 export interface VolumeImportResult {

@@ -65,9 +65,8 @@ export class AgentWatcher {
 
   async #follow(): Promise<void> {
     const { logger, operator, signal } = this.#options;
-    for await (const events of operator.watchInBatches({ kinds: ['AGENTS'], run_limits: true }, signal, {
-      waitForMaster: true,
-    }))
+    const subscribe: extension.Call_Subscribe = { kinds: ['AGENTS'], run_limits: true, volume_identities: true };
+    for await (const events of operator.watchInBatches(subscribe, signal, { waitForMaster: true }))
       for (const event of events) {
         if (event.type === 'DISCONNECTED')
           logger.debug({ reason: getErrorMessage(event.error) }, 'agent watch disconnected; reconnecting');
@@ -169,6 +168,7 @@ export class AgentWatcher {
       attributes,
       features: featuresOfApiAgent(agent),
       reserved: agent.labeled_reservations ?? (this.#reportsReservations ? [] : undefined),
+      volumes: volumesOf(agent),
       hasPendingOperations: agent.has_pending_operations,
       region: domain?.fault_domain?.region.name,
       zone: domain?.fault_domain?.zone.name,
@@ -187,6 +187,19 @@ export class AgentWatcher {
     }
     return undefined;
   }
+}
+
+function volumesOf({ volume_identities: report }: extension.Agent): SchedulerAgent['volumes'] {
+  return (
+    report &&
+    (report.volumes ?? []).map(({ emptied_at, generation, id, role, written_at }) => ({
+      role,
+      id,
+      generation,
+      writtenAt: written_at,
+      emptiedAt: emptied_at,
+    }))
+  );
 }
 
 function totalOf({ revocable, total }: extension.Agent): SchedulerAgent['total'] {

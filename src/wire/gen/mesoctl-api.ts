@@ -14,6 +14,7 @@ import * as mesoctl_sso from './mesoctl-sso.js';
 import * as mesoctl_store from './mesoctl-store.js';
 import * as mesoctl_teams from './mesoctl-teams.js';
 import * as mesoctl_usage from './mesoctl-usage.js';
+import * as mesoctl_volumes from './mesoctl-volumes.js';
 import * as mesos from './mesos.js';
 import * as quota from './quota.js';
 import * as scheduler from './scheduler.js';
@@ -262,6 +263,11 @@ export interface Call_Subscribe {
   run_limits?: boolean | undefined;
   /** adds Event.problems; masters before 0.3.0 ignore it */
   problems?: boolean | undefined;
+  /**
+   * Adds an AGENTS_UPDATED event for each change of Agent.volume_identities, which otherwise sends none. Masters
+   * before 0.5.0 ignore it.
+   */
+  volume_identities?: boolean | undefined;
 }
 export const Call_Subscribe: MessageType<Call_Subscribe> = messageType('mesoctl.api.v1.Call.Subscribe', () => [
   { no: 1, name: "kinds", label: 'repeated', kind: 'enum', enum: Kind },
@@ -269,6 +275,7 @@ export const Call_Subscribe: MessageType<Call_Subscribe> = messageType('mesoctl.
   { no: 3, name: "max_healthy", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 4, name: "run_limits", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 5, name: "problems", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 6, name: "volume_identities", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Kills a task of any framework. Its scheduler receives the normal status updates. */
@@ -1013,6 +1020,8 @@ export interface Agent {
   missing_features?: string[] | undefined;
   /** tasks above their reservations use most of the memory that it offers */
   short_of_memory?: boolean | undefined;
+  /** unset if the agent is disconnected or predates this field */
+  volume_identities?: mesoctl_volumes.Identities | undefined;
 }
 export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () => [
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
@@ -1044,6 +1053,7 @@ export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () 
   { no: 46, name: "features", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 47, name: "missing_features", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 48, name: "short_of_memory", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 49, name: "volume_identities", label: 'optional', kind: 'message', message: mesoctl_volumes.Identities },
 ]);
 
 export type Agent_State = 'UNKNOWN' | 'ACTIVE' | 'DISCONNECTED' | 'UNREACHABLE' | 'RECOVERED' | 'DRAINING' | 'DRAINED' | 'DEACTIVATED';

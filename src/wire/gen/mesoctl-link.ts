@@ -6,6 +6,7 @@ import * as mesoctl_problems from './mesoctl-problems.js';
 import * as mesoctl_scopes from './mesoctl-scopes.js';
 import * as mesoctl_teams from './mesoctl-teams.js';
 import * as mesoctl_usage from './mesoctl-usage.js';
+import * as mesoctl_volumes from './mesoctl-volumes.js';
 import * as mesos from './mesos.js';
 
 /** The envelope of every record on a link. */
@@ -255,6 +256,8 @@ export interface AgentFrame {
   private_ports_applied?: string | undefined;
   /** sent only after MasterFrame.usage_interval_ms, and never resent */
   usage?: mesoctl_usage.Report | undefined;
+  /** sent when one changes; masters before 0.5.0 ignore the frame */
+  volume_identities?: mesoctl_volumes.Identities | undefined;
 }
 export const AgentFrame: MessageType<AgentFrame> = messageType('mesoctl.link.v1.AgentFrame', () => [
   { no: 1, name: "channel", label: 'required', kind: 'scalar', scalar: 'uint32' },
@@ -274,8 +277,10 @@ export const AgentFrame: MessageType<AgentFrame> = messageType('mesoctl.link.v1.
   { no: 15, name: "image_resolved", label: 'optional', kind: 'message', message: ImageResolved, oneof: "body" },
   { no: 20, name: "private_ports_applied", label: 'optional', kind: 'scalar', scalar: 'string', oneof: "body" },
   { no: 21, name: "usage", label: 'optional', kind: 'message', message: mesoctl_usage.Report, oneof: "body" },
+  { no: 22, name: "volume_identities", label: 'optional', kind: 'message', message: mesoctl_volumes.Identities, oneof: "body" },
 ], {
   write(w, m, f, unset) {
+    if (m.volume_identities !== undefined) f[22](w, m.volume_identities);
     if (m.usage !== undefined) f[21](w, m.usage);
     if (m.private_ports_applied !== undefined) f[20](w, m.private_ports_applied);
     if (m.image_resolved !== undefined) f[15](w, m.image_resolved);
@@ -316,6 +321,7 @@ export const AgentFrame: MessageType<AgentFrame> = messageType('mesoctl.link.v1.
         case 122: if (has_body) other(r, m, tag); else m.image_resolved = f[15](r, m.image_resolved); has_body = true; break;
         case 162: if (has_body) other(r, m, tag); else m.private_ports_applied = f[20](r); has_body = true; break;
         case 170: if (has_body) other(r, m, tag); else m.usage = f[21](r, m.usage); has_body = true; break;
+        case 178: if (has_body) other(r, m, tag); else m.volume_identities = f[22](r, m.volume_identities); has_body = true; break;
         default: other(r, m, tag);
       }
     }
@@ -512,6 +518,8 @@ export interface Register {
   features?: string[] | undefined;
   /** those that it lacks; a feature in neither list is unknown */
   missing_features?: string[] | undefined;
+  /** unset if the agent predates this field */
+  volume_identities?: mesoctl_volumes.Identities | undefined;
   /** the address that NAT translates to `ip`, or else `ip`; unset if the agent ignores PrivatePort.local_ip */
   local_ip?: string | undefined;
 }
@@ -542,6 +550,7 @@ export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Regi
   { no: 45, name: "reports_usage", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 46, name: "features", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 47, name: "missing_features", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 48, name: "volume_identities", label: 'optional', kind: 'message', message: mesoctl_volumes.Identities },
   { no: 60, name: "local_ip", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
@@ -603,6 +612,7 @@ export interface Reregister {
   reports_usage?: boolean | undefined;
   features?: string[] | undefined;
   missing_features?: string[] | undefined;
+  volume_identities?: mesoctl_volumes.Identities | undefined;
   /** see Register.local_ip */
   local_ip?: string | undefined;
 }
@@ -639,6 +649,7 @@ export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.
   { no: 45, name: "reports_usage", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 46, name: "features", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 47, name: "missing_features", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 48, name: "volume_identities", label: 'optional', kind: 'message', message: mesoctl_volumes.Identities },
   { no: 60, name: "local_ip", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 

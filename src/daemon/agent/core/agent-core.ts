@@ -58,6 +58,7 @@ import { OfferOperationProcessor } from './operations/operations.js';
 import type { AgentCoreOptions } from './options.js';
 import type { AgentEffect, AgentEvent } from './protocol.js';
 import { Registration } from './registration/registration.js';
+import { setVolumeIdentities } from './registration/volume-reports.js';
 import { type AgentStepContext, type AgentTimer, sendWhenDurable, updateAgentAddress } from './step/context.js';
 import { getContainerExecutor } from './step/live.js';
 import { Outbox } from './step/outbox.js';
@@ -185,6 +186,9 @@ class AgentSteps implements AgentCore {
         break;
       case 'volumes-changed':
         context.operations.onVolumesChanged(event.uuid, event.failure);
+        break;
+      case 'volume-identities':
+        setVolumeIdentities(context, event.identities);
         break;
       case 'limit-readings':
         setLimitReadings(context, event.readings);

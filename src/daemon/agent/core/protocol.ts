@@ -21,6 +21,7 @@ import type * as link from '../../../wire/gen/mesoctl-link.js';
 import type { LimitReading } from '../../../wire/gen/mesoctl-problems.js';
 import type { PrivatePort } from '../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { VolumeIdentity } from '../../../wire/volume-identity.js';
 
 /** The contents of the checkpoint when this process opened it. */
 export interface CheckpointState {
@@ -154,6 +155,7 @@ export type AgentEvent =
       readonly failureCause?: ReportedCause | undefined;
       readonly lacksPlatform?: boolean | undefined;
       readonly unavailableRegistry?: string | undefined;
+      readonly refusedVolumes?: readonly VolumeIdentity[] | undefined;
     }
   | { readonly kind: 'container-terminated'; readonly termination: ContainerTermination }
   /** The result of `terminate-container`, sent even if signaling failed. */
@@ -189,6 +191,8 @@ export type AgentEvent =
       readonly full: string | undefined;
       readonly isCheckpointBlocked?: boolean | undefined;
     }
+  /** The durable identities of all persistent volumes. */
+  | { readonly kind: 'volume-identities'; readonly identities: readonly VolumeIdentity[] }
   | { readonly kind: 'limit-readings'; readonly readings: readonly LimitReading[] }
   | { readonly kind: 'unanswered-ports'; readonly ports: readonly PrivatePort[] }
   | { readonly kind: 'firewall-block'; readonly block: link.FirewallBlock | undefined }

@@ -4,6 +4,7 @@ import type { Exchange } from '../../../http/exchange.js';
 import type { Containerizer } from '../../../runtime/containerizer.js';
 import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
 import type { FileAuthorizer, SandboxFiles } from '../../../runtime/sandbox/files.js';
+import type { VolumeIdentities } from '../../../runtime/volumes/identity/volume-identities.js';
 import type { ArchiveSource } from '../../../runtime/volumes/transfer/transfer-process.js';
 import type { VolumeClones } from '../../../runtime/volumes/transfer/volume-clones.js';
 import type { VolumeTransfers } from '../../../runtime/volumes/transfer/volume-transfers.js';
@@ -52,6 +53,7 @@ export interface AgentHandlerContext {
   /** Returns the size of a volume's directory at its last periodic measurement. */
   usedBytesOf(directory: string): number | undefined;
   readonly transfers: VolumeTransfers;
+  readonly volumeIdentities: Pick<VolumeIdentities, 'find'>;
   readonly clones: VolumeClones;
   /** Returns the archive that a backup task of `role` offers in this container. */
   findOfferedArchive(containerId: string, role: string): ArchiveSource | undefined;

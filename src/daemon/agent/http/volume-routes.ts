@@ -77,6 +77,7 @@ function listVolumes(context: AgentHandlerContext, exchange: Exchange): void {
     .map((volume): AgentVolume => {
       const { id, role, sizeBytes, usedBy } = volume;
       const directory = volumeDirectory(context.config.workDir, volume);
+      const identity = context.volumeIdentities.find(volume);
       return {
         role,
         id,
@@ -84,6 +85,8 @@ function listVolumes(context: AgentHandlerContext, exchange: Exchange): void {
         used_bytes: context.usedBytesOf(directory),
         size_bytes: sizeBytes,
         used_by: usedBy,
+        generation: identity?.generation,
+        written_at: identity?.writtenAt,
       };
     });
   exchange.sendJson(JSON.stringify({ volumes }));

@@ -54,6 +54,7 @@ import { ContainerLaunchQueue } from './launches.js';
 import { liveContainerIdsIn, liveScopeKeysIn, liveTasksIn } from './live-tasks.js';
 import type { SecretValueStore } from './secret-value-store.js';
 import { TaskVolumes } from './task-volumes.js';
+import { VolumeGate } from './volume-gate.js';
 
 /** The agent's link channel. It is the only channel on the connection. */
 const CHANNEL = 1;
@@ -96,6 +97,7 @@ export class AgentShell {
   readonly #link: LinkClient;
   readonly #preparer: LaunchPreparer;
   readonly #volumes: TaskVolumes;
+  readonly #volumeGate: VolumeGate;
   readonly backups: BackupTasks;
   readonly #hostMonitor: HostResourceMonitor;
   readonly disks: DiskMonitor;
@@ -116,6 +118,7 @@ export class AgentShell {
     const { clock, config, containerizer, core, logger, store } = options;
     this.#options = options;
     this.#volumes = new TaskVolumes(options.volumes, () => liveTasksIn(core.view));
+    this.#volumeGate = new VolumeGate(options.volumes.identities, core.view, clock);
     this.#preparer = new LaunchPreparer(options, this.#volumes, (event) => this.#driver.post(event));
     this.backups = new BackupTasks(options.clones, core.view, options.volumes.identities);
     this.#driver = new CoreDriver({
@@ -222,12 +225,14 @@ export class AgentShell {
     checkpoint: CheckpointState,
     containerStates: ReadonlyMap<string, RecoveredContainerState>,
   ): Promise<void> {
-    const { sandboxes, secretValues } = this.#options;
+    const { sandboxes, secretValues, volumes } = this.#options;
     const agentId = checkpoint.agent?.agent_info.id?.value;
     if (agentId !== undefined) await sandboxes.open(agentId);
     await this.#commandChecks.clean();
     this.#recovered = true;
     await this.#driver.postDurably({ kind: 'recovered', checkpoint, containerStates, secrets: secretValues.load() });
+    this.#volumeGate.recover();
+    volumes.identities.watch((identities) => this.#driver.post({ kind: 'volume-identities', identities }));
     this.#options.drivers?.listener.open();
     await this.#hostMonitor.checkNow();
     const live = liveContainerIdsIn(this.#options.core.view);
@@ -276,6 +281,8 @@ export class AgentShell {
       kind: 'container-terminated',
       termination: this.usage.meter.finish(this.#memory.explain(termination)),
     });
+    // Until the core has seen the exit, the recovery or a resize could track the container again.
+    this.#volumeGate.release(termination.containerId);
     for (const task of tasks) sandboxes.keepIfFailed(core.view.agentInfo.id?.value ?? '', task);
   }
 
@@ -294,7 +301,12 @@ export class AgentShell {
     this.executors.close();
     this.#checks.close();
     this.backups.close();
-    const ended = Promise.allSettled([...this.#signalling, this.#commandChecks.close(), this.#logMarks?.close()]);
+    const ended = Promise.allSettled([
+      ...this.#signalling,
+      this.#commandChecks.close(),
+      this.#logMarks?.close(),
+      this.#volumeGate.close(),
+    ]);
     await Promise.race([ended, delay(SIGNAL_FLUSH_TIMEOUT_MS, undefined, { ref: false })]);
     await Promise.all([notified, this.#driver.stop()]);
   }
@@ -307,11 +319,13 @@ export class AgentShell {
     if (event.kind !== 'container-launch-failed') return;
     this.#options.images.release(event.containerId);
     this.backups.release(event.containerId);
+    this.#volumeGate.release(event.containerId);
     void this.#hostMonitor.checkNow();
   }
 
   async #prepare(request: LaunchRequest): Promise<ContainerSpec> {
     const spec = await this.#preparer.prepare(request);
+    await this.#volumeGate.admitLaunch(request);
     if (spec.environment[BACKUP_PLAN_VARIABLE] === undefined) return spec;
     // A task with the backup variable must either run the backup worker or fail. Its own command must never run,
     // because the masters may have exempted it from the requirement to use an image.
@@ -444,7 +458,8 @@ export class AgentShell {
   async #resize(effect: Extract<ShellEffect, { readonly kind: 'resize-container' }>): Promise<void> {
     const { containerId, size, volumes } = effect;
     const { config, containerizer, logger } = this.#options;
-    const deps = { containerizer, workDir: config.workDir, idsOf: (user?: string) => this.#preparer.idsOf(user) };
+    const idsOf = (user?: string) => this.#preparer.idsOf(user);
+    const deps = { containerizer, gate: this.#volumeGate, workDir: config.workDir, idsOf };
     try {
       await containerizer.update(containerId, size);
       const volumeFailures = volumes && (await this.#volumes.attach(containerId, volumes, deps));

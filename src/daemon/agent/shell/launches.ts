@@ -11,6 +11,7 @@ import type { ContainerCheckpoint, Containerizer, ContainerSpec } from '../../..
 import { isCausedByDockerOutage } from '../../../runtime/docker/reconnect.js';
 import { lacksPlatform, unavailableRegistryOf } from '../../../runtime/provision/image-source.js';
 import { isUnknownUserError } from '../../../runtime/users/users.js';
+import { RefusedVolumesError } from '../../../runtime/volumes/identity/expectations.js';
 import type { ReportedCause } from '../../../wire/failure-cause.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
 import { DOWNLOAD_PROGRESS_INTERVAL_MS } from '../core/limits.js';
@@ -204,6 +205,7 @@ export class ContainerLaunchQueue {
       failureCause,
       lacksPlatform: lacksPlatform(error) || undefined,
       unavailableRegistry: unavailableRegistryOf(error),
+      refusedVolumes: error instanceof RefusedVolumesError ? error.found : undefined,
     });
   }
 

@@ -21,9 +21,11 @@ import type { ExecutorView, TaskView } from '../core/model/view.js';
 import type { LaunchRequest, TaskVolumeRequest } from '../core/protocol.js';
 import { commandOrFrameworkUser } from './container-spec.js';
 import { volumesIn } from './expected-volumes.js';
+import type { VolumeGate } from './volume-gate.js';
 
 interface AttachDeps {
   readonly containerizer: Pick<Containerizer, 'updateVolumes'>;
+  readonly gate: Pick<VolumeGate, 'admitAttached' | 'setAttached'>;
   readonly workDir: string;
   idsOf(user: string | undefined): Promise<Owner | undefined>;
 }
@@ -102,7 +104,7 @@ export class TaskVolumes {
   async attach(
     containerId: string,
     { executor, framework, tasks }: TaskVolumeRequest,
-    { containerizer, idsOf, workDir }: AttachDeps,
+    { containerizer, gate, idsOf, workDir }: AttachDeps,
   ): Promise<ReadonlyMap<string, string>> {
     const failures = new Map<string, string>();
     const taskIds = new Map<ContainerVolume, string>();
@@ -115,6 +117,7 @@ export class TaskVolumes {
         const volumes = isNew
           ? await this.#acquire(uses, containerId, await idsOf(user), user)
           : uses.map((use) => volumeIn(workDir, use));
+        if (isNew) await gate.admitAttached(task);
         for (const volume of volumes) taskIds.set(volume, task.task_id.value);
       } catch (error) {
         failures.set(task.task_id.value, `Failed to attach a persistent volume: ${getErrorMessage(error)}`);
@@ -128,6 +131,10 @@ export class TaskVolumes {
           taskId,
           `Failed to attach the persistent volume at '${volume.containerPath}': ${causes.get(volume)}`,
         );
+    gate.setAttached(
+      containerId,
+      tasks.flatMap(({ info }) => (failures.has(info.task_id.value) ? [] : [info])),
+    );
     return failures;
   }
 

@@ -42,6 +42,7 @@ export function createHandlerContext(agent: AgentComponents): AgentHandlerContex
     findOfferedArchive: (containerId, role) => agent.shell?.backups.findArchive(containerId, role),
     usedBytesOf: (directory) => agent.shell?.disks.usedBytesOf(directory),
     transfers: agent.transfers,
+    volumeIdentities: agent.volumes.identities,
     images: agent.images,
     networks: agent.networks,
     get sessions() {

@@ -43,13 +43,17 @@ export async function detectHostAndDecideIdentity(
   return { ...identity, detectedAttributes: detectAttributes(identity.agentInfo, gpus) };
 }
 
-/** Logs missing volume directories. Recovers interrupted imports and deletes the remains of destroyed volumes in the background. */
+/**
+ * Logs missing volume directories, and reads the volumes' identities. Recovers interrupted imports and deletes the
+ * remains of destroyed volumes in the background.
+ */
 export async function checkAndCleanVolumeDirs(agent: AgentComponents, state: CheckpointState): Promise<void> {
   for (const volume of await agent.volumes.findMissing(expectedVolumes(state)))
     agent.logger.error(
       { volume: volume.id, role: volume.role, path: agent.volumes.path(volume) },
       'persistent volume directory is missing, so tasks that use it will fail; restore the directory or destroy the volume',
     );
+  await agent.volumes.identities.load(expectedVolumes(state));
   await agent.transfers.recover(expectedVolumes(state));
   const pendingOperations = new Set(state.operations.map(({ uuid }) => formatUuid(uuid)));
   const disks = findVolumeDisks(agent.core?.view.agentInfo.resources ?? []);

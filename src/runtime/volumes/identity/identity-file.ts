@@ -32,9 +32,9 @@ export class IdentityFile {
   async read(): Promise<StoredIdentity | undefined> {
     try {
       const stored = JSON.parse(await readFile(this.path, 'utf8')) as StoredIdentity;
-      const { emptiedAt = 0, generation, id, role, writtenAt = 0 } = stored;
+      const { backedUpAt = 0, emptiedAt = 0, generation, id, importedAt = 0, role, writtenAt = 0 } = stored;
       const isOwn = id === this.#volume.id && role === this.#volume.role;
-      return isOwn && [generation, writtenAt, emptiedAt].every(isCounter) ? stored : undefined;
+      return isOwn && [generation, writtenAt, emptiedAt, importedAt, backedUpAt].every(isCounter) ? stored : undefined;
     } catch (error) {
       if (TRANSIENT_ERRORS.includes(findErrno(error))) throw error;
       return undefined;

@@ -36,7 +36,10 @@ export interface AdmittedIdentity {
   readonly raised?: VolumeIdentity | undefined;
 }
 
-type Changes = Pick<StoredIdentity, 'emptiedAt' | 'hadFiles' | 'writtenAt'>;
+interface Changes extends Pick<StoredIdentity, 'emptiedAt' | 'hadFiles' | 'writtenAt'> {
+  /** The key that is set to the new generation. */
+  readonly marks?: 'backedUpAt' | 'emptiedAt' | 'importedAt';
+}
 
 interface Entry {
   readonly volume: Volume;
@@ -46,7 +49,11 @@ interface Entry {
   /** Settles when the volume's last queued operation has finished. */
   queue: Promise<unknown>;
   isFailing: boolean;
+  /** Set if an older file appeared while the agent ran. Only an admission or an import may raise it. */
+  hasFallen?: boolean;
 }
+
+type Change = (entry: Entry, stored: StoredIdentity) => Promise<unknown>;
 
 export class VolumeIdentities {
   readonly #options: VolumeIdentitiesOptions;
@@ -104,8 +111,8 @@ export class VolumeIdentities {
       requireNotEmptied(present(checked), expected);
       const admitted: AdmittedIdentity[] = [];
       for (const [index, { access, volume }] of uses.entries()) {
-        const changes = access === 'write' ? { writtenAt: this.#now() } : {};
-        const raised = access === 'read' ? checked[index] : await this.#raise(volume, changes);
+        const changes: Changes = access === 'write' ? { writtenAt: this.#now() } : { marks: 'backedUpAt' };
+        const raised = access === 'read' ? checked[index] : await this.#update(volume, this.#raising(changes));
         admitted.push({ found: found[index], raised });
       }
       return admitted;
@@ -116,8 +123,10 @@ export class VolumeIdentities {
 
   /** Raises volumes that a task can write to, or could until now. */
   async recordWrites(volumes: readonly Volume[]): Promise<void> {
-    const changes = { writtenAt: this.#now() };
-    await Promise.all(volumes.map((volume) => this.#raise(volume, changes)));
+    const raise = this.#raising({ writtenAt: this.#now() });
+    await Promise.all(
+      volumes.map((volume) => this.#update(volume, async (entry, stored) => entry.hasFallen || raise(entry, stored))),
+    );
     this.#report();
   }
 
@@ -126,7 +135,7 @@ export class VolumeIdentities {
     for (const volume of volumes)
       if (this.#entries.get(volumeKey(volume))?.durable?.hadFiles !== true)
         await this.#update(volume, async (entry, stored) => {
-          if (await this.#options.hasFiles(volume, true))
+          if (!entry.hasFallen && (await this.#options.hasFiles(volume, true)))
             await this.#write(entry, stored, { hadFiles: true, writtenAt: this.#now() });
         });
     this.#report();
@@ -141,7 +150,12 @@ export class VolumeIdentities {
     await this.#update(volume, async (entry, stored) => {
       const hadFiles = await this.#options.hasFiles(volume, false);
       const writtenAt = committedAtMs || stored.writtenAt;
-      await this.#write(entry, stored, { emptiedAt: undefined, hadFiles, writtenAt }, committedAtMs);
+      await this.#write(
+        entry,
+        stored,
+        { marks: 'importedAt', emptiedAt: undefined, hadFiles, writtenAt },
+        committedAtMs,
+      );
       isRecorded = true;
     });
     this.#report();
@@ -153,11 +167,11 @@ export class VolumeIdentities {
     await Promise.all([...this.#entries.values()].map(({ queue }) => queue));
   }
 
-  #raise(volume: Volume, changes: Changes): Promise<VolumeIdentity | undefined> {
-    return this.#update(volume, async (entry, stored) => {
-      const hadFiles = stored.hadFiles || (await this.#options.hasFiles(volume, true));
+  #raising(changes: Changes): Change {
+    return async (entry, stored) => {
+      const hadFiles = stored.hadFiles || (await this.#options.hasFiles(entry.volume, true));
       await this.#write(entry, stored, { ...changes, hadFiles });
-    });
+    };
   }
 
   /** Returns the identity. If the loss cannot be written, the result has it at the generation that is on disk. */
@@ -168,8 +182,7 @@ export class VolumeIdentities {
       // An import cannot finish during this operation, so one that has interfered with the search is still visible.
       if (await this.#options.isPartlyReplaced(volume)) return;
       isEmptied = true;
-      const emptiedAt = Math.max(stored.generation + 1, this.#now());
-      await this.#write(entry, stored, { emptiedAt, hadFiles: false }, emptiedAt);
+      await this.#write(entry, stored, { marks: 'emptiedAt', hadFiles: false });
     });
     return identity && isEmptied ? { ...identity, emptiedAt: identity.generation } : identity;
   }
@@ -178,10 +191,7 @@ export class VolumeIdentities {
    * Reads the file, which may have been replaced from outside, and then runs `change`. Does neither while the volume
    * is missing. Resolves to the durable identity.
    */
-  #update(
-    volume: Volume,
-    change?: (entry: Entry, stored: StoredIdentity) => Promise<void>,
-  ): Promise<VolumeIdentity | undefined> {
+  #update(volume: Volume, change?: Change): Promise<VolumeIdentity | undefined> {
     return this.#enqueue(volume, async (entry) => {
       if (!(await this.#options.isPresent(volume))) return;
       const stored = await this.#readOrCreate(entry);
@@ -193,6 +203,7 @@ export class VolumeIdentities {
     const { durable, file, volume } = entry;
     const stored = await file.read();
     if (stored !== undefined && stored.generation !== durable?.generation) await file.sync();
+    if (stored !== undefined && stored.generation < (durable?.generation ?? 0)) entry.hasFallen = true;
     this.#setDurable(entry, stored);
     if (stored !== undefined) return stored;
     await file.prepare();
@@ -200,10 +211,12 @@ export class VolumeIdentities {
     return this.#write(entry, first, { hadFiles: await this.#options.hasFiles(volume, true) });
   }
 
-  async #write(entry: Entry, stored: StoredIdentity, changes: Changes, minGeneration = this.#now()) {
-    const raised = { ...stored, ...changes, generation: Math.max(stored.generation + 1, minGeneration) };
+  async #write(entry: Entry, stored: StoredIdentity, { marks, ...changes }: Changes, minGeneration = this.#now()) {
+    const generation = Math.max(stored.generation + 1, minGeneration);
+    const raised = { ...stored, ...changes, ...(marks && { [marks]: generation }), generation };
     await entry.file.write(raised);
     entry.isFailing = false;
+    entry.hasFallen = false;
     this.#setDurable(entry, raised);
     return raised;
   }
@@ -251,8 +264,8 @@ export class VolumeIdentities {
 
 function toIdentity(stored: StoredIdentity | undefined): VolumeIdentity | undefined {
   if (stored === undefined) return undefined;
-  const { emptiedAt, generation, id, role, writtenAt } = stored;
-  return { role, id, generation, writtenAt, emptiedAt };
+  const { backedUpAt, emptiedAt, generation, id, importedAt, role, writtenAt } = stored;
+  return { role, id, generation, writtenAt, emptiedAt, importedAt, backedUpAt };
 }
 
 function present(identities: readonly (VolumeIdentity | undefined)[]): readonly VolumeIdentity[] {

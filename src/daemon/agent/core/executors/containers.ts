@@ -96,6 +96,7 @@ export function onContainerLaunchFailed(
     containerId,
     failureCause,
     lacksPlatform,
+    refusedVolumes,
     unavailableRegistry,
     isUserUnknown = false,
     message,
@@ -109,7 +110,13 @@ export function onContainerLaunchFailed(
   const outcome = isDropped
     ? outcomeOfUnknownUser(message, isPartitionAware(context, container))
     : resolveFailedLaunchOutcome(context, container, message);
-  markContainerTerminated(context, container, { ...outcome, failureCause, lacksPlatform, unavailableRegistry });
+  markContainerTerminated(context, container, {
+    ...outcome,
+    failureCause,
+    lacksPlatform,
+    refusedVolumes,
+    unavailableRegistry,
+  });
 }
 
 export function onContainerTerminated(context: TaskContext, termination: ContainerTermination): void {

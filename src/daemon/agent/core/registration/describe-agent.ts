@@ -67,6 +67,7 @@ export function buildRegistrationMessages(context: TaskContext): RegistrationMes
     ...(options.platform === undefined ? {} : { platform: options.platform }),
     ...(options.config.containerizers === undefined ? {} : { containerizers: [...options.config.containerizers] }),
     ...(state.full === undefined ? {} : { full: state.full }),
+    ...(state.volumeIdentities && { volume_identities: state.volumeIdentities }),
     ...(state.revocable.isEmpty ? {} : { oversubscribed_resources: state.revocable.toWire() }),
   };
   return {

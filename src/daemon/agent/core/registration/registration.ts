@@ -18,6 +18,7 @@ import { REGISTRATION_BACKOFF_MAX_MS } from '../limits.js';
 import { checkpointAgentRecord, sendWhenDurable } from '../step/context.js';
 import type { TaskContext } from '../tasks/context.js';
 import { buildRegistrationMessages } from './describe-agent.js';
+import { flushVolumeReport } from './volume-reports.js';
 
 interface Link {
   readonly welcome: link.Welcome;
@@ -150,6 +151,7 @@ export class Registration {
     onRegisteredWhileDraining(this.#context);
     flushExecutorExits(this.#context);
     flushResizeResults(this.#context);
+    flushVolumeReport(this.#context);
     sendWhenDurable(this.#context, { update_agent: buildUpdateAgentMessage(this.#context) });
     streams.resume();
     operations.updates.resume();
@@ -167,8 +169,11 @@ export class Registration {
     const { state } = this.#context;
     const hasLeft = state.ending?.why === 'shutdown' || state.ending?.hasUnregistered === true;
     if (current === undefined || state.registered || hasLeft) return;
-    // The first attempt lists the live executors, so earlier exits need no separate report.
-    if (current.attempts === 0) state.unreportedExits = [];
+    // The first attempt lists the live executors and the volumes, so earlier changes need no separate report.
+    if (current.attempts === 0) {
+      state.unreportedExits = [];
+      state.hasUnreportedVolumes = false;
+    }
     const description = buildRegistrationMessages(this.#context);
     sendWhenDurable(
       this.#context,

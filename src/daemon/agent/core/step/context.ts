@@ -6,6 +6,7 @@ import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type { LimitReading } from '../../../../wire/gen/mesoctl-problems.js';
 import type { PrivatePort, PrivatePortRules } from '../../../../wire/gen/mesoctl-scopes.js';
+import type { Identities } from '../../../../wire/gen/mesoctl-volumes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ContainerRun } from '../model/container-run.js';
 import type { ExecutorRun } from '../model/executor-run.js';
@@ -64,6 +65,9 @@ export interface AgentState {
   full: string | undefined;
   unansweredPorts?: readonly PrivatePort[];
   firewallBlock?: link.FirewallBlock | undefined;
+  /** The identities that are on disk. Undefined until the shell has read them. */
+  volumeIdentities?: Identities;
+  hasUnreportedVolumes?: boolean;
   limitReadings?: readonly LimitReading[];
   /** Whether the master that last registered this agent has --no-root-submissions set. */
   forbidsRoot?: boolean | undefined;

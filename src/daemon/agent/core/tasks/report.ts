@@ -14,6 +14,7 @@ import { buildNoticeLabels } from '../../../../wire/task-notices.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { buildGpuIndexesLabels, buildKillUsageLabels, buildRunUsageLabels } from '../../../../wire/usage.js';
 import { hasCapability } from '../../../../wire/validation/framework-info.js';
+import { REFUSED_VOLUMES_LABEL } from '../../../../wire/volume-identity.js';
 import { type ContainerRun, toMesosContainerId } from '../model/container-run.js';
 import type { ExecutorRun } from '../model/executor-run.js';
 import type { TaskRun } from '../model/task-run.js';
@@ -39,6 +40,8 @@ export function reportTaskStatus(context: TaskContext, task: TaskRun, reported: 
   if (reported.unavailableRegistry !== undefined && status.state === 'TASK_FAILED')
     labels.push(unavailableRegistryLabel(reported.unavailableRegistry));
   if (reported.lacksPlatform && status.state === 'TASK_FAILED') labels.push(MISSING_PLATFORM_LABEL);
+  if (reported.refusedVolumes !== undefined)
+    labels.push({ key: REFUSED_VOLUMES_LABEL, value: JSON.stringify(reported.refusedVolumes) });
   labels.push(...buildRunUsageLabels(task.taskId, reported.usage));
   labels.push(...buildKillUsageLabels(task.taskId, reported.cpusBeforeKill));
   labels.push(...buildGpuIndexesLabels(task.taskId, reported.gpuIndexes));

@@ -67,6 +67,7 @@ export function parseAgentDetails(
     features,
     containerizers: message.containerizers ?? [],
     reportedPortRules: message.private_ports,
+    volumeIdentities: message.volume_identities,
   };
 }
 

@@ -34,6 +34,7 @@ import { handleRegister } from './registration.js';
 import { handleReregister } from './reregistration.js';
 import { handleTaskResized } from './resizes.js';
 import { handleUsageReport } from './usage-reports.js';
+import { handleVolumeReport } from './volume-reports.js';
 
 type FrameEvent = Extract<MasterEvent, { kind: 'agent-frame' }>;
 
@@ -64,6 +65,7 @@ function handleFrameOf(context: Context, agent: AgentRecord, { frame, isCaughtUp
   else if (frame.private_ports_applied !== undefined)
     handlePrivatePortsApplied(context, agent, frame.private_ports_applied);
   else if (frame.update_agent !== undefined) handleUpdateAgent(context, agent, frame.update_agent);
+  else if (frame.volume_identities !== undefined) handleVolumeReport(context, agent, frame.volume_identities);
   else if (frame.unregister !== undefined) {
     context.counters.add('messages_unregister_slave');
     removeAgent(context, agent, 'unregistered');

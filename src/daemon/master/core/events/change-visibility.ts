@@ -24,6 +24,8 @@ export function isChangeVisible(authorizer: ViewAuthorizer, change: StateChange)
     case 'framework-changed':
     case 'framework-removed':
       return authorizer.of(change.framework.scope) !== undefined;
+    case 'agent-volumes-changed':
+      return change.roles.some((role) => authorizer.seesRole(role));
     // Agents are visible to all callers. Their contents are filtered when the event is built.
     case 'agent-added':
     case 'agent-changed':

@@ -26,6 +26,7 @@ function bumpRevisions(context: Context, change: StateChange): void {
       revise(context, change.offer);
       return;
     case 'agent-changed':
+    case 'agent-volumes-changed':
       context.state.agents.get(change.agentId)?.touch();
       return;
     case 'framework-updated':

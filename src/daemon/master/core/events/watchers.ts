@@ -100,6 +100,9 @@ function publishToGroup(context: Context, group: SubscriberGroup, change: StateC
       addToBatch(context, group, agentsUpdated(change), change.agentId);
       markAllFrameworksDirty(context, group);
       return;
+    case 'agent-volumes-changed':
+      addToBatch(context, group, AGENT_VOLUMES_UPDATED, change.agentId);
+      return;
     case 'agent-removed':
       publishEvent(context, group, 'AGENTS', agentRemoved(change));
       markAllFrameworksDirty(context, group);
@@ -170,7 +173,17 @@ const OFFERS_ENDED: EventBatchTopic<StateChangeOfType<'offer-ended'>> = {
   }),
 };
 
-function agentsUpdated({ reason, message }: StateChangeOfType<'agent-changed'>): EventBatchTopic<string> {
+/** Goes only to subscribers that request it, because each agent with a written volume reports every minute. */
+const AGENT_VOLUMES_UPDATED: EventBatchTopic<string> = {
+  ...agentsUpdated({ reason: 'CHANGED' }),
+  key: 'AGENT_VOLUMES_UPDATED',
+  to: 'VOLUME_IDENTITIES',
+};
+
+function agentsUpdated({
+  reason,
+  message,
+}: Pick<StateChangeOfType<'agent-changed'>, 'message' | 'reason'>): EventBatchTopic<string> {
   return {
     key: `AGENTS_UPDATED ${reason} ${message ?? ''}`,
     to: 'AGENTS',

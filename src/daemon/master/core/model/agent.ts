@@ -8,6 +8,7 @@ import type { AgentCapabilitySet } from '../../../../offers/allocator/allocator.
 import { Resources } from '../../../../offers/resources/resources.js';
 import type { AgentFeatures } from '../../../../wire/agent-features.js';
 import type { PrivatePortRules } from '../../../../wire/gen/mesoctl-scopes.js';
+import type { Identities } from '../../../../wire/gen/mesoctl-volumes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentDeactivation, ConnectionId, RequestId } from '../protocol.js';
 import type { AgentAllocation } from './agent-allocation.js';
@@ -72,6 +73,8 @@ export interface AgentDetails {
    * The private port rules that the agent reported when it registered. Undefined if it does not support private ports.
    */
   readonly reportedPortRules?: PrivatePortRules | undefined;
+  /** The agent's latest report. Undefined if it sends none. */
+  readonly volumeIdentities?: Identities | undefined;
 }
 
 export class AgentRecord extends AllocationOwner implements AgentView {
@@ -142,7 +145,15 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   }
 
   update(details: AgentDetails): void {
+    const { instance, volumeIdentities } = this.#details;
     this.#details = details;
+    if (volumeIdentities !== undefined && instance === details.instance) this.setVolumeIdentities(volumeIdentities);
+  }
+
+  /** Keeps the later of two reports of one process, because a registration can be applied after a later report. */
+  setVolumeIdentities(report: Identities): void {
+    if ((report.sequence ?? 0) > (this.#details.volumeIdentities?.sequence ?? -1))
+      this.#details = { ...this.#details, volumeIdentities: report };
   }
 
   setFull(full: string | undefined): void {
@@ -213,6 +224,9 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   }
   get reportedPortRules(): PrivatePortRules | undefined {
     return this.#details.reportedPortRules;
+  }
+  get volumeIdentities(): Identities | undefined {
+    return this.#details.volumeIdentities;
   }
   get connected(): boolean {
     return this.link !== undefined;

@@ -12,6 +12,7 @@ import type * as maintenance from '../../../../wire/gen/maintenance.js';
 import type { FirewallBlock } from '../../../../wire/gen/mesoctl-link.js';
 import type { LimitReading } from '../../../../wire/gen/mesoctl-problems.js';
 import type { PrivatePort } from '../../../../wire/gen/mesoctl-scopes.js';
+import type { Identities } from '../../../../wire/gen/mesoctl-volumes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as quota from '../../../../wire/gen/quota.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
@@ -177,6 +178,8 @@ export interface AgentView extends Revisioned {
   readonly full: string | undefined;
   readonly fullSinceUnixMs: number | undefined;
   readonly firewallBlock: FirewallBlock | undefined;
+  /** The agent's latest report, which is outdated while it is disconnected. Undefined if it sends none. */
+  readonly volumeIdentities: Identities | undefined;
   /** The private ports that do not answer this agent's tasks. Undefined in a filtered view. */
   readonly unansweredPorts: readonly PrivatePort[] | undefined;
   /** The agent's readings that are near their limits. Undefined if there are none, and in a filtered view. */

@@ -79,6 +79,9 @@ function registeredAgent(agent: AgentView): api.Agent {
     total: toApiAmounts(total),
     reserved: someAmounts(reserved),
     labeled_reservations: labeledReservationsOf(reserved),
+    volume_identities: agent.connected
+      ? agent.volumeIdentities && { volumes: agent.volumeIdentities.volumes }
+      : undefined,
     short_of_memory: isShortOfMemory(agent.limitReadings) || undefined,
     has_pending_operations: hasPendingOperations(agent) || undefined,
     revocable: someAmounts(total.revocable()),

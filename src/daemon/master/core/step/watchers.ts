@@ -15,7 +15,7 @@ import type { WorkIterator } from './incremental-work.js';
 
 export type WatchedKind = Exclude<api.Kind, 'UNKNOWN_KIND'>;
 /** A category of events. COUNTED events go to subscribers that watch all default kinds. */
-export type WatchInterest = WatchedKind | 'COUNTS' | 'RUN_LIMITS' | 'PROBLEMS';
+export type WatchInterest = WatchedKind | 'COUNTS' | 'RUN_LIMITS' | 'PROBLEMS' | 'VOLUME_IDENTITIES';
 
 /** The kinds of a subscription that names none. */
 export const DEFAULT_WATCHED_KINDS: readonly WatchedKind[] = ['AGENTS', 'FRAMEWORKS', 'TASKS', 'OFFERS', 'ROLES'];

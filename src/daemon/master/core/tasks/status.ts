@@ -5,6 +5,7 @@
 import { failureCauseLabel, type LaunchInput } from '../../../../wire/failure-cause.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../../../wire/task-notices.js';
+import { REFUSED_VOLUMES_LABEL } from '../../../../wire/volume-identity.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
@@ -35,6 +36,15 @@ export function buildMasterTaskStatus(context: Context, status: MasterTaskStatus
   };
 }
 
+/**
+ * Whether the labels say that the task uses its image's health check, or that the agent refused its volumes. Without
+ * them a scheduler could not distinguish a pending first check from no check, or a refusal from another failure.
+ */
+function areNeededAfterReconciliation(labels: mesos.Labels): boolean {
+  const isRefused = labels.labels?.some(({ key }) => key === REFUSED_VOLUMES_LABEL) === true;
+  return isRefused || parseNoticeLabels(labels).usesImageHealthCheck === true;
+}
+
 /** Builds an update with a known task's latest state, and the health and container status of its last update. */
 export function currentTaskStatus(
   context: Context,
@@ -52,9 +62,7 @@ export function currentTaskStatus(
     executor_id: task.executorId,
     timestamp: context.now.unixMs / 1000,
     healthy: last?.healthy,
-    // Keep the labels if they say that the task uses its image's health check. Otherwise a scheduler could not
-    // distinguish a pending first check from a task without a check.
-    labels: last?.labels && parseNoticeLabels(last.labels).usesImageHealthCheck ? last.labels : undefined,
+    labels: last?.labels && areNeededAfterReconciliation(last.labels) ? last.labels : undefined,
     check_status: last?.check_status,
     container_status: last?.container_status,
   };

@@ -101,12 +101,14 @@ function visibleRunLimits({ runLimits }: Context, { authorizer }: SubscriberGrou
 }
 
 /** Returns the requested kinds. A subscription to all default kinds also includes the counts. */
-function interestsOf({ kinds = [], problems, run_limits }: api.Call_Subscribe): ReadonlySet<WatchInterest> {
+function interestsOf(subscribe: api.Call_Subscribe): ReadonlySet<WatchInterest> {
+  const { kinds = [], problems, run_limits, snapshot_only, volume_identities } = subscribe;
   const wanted = new Set<WatchInterest>(
     kinds.length === 0 ? DEFAULT_WATCHED_KINDS : kinds.filter((kind) => kind !== 'UNKNOWN_KIND'),
   );
   if (problems === true) wanted.add('PROBLEMS');
   if (run_limits === true) wanted.add('RUN_LIMITS');
+  if (volume_identities === true && wanted.has('AGENTS') && snapshot_only !== true) wanted.add('VOLUME_IDENTITIES');
   return DEFAULT_WATCHED_KINDS.every((kind) => wanted.has(kind)) ? wanted.add('COUNTS') : wanted;
 }
 
