@@ -14,7 +14,7 @@ export interface VolumeIdentity {
   readonly writtenAt?: number | undefined;
   /** The generation at which the volume was last found without files after it had some. An import clears it. */
   readonly emptiedAt?: number | undefined;
-  /** The generation that the last import set. The agent does not report it to the master. */
+  /** The generation that the last import set. */
   readonly importedAt?: number | undefined;
   /** The generation that the last clone for a backup task set. The agent does not report it to the master. */
   readonly backedUpAt?: number | undefined;

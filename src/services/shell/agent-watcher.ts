@@ -192,12 +192,13 @@ export class AgentWatcher {
 function volumesOf({ volume_identities: report }: extension.Agent): SchedulerAgent['volumes'] {
   return (
     report &&
-    (report.volumes ?? []).map(({ emptied_at, generation, id, role, written_at }) => ({
+    (report.volumes ?? []).map(({ emptied_at, generation, id, imported_at, role, written_at }) => ({
       role,
       id,
       generation,
       writtenAt: written_at,
       emptiedAt: emptied_at,
+      importedAt: imported_at,
     }))
   );
 }

@@ -11,6 +11,8 @@ export interface Identity {
   written_at?: number | undefined;
   /** the generation at which it was last found without files after it had some */
   emptied_at?: number | undefined;
+  /** the generation that the last import set */
+  imported_at?: number | undefined;
 }
 export const Identity: MessageType<Identity> = messageType('mesoctl.volumes.v1.Identity', () => [
   { no: 1, name: "role", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -18,6 +20,7 @@ export const Identity: MessageType<Identity> = messageType('mesoctl.volumes.v1.I
   { no: 3, name: "generation", label: 'required', kind: 'scalar', scalar: 'double' },
   { no: 4, name: "written_at", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 5, name: "emptied_at", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 6, name: "imported_at", label: 'optional', kind: 'scalar', scalar: 'double' },
 ]);
 
 /** All identities that are on the agent's disks. */

@@ -43,10 +43,12 @@ export class VolumeGate {
     const uses = usesOf(holders);
     if (uses.length === 0) return;
     // The tasks of a group launch concurrently, so one without the label must not raise what another expects.
-    const group = [...(this.#findExecutor(within?.containerId)?.tasks.values() ?? [])]
-      .filter(({ container }) => container.phase === 'launching')
-      .map(({ info }) => info);
-    await this.#admit(uses, [task, ...group]);
+    const group = [...(this.#findExecutor(within?.containerId)?.tasks.values() ?? [])].filter(
+      ({ container }) => container.phase === 'launching',
+    );
+    if (group.some(({ container }) => container.id === containerId && container.kill !== undefined))
+      throw new Error('the task was killed, or the launch of its group has failed');
+    await this.#admit(uses, [task, ...group.map(({ info }) => info)]);
     this.#writers.set(containerId, writtenBy(holders));
   }
 

@@ -124,9 +124,9 @@ export class VolumeIdentities {
   /** Raises volumes that a task can write to, or could until now. */
   async recordWrites(volumes: readonly Volume[]): Promise<void> {
     const raise = this.#raising({ writtenAt: this.#now() });
-    await Promise.all(
-      volumes.map((volume) => this.#update(volume, async (entry, stored) => entry.hasFallen || raise(entry, stored))),
-    );
+    // Concurrent writes to a frozen disk would occupy all of Node's file system threads.
+    for (const volume of volumes)
+      await this.#update(volume, async (entry, stored) => entry.hasFallen || raise(entry, stored));
     this.#report();
   }
 

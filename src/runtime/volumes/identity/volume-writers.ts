@@ -37,7 +37,8 @@ export class VolumeWriters {
     }
     if (before === undefined) return;
     const written = this.#listWritten();
-    void this.identities.recordWrites(before.filter((volume) => !written.has(volumeKey(volume))));
+    // Each raise is queued at once, so that it precedes the volume's next launch, import or deletion.
+    for (const volume of before) if (!written.has(volumeKey(volume))) void this.identities.recordWrites([volume]);
   }
 
   poll(): Promise<void> {

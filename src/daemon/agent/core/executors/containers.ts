@@ -105,18 +105,17 @@ export function onContainerLaunchFailed(
   const container = context.state.liveContainers.get(containerId);
   if (container?.phase !== 'launching') return;
   if (container.kill === undefined) context.state.launchErrors += 1;
+  if (refusedVolumes !== undefined) {
+    const group = listContainerTasks(context.state, container)[0]?.group;
+    for (const task of getContainerExecutor(context.state, container).tasks.values())
+      if (task.group === group) task.refusedVolumes = refusedVolumes;
+  }
   // For a task group, Mesos has already created the executor's sandbox and fails only the nested container.
   const isDropped = isUserUnknown && container.kill === undefined && container.parentId === undefined;
   const outcome = isDropped
     ? outcomeOfUnknownUser(message, isPartitionAware(context, container))
     : resolveFailedLaunchOutcome(context, container, message);
-  markContainerTerminated(context, container, {
-    ...outcome,
-    failureCause,
-    lacksPlatform,
-    refusedVolumes,
-    unavailableRegistry,
-  });
+  markContainerTerminated(context, container, { ...outcome, failureCause, lacksPlatform, unavailableRegistry });
 }
 
 export function onContainerTerminated(context: TaskContext, termination: ContainerTermination): void {

@@ -7,6 +7,7 @@ import type { EffectiveTask } from '../../../../runtime/validation/effective-tas
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
+import type { VolumeIdentity } from '../../../../wire/volume-identity.js';
 import { type ContainerRun, fromCheckpointKill, toCheckpointKill, toMesosContainerId } from './container-run.js';
 import { type CheckTimers, fromCheckpointChecks, type TaskCheckState, toCheckpointChecks } from './task-checks.js';
 import type { TaskDeliveryStage, TaskView } from './view.js';
@@ -32,6 +33,8 @@ export interface TaskRun extends TaskView {
   killCall: checkpoint.KillCall | undefined;
   /** The message of the terminal update, once the task is being killed for a claim. */
   preemption: string | undefined;
+  /** The volumes for which the launch of the task, or of another in its group, was refused. Not checkpointed. */
+  refusedVolumes?: readonly VolumeIdentity[];
   /** The uuids of the custom executor's latest updates, used to detect duplicates. */
   receivedUuids: readonly Uint8Array[];
   /** Timestamp in a v0 driver's clock. Updates up to this time may belong to earlier tasks with this id. */

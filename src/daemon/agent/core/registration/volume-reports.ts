@@ -5,12 +5,13 @@ import { type AgentStepContext, sendWhenDurable } from '../step/context.js';
 export function setVolumeIdentities(context: AgentStepContext, identities: readonly VolumeIdentity[]): void {
   const { state } = context;
   state.volumeIdentities = {
-    volumes: identities.map(({ emptiedAt, generation, id, role, writtenAt }) => ({
+    volumes: identities.map(({ emptiedAt, generation, id, importedAt, role, writtenAt }) => ({
       role,
       id,
       generation,
       written_at: writtenAt,
       emptied_at: emptiedAt,
+      imported_at: importedAt,
     })),
     sequence: (state.volumeIdentities?.sequence ?? 0) + 1,
   };

@@ -40,8 +40,8 @@ export function reportTaskStatus(context: TaskContext, task: TaskRun, reported: 
   if (reported.unavailableRegistry !== undefined && status.state === 'TASK_FAILED')
     labels.push(unavailableRegistryLabel(reported.unavailableRegistry));
   if (reported.lacksPlatform && status.state === 'TASK_FAILED') labels.push(MISSING_PLATFORM_LABEL);
-  if (reported.refusedVolumes !== undefined)
-    labels.push({ key: REFUSED_VOLUMES_LABEL, value: JSON.stringify(reported.refusedVolumes) });
+  if (task.refusedVolumes !== undefined && isTerminal(status.state))
+    labels.push({ key: REFUSED_VOLUMES_LABEL, value: JSON.stringify(task.refusedVolumes) });
   labels.push(...buildRunUsageLabels(task.taskId, reported.usage));
   labels.push(...buildKillUsageLabels(task.taskId, reported.cpusBeforeKill));
   labels.push(...buildGpuIndexesLabels(task.taskId, reported.gpuIndexes));

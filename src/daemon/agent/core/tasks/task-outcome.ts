@@ -6,7 +6,6 @@ import type { ContainerTermination } from '../../../../runtime/containerizer.js'
 import type { ReportedCause } from '../../../../wire/failure-cause.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { RunUsage } from '../../../../wire/usage.js';
-import type { VolumeIdentity } from '../../../../wire/volume-identity.js';
 import type { KillIntent } from '../model/container-run.js';
 import { describeWaitStatus, isSuccess } from './wait-status.js';
 
@@ -21,7 +20,6 @@ export interface TaskOutcome {
   readonly failureCause?: ReportedCause | undefined;
   readonly lacksPlatform?: boolean | undefined;
   readonly unavailableRegistry?: string | undefined;
-  readonly refusedVolumes?: readonly VolumeIdentity[] | undefined;
   /** The grace period that expired before SIGKILL. See `TaskNotices`. */
   readonly killedAfterGraceSeconds?: number | undefined;
   readonly usage?: RunUsage | undefined;

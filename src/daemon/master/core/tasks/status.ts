@@ -40,8 +40,9 @@ export function buildMasterTaskStatus(context: Context, status: MasterTaskStatus
  * Whether the labels say that the task uses its image's health check, or that the agent refused its volumes. Without
  * them a scheduler could not distinguish a pending first check from no check, or a refusal from another failure.
  */
-function areNeededAfterReconciliation(labels: mesos.Labels): boolean {
-  const isRefused = labels.labels?.some(({ key }) => key === REFUSED_VOLUMES_LABEL) === true;
+function hasNeededLabels({ labels, source }: mesos.TaskStatus): boolean {
+  if (labels === undefined) return false;
+  const isRefused = source === 'SOURCE_AGENT' && labels.labels?.some(({ key }) => key === REFUSED_VOLUMES_LABEL);
   return isRefused || parseNoticeLabels(labels).usesImageHealthCheck === true;
 }
 
@@ -62,7 +63,7 @@ export function currentTaskStatus(
     executor_id: task.executorId,
     timestamp: context.now.unixMs / 1000,
     healthy: last?.healthy,
-    labels: last?.labels && areNeededAfterReconciliation(last.labels) ? last.labels : undefined,
+    labels: last && hasNeededLabels(last) ? last.labels : undefined,
     check_status: last?.check_status,
     container_status: last?.container_status,
   };
