@@ -274,6 +274,25 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       { do: 'rollback', app: 'a', force: true, thenSeconds: 20 },
     ],
   },
+  'changes nothing in a rollback when only a secret update has followed the default rollback': {
+    policy: {
+      ...TWO_PER_RACK,
+      placement: 'anywhere',
+      minimumHealthCapacity: 0.5,
+      maximumOverCapacity: 0,
+      isNative: true,
+      onSecretChange: 'restart',
+    },
+    instances: 3,
+    checks: 'http+command',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: false, thenSeconds: 30 },
+      { do: 'deploy', app: 'a', program: 'good', force: true, thenSeconds: 60 },
+      { do: 'set-secret', value: 'crashing', thenSeconds: 60 },
+      { do: 'set-secret', value: 'good', thenSeconds: 60 },
+      { do: 'rollback', app: 'a', force: true, thenSeconds: 60 },
+    ],
+  },
 };
 
 it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {

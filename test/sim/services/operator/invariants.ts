@@ -64,11 +64,19 @@ export class Invariants implements Observer {
       if (!this.canRun(name, definition) || this.getCluster().tasksOf(app.spec.id).some(isDelayed)) this.disturb();
       if (this.#seen.get(name) !== app) this.#checkDefinition(name, definition, definitionOf(app.spec));
       if (this.#seen.get(name) !== app) this.secret.checkVersion(app);
+      if (this.#seen.get(name) !== app) this.#recordDefaultRollback(name, app);
       this.#seen.set(name, app);
       this.#checkFailure(name);
       this.#checkMinimum(name);
       this.#recordHealth(name, app);
     }
+  }
+
+  #recordDefaultRollback(name: AppName, { spec }: App): void {
+    const since = this.#seen.get(name)?.version ?? '';
+    const versions = this.getCluster().world.core.view.versionsOf(spec.id);
+    if (versions.some(({ failure, version }) => version >= since && failure?.isDefaultRollback === true))
+      this.model.restoredByDefault.add(name);
   }
 
   /** Without a request, only an automatic rollback may change a definition. */

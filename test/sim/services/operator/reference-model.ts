@@ -20,10 +20,15 @@ export class ReferenceModel {
   readonly definitions = new Map<AppName, Definition>();
   /** The definitions after each request that changed any, with the version in its response. Newest first. */
   readonly history: { readonly version: string; readonly definitions: Definitions }[] = [];
+  /** The apps that a default rollback has restored, until they get another release. `app rollback` leaves them unchanged. */
+  readonly restoredByDefault = new Set<AppName>();
   /** The healthy releases of each app, newest first. */
   readonly #healthy = new Map<AppName, readonly HealthyRelease[]>();
 
   define(app: AppName, definition: Definition | undefined): void {
+    const before = this.definitions.get(app);
+    if (!(before && definition && isSameRelease(before.release, definition.release)))
+      this.restoredByDefault.delete(app);
     if (definition !== undefined) this.definitions.set(app, definition);
     else {
       this.definitions.delete(app);

@@ -313,7 +313,7 @@ export class Session {
     return this.#request(async () => {
       const { release } = assertPresent(this.#model.definitions.get(app), app);
       const locks = this.#deploymentsOf(app);
-      const wasRolledBack = this.#view.versionsOf(idOf(app))[1]?.failure?.isDefaultRollback === true;
+      const wasRolledBack = this.#model.restoredByDefault.has(app);
       const response = await this.#api.rollBack(idOf(app), force);
       if (wasRolledBack) return this.#expectDefinition(app);
       if (response?.status === 409 && !force && locks.length > 0) return;
