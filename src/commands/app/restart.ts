@@ -1,4 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
+import { Flags } from '../../cli/oclif.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
 
 export default class AppRestart extends BaseCommand {
@@ -12,7 +13,12 @@ export default class AppRestart extends BaseCommand {
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override args = appArgs;
-  static override flags = rolloutFlags;
+  static override flags = {
+    ...rolloutFlags,
+    'accept-data-risk': Flags.boolean({
+      summary: 'Accept the data of volumes that have returned to an older disk, or were emptied.',
+    }),
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppRestart);

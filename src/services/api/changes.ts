@@ -202,6 +202,10 @@ const attachment = {
   attached: z.boolean().optional().describe('The client reads the output, so the task waits for it before it ends.'),
   attached_ranks: z.int().min(0).optional().describe('The number of gang members whose output the client reads.'),
 };
+const acceptsLosses = z
+  .boolean()
+  .optional()
+  .describe('Accepts the data of volumes that have returned to an older disk, or were emptied.');
 const appAction = { kind: z.literal('app'), name, if_version: ifVersion };
 const projectAction = { kind: z.literal('project'), name, if_version: ifVersion };
 
@@ -222,9 +226,10 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
     }),
     z.strictObject({
       ...appAction,
-      action: z.enum(['restart', 'stop', 'start']).describe('`stop` scales to 0, and `start` undoes that.'),
+      action: z.enum(['stop', 'start']).describe('`stop` scales to 0, and `start` undoes that.'),
       force,
     }),
+    z.strictObject({ ...appAction, action: z.literal('restart'), force, accept_data_risk: acceptsLosses }),
     z.strictObject({ ...appAction, action: z.enum(['promote', 'pause', 'resume', 'abort']) }),
   ]),
   z.strictObject({
@@ -285,7 +290,8 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
         .describe('Also restores the services whose data a later version may have upgraded.'),
       force,
     }),
-    z.strictObject({ ...projectAction, action: z.enum(['restart', 'stop', 'start']), force }),
+    z.strictObject({ ...projectAction, action: z.enum(['restart', 'stop']), force }),
+    z.strictObject({ ...projectAction, action: z.literal('start'), force, accept_data_risk: acceptsLosses }),
     z.strictObject({ ...projectAction, action: z.enum(['promote', 'abort']) }),
   ]),
 ]);

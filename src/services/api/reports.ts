@@ -6,7 +6,7 @@ import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../records/i
 import type { Job, Run, RunMember } from '../records/jobs.js';
 import type { AppState, ServiceProblem } from '../records/problems.js';
 import type { LaunchQueueStatus, QueuedRun } from '../records/queues.js';
-import type { ReservationStatus, RestartBlocker } from '../records/reservations.js';
+import type { OpenLoss, ReservationStatus, RestartBlocker } from '../records/reservations.js';
 import type { RouteServing } from '../records/routes.js';
 import type { SecretStatus, UnavailableSecret } from '../records/secrets.js';
 import type { TrafficHistory, TrafficSummary } from '../records/traffic-summary.js';
@@ -285,6 +285,8 @@ export interface VolumeReport
   readonly surplus?: 'older' | 'newer' | undefined;
   /** The job that backs the volume up, and the start of the last run that saved it, in Unix ms. */
   readonly backup?: { readonly jobId: string; readonly lastAt?: number | undefined } | undefined;
+  /** Set while a loss of the volume's data awaits an operator. `reason` describes it. */
+  readonly openLoss?: Pick<OpenLoss, 'isHeld' | 'kind'> | undefined;
   /** The persistence id. */
   readonly id: string;
   readonly agentId: string;

@@ -14,6 +14,7 @@ import { applyAgentUpdates } from './agents/maintenance-drain.js';
 import { autoscaleApps } from './apps/autoscale.js';
 import { recordTraffic } from './apps/record-traffic.js';
 import { ScopeTracker } from './apps/scope-tracker.js';
+import { withAcceptedLosses } from './changes/accept-losses.js';
 import { handleChangeRequest } from './changes/requests.js';
 import { handleSecretListChange } from './changes/secret-updates.js';
 import { RunLimitTable } from './model/run-limits.js';
@@ -33,6 +34,7 @@ import { ServicesContext, type ServicesCoreOptions } from './step/context.js';
 import { handleDigest } from './takeover/reconcile-tasks.js';
 import { handleConnected, handleDisconnected, load } from './takeover/take-over.js';
 import { reconcileBackupJobs } from './volumes/backups.js';
+import { handleIdentityReports } from './volumes/identities.js';
 import { handleOperationStatus } from './volumes/operation-updates.js';
 import { ReservationReconciler } from './volumes/reservation-reconciler.js';
 
@@ -165,6 +167,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         handleFailedAccept(context, event);
         break;
       case 'agents':
+        if (handleIdentityReports(context, event)) break;
         handleAgentReturns(context, event);
         volumes.agentsChanged(context, event);
         applyAgentUpdates(context, event);
@@ -206,10 +209,11 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         break;
       case 'request': {
         const { by, change } = event;
-        const answer =
+        const answer = withAcceptedLosses(context, change, () =>
           change.type === 'project'
             ? handleProjectRequest(context, change, by)
-            : handleChangeRequest(context, change, by);
+            : handleChangeRequest(context, change, by),
+        );
         recordForce(context, change, answer);
         outbox.push({ type: 'afterPersist', kind: 'answer', id: event.id, answer });
         break;

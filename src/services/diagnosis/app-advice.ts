@@ -3,6 +3,7 @@
 import { sh } from '../../base/text/shell-word.js';
 import { type AgentFeature, describeFeatureRemedy } from '../../wire/agent-features.js';
 import { suggestFailureRemedy } from '../api/messages/failure-remedy.js';
+import { adviseOnLoss, firstLossOf } from '../api/messages/loss-messages.js';
 import { relevantRejections } from '../api/messages/offer-rejections.js';
 import type { AppReport } from '../api/reports.js';
 import { uuidOf } from '../records/instance-id.js';
@@ -91,9 +92,13 @@ export function planRecovery({ copy, owner, paths, target }: LostData, users: Vo
 
 /** Returns the command that starts the app again after it was scaled to 0, if its number of instances is known. */
 function listScaleUpCommands(appId: string, users: VolumeUsers | undefined): readonly string[] {
-  const spec = users?.services.find(({ id }) => id === appId);
-  const count = spec !== undefined && 'instances' in spec ? spec.instances : 0;
+  const count = instancesOf(appId, users);
   return count > 0 ? [sh`mesoctl app scale ${appId.slice(1)} ${String(count)}`] : [];
+}
+
+function instancesOf(appId: string, users: VolumeUsers | undefined): number {
+  const spec = users?.services.find(({ id }) => id === appId);
+  return spec !== undefined && 'instances' in spec ? spec.instances : 0;
 }
 
 const AGENT_STEPS: Readonly<Record<RestartBlocker['obstacle'], string>> = {
@@ -285,6 +290,9 @@ export function adviseOnReservation(reservation: ReservationStatus, users?: Volu
       text: `Import a backup. To start with the outdated data, export it to a file and import that. "${sh`mesoctl volume delete ${own}`}" starts the instance with empty volumes.`,
       commands: fill('--replace', own),
     };
+  const loss = firstLossOf(reservation);
+  if (obstacle === undefined && loss !== undefined && hold === loss.kind)
+    return adviseOnLoss(reservation, loss, instancesOf(appId, users));
   if (obstacle === undefined && hold === 'unrestored') {
     const volume = sharedVolumeIn(reservation) ?? `${own}:${reservation.unrestoredVolumes?.[0]}`;
     return {

@@ -12,6 +12,7 @@ import { isFailedLaunch } from '../../wire/task-state.js';
 import { launchTimeoutMessage } from '../api/messages/launch-timeout.js';
 import { canNeverStart, describeWaitReason } from '../api/messages/queue-messages.js';
 import { describeUnavailableSecret } from '../api/messages/secret-messages.js';
+import { parseRefusedVolumes } from '../core/model/refused-volumes.js';
 import { secretsNamedBy } from '../core/model/secret-catalog.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { TaskToReconcile } from '../core/protocol/protocol.js';
@@ -199,6 +200,7 @@ export class RunTracker {
    * agent and must not use up one of the run's attempts.
    */
   recordLaunch(unit: Run, place: InstancePlacement, status: mesos.TaskStatus, host: JobSchedulerContext): boolean {
+    if (parseRefusedVolumes(status) !== undefined) return true;
     if (unit.state === 'running' && unit.index !== undefined)
       host.gpuFailures.record(unit, status, this.#table.activeMembersOf(this.#runOf(unit).id));
     if (unit.state !== 'starting') return false;

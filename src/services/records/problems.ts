@@ -22,6 +22,8 @@ export const SEVERITIES = {
   'rollback-failed': 'bad',
   /** An app wants instances, and none is ready. */
   down: 'bad',
+  /** A volume has returned to an older disk, or a protected one was emptied. */
+  'data-lost': 'bad',
   /** Two tasks of an app with one instance can write to its driver volume at the same time. */
   'second-writer': 'bad',
   /** A route has lost its last ingress. */

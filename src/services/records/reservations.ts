@@ -105,7 +105,7 @@ export interface Reservation {
   readonly until?: number | undefined;
 }
 
-/** The identity of a volume with the highest generation reported since its last accepted loss. */
+/** The identity that a volume has now. If its generation has ever fallen, `loss` has the higher one. */
 export interface KnownIdentity extends Omit<VolumeIdentity, 'role'> {
   /** The volume's latest loss. An import or the return of the newer disk clears it. */
   readonly loss?: VolumeLoss | undefined;
@@ -119,8 +119,27 @@ export interface VolumeLoss {
   readonly at: number;
   /** The highest generation that is known to have had the data. A backup with a higher one was made after the loss. */
   readonly lastGeneration: number;
+  /** Older disks only: the generation with which the disk has returned. */
+  readonly foundGeneration?: number | undefined;
+  /** True once a task has been allowed to use the remaining data. A hold would then prevent nothing. */
+  readonly wasUsed?: true | undefined;
   /** True once an operator has accepted the remaining data with `--accept-data-risk`. */
   readonly isAccepted?: true | undefined;
+}
+
+/** A loss that an operator has yet to repair or accept. */
+export interface OpenLoss extends Pick<VolumeLoss, 'at' | 'foundGeneration' | 'kind'> {
+  /** The persistence id. */
+  readonly id: string;
+  /** The volume's name in the definition. */
+  readonly name: string;
+  /** Whether no task may start on the volume. */
+  readonly isHeld: boolean;
+  /** The project whose services use the volume, if any. */
+  readonly project?: string | undefined;
+  /** The start of a backup with data that the volume lacks, in Unix ms. Undefined if `newerCopy` is newer still. */
+  readonly newerBackupAt?: number | undefined;
+  readonly newerCopy?: { readonly instanceId: string; readonly host: string; readonly writtenAt: number } | undefined;
 }
 
 /** Why an agent cannot start tasks. `draining` also covers an agent that is deactivated or full. */
@@ -140,6 +159,8 @@ export interface ReservationStatus extends Reservation {
   readonly restoreHold?: RestoreHold | undefined;
   /** True if the record comes from a snapshot, and the agent does not have the reservation. */
   readonly isMissing?: true | undefined;
+  /** Undefined if there is none. */
+  readonly losses?: readonly OpenLoss[] | undefined;
   /** Set while the reservation is too small for its app. */
   readonly resize?: ResizeStatus | undefined;
 }
@@ -188,7 +209,8 @@ export function dataHoldOf(reservation: ReservationStatus) {
   if (reservation.isOutdated) return 'outdated';
   if (reservation.state === 'lost') return 'lost';
   if (reservation.isImporting) return 'importing';
-  return reservation.unrestoredVolumes?.length ? 'unrestored' : undefined;
+  if (reservation.unrestoredVolumes?.length) return 'unrestored';
+  return reservation.losses?.find(({ isHeld }) => isHeld)?.kind;
 }
 
 /** Whether the reservation is retained even if no app has its `appId`. */

@@ -52,6 +52,8 @@ export class ReservingCluster extends FakeCluster {
   rescindsBefore: mesos.Offer_Operation['type'] | undefined;
   /** Called after each allocation run. */
   onAllocated: () => void = () => {};
+  /** Called when tasks have arrived at their agent. */
+  onLaunched: (tasks: readonly mesos.TaskInfo[], executor: mesos.ExecutorInfo | undefined) => void = () => {};
   /** Unconfirmed operations, by agent id. */
   readonly #pending = new Map<string, readonly mesos.Offer_Operation[]>();
   #isSuppressed = false;
@@ -276,6 +278,7 @@ export class ReservingCluster extends FakeCluster {
       for (const volume of volumeIdsIn((executor ?? task).resources))
         this.users.set(volume, [...(this.users.get(volume) ?? []), id]);
     }
+    this.onLaunched(tasks, executor);
   }
 
   #reportTerminations(): void {

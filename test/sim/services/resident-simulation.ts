@@ -10,8 +10,10 @@ import { matchOffersInTimeSlices } from '../../../src/services/placement/matchin
 import type { SchedulerAgent } from '../../../src/services/placement/scheduler-agent.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
-import { ReservingCluster, ROLE } from './reserving-cluster.js';
+import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { ReservingCluster, ROLE, volumeIdsIn } from './reserving-cluster.js';
 import { ServicesSimulation, type ServicesSimulationOptions } from './services-simulation.js';
+import { type SimulatedDisk, toRefusal, volumeUsesOf } from './simulated-disks.js';
 import { appSpec } from './specs.js';
 
 /** What an instance reserves, apart from its CPUs. */
@@ -69,7 +71,12 @@ export class ResidentSimulation extends ServicesSimulation {
   declare readonly cluster: ReservingCluster;
   readonly #facts = new Map<string, SchedulerAgent>();
   /** What the event stream last reported about each agent's reservations. */
-  readonly #reported = new Map<string, { readonly total: Resources; readonly hasPendingOperations: boolean }>();
+  readonly #reported = new Map<
+    string,
+    { readonly total: Resources; readonly hasPendingOperations: boolean; readonly identities: string | undefined }
+  >();
+  /** The identity files by agent id. An agent without an entry behaves like one of an earlier release. */
+  readonly disks = new Map<string, SimulatedDisk>();
   /** False for a master of an earlier release, whose event stream omits reservations. */
   reportsReservations = true;
   /** While true, changes of reservations are not reported, although offers and operation statuses arrive. */
@@ -78,6 +85,19 @@ export class ResidentSimulation extends ServicesSimulation {
   constructor(options: ServicesSimulationOptions = {}) {
     super({ ...options, cluster: new ReservingCluster(), core: { match: matchOffersInTimeSlices, ...options.core } });
     this.cluster.onAllocated = () => this.#reportChangedReservations();
+    this.cluster.onLaunched = (tasks, executor) => this.#admit(tasks, executor);
+  }
+
+  #admit(tasks: readonly mesos.TaskInfo[], executor: mesos.ExecutorInfo | undefined): void {
+    const refused = this.#diskOf(tasks[0]?.agent_id.value ?? '')?.admit(volumeUsesOf(tasks, executor), tasks) ?? [];
+    for (const { task_id } of refused.length > 0 ? tasks : [])
+      this.cluster.update(task_id.value, 'TASK_FAILED', toRefusal(refused));
+  }
+
+  #diskOf(agentId: string): SimulatedDisk | undefined {
+    const [disk, total] = [this.disks.get(agentId), this.cluster.speculativeTotal(agentId)];
+    disk?.follow(total, () => volumeIdsIn(total.toWire()));
+    return disk;
   }
 
   #reportChangedReservations(): void {
@@ -86,7 +106,8 @@ export class ResidentSimulation extends ServicesSimulation {
       const last = this.#reported.get(id);
       return (
         last?.hasPendingOperations !== this.cluster.hasPendingOperations(id) ||
-        !last.total.equals(this.cluster.speculativeTotal(id))
+        !last.total.equals(this.cluster.speculativeTotal(id)) ||
+        last.identities !== JSON.stringify(this.#diskOf(id)?.identities)
       );
     });
     if (changed.length > 0) this.#report(changed, false);
@@ -99,8 +120,10 @@ export class ResidentSimulation extends ServicesSimulation {
         this.cluster.speculativeTotal(agent.id),
         this.cluster.hasPendingOperations(agent.id),
       ];
-      this.#reported.set(agent.id, { total, hasPendingOperations });
-      return { ...agent, reserved: agent.isRecovered ? [] : total.reserved().toWire(), hasPendingOperations };
+      const volumes = this.#diskOf(agent.id)?.identities;
+      this.#reported.set(agent.id, { total, hasPendingOperations, identities: JSON.stringify(volumes) });
+      const reserved = agent.isRecovered ? [] : total.reserved().toWire();
+      return { ...agent, reserved, hasPendingOperations, ...(volumes && !agent.isAway && { volumes }) };
     });
     this.post({ kind: 'agents', changed, gone: [], isWhole });
   }

@@ -73,12 +73,16 @@ async function warnOfLostInstance(id: string, { console, services }: ServicesSes
   );
 }
 
-export function restartApp(name: string, flags: AppChangeFlags): Promise<number> {
+export function restartApp(
+  name: string,
+  flags: AppChangeFlags & { readonly 'accept-data-risk'?: boolean },
+): Promise<number> {
+  const accepted = flags['accept-data-risk'] ? { accept_data_risk: true } : undefined;
   return changeAppAndWait(
     name,
     NON_DESTRUCTIVE,
     flags,
-    sendAction((app) => ({ ...app, action: 'restart', force: flags.force })),
+    sendAction((app) => ({ ...app, action: 'restart', force: flags.force, ...accepted })),
   );
 }
 

@@ -21,8 +21,10 @@ export abstract class ProjectActionCommand extends BaseCommand {
     const { args, flags } = await this.parse({ args: projectArgs, baseFlags, flags: own });
     const { actOnProject } = await import('./change-project.js');
     const force = 'force' in flags && flags.force === true ? { force: true } : {};
+    const accepted =
+      'accept-data-risk' in flags && flags['accept-data-risk'] === true ? { accept_data_risk: true } : {};
     process.exitCode = await actOnProject(
-      { kind: 'project', name: args.project, action: this.action, ...force },
+      { kind: 'project', name: args.project, action: this.action, ...force, ...accepted },
       flags,
     );
   }

@@ -36,6 +36,7 @@ const ROW_PARTS = {
 
 const DATA_PROBLEMS: readonly ServiceProblem['code'][] = [
   'second-writer',
+  'data-lost',
   'data-left-behind',
   'volume-unavailable',
   'backup-missing',

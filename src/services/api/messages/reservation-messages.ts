@@ -10,6 +10,7 @@ import {
   type RestartBlocker,
   sharedVolumeIn,
 } from '../../records/reservations.js';
+import { describeLoss, firstLossOf } from './loss-messages.js';
 
 const AGENT_OBSTACLES: Readonly<Record<RestartBlocker['obstacle'], string>> = {
   absent: 'is not in the cluster',
@@ -42,6 +43,8 @@ export function describeVolumeWait(reservation: ReservationStatus): string | und
   if (obstacle !== undefined)
     return `${shared ? `its volume ${shared} is` : 'its volumes are'} on ${place.host}, which ${describeAgentObstacle(obstacle, full)}`;
   if (hold === 'importing') return `an import into its volumes on ${place.host} has not finished`;
+  const loss = firstLossOf(reservation);
+  if (loss !== undefined && hold === loss.kind) return describeLoss(reservation, loss);
   return (
     hold && `a restore has not finished: it has yet to fill ${shared ?? reservation.unrestoredVolumes?.join(', ')}`
   );

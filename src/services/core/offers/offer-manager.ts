@@ -24,6 +24,7 @@ import {
   listAppClaimCandidates,
   listLaunchableConfigIds,
 } from './demand.js';
+import { withExpectedVolumes } from './expected-volumes.js';
 import { batchByGang, buildAccept, recordPlacements, selectLaunchable } from './launches.js';
 import { type MergedOffers, mergeOffers, roleOf } from './merge-offers.js';
 import { MAX_OFFERS, OfferRequester } from './offer-requester.js';
@@ -480,7 +481,8 @@ export class OfferManager implements OfferHandler {
   #accept(context: ServicesContext, tasks: readonly PlacedTask[]): void {
     if (tasks.length === 0) return;
     recordPlacements(context, tasks);
-    const accept = buildAccept(tasks, (id) => this.#partsOf(id));
+    const launches = tasks.map((task) => withExpectedVolumes(context, task));
+    const accept = buildAccept(launches, (id) => this.#partsOf(id));
     for (const id of accept.offerIds) this.#held.delete(id);
     context.outbox.push(accept);
   }

@@ -233,7 +233,11 @@ export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readon
 /**
  * A change, with the roles that the caller is bound to. The roles determine the caller's share of the cluster's limits.
  */
-export type ServicesChange = ServicesOperation & { readonly boundRoles?: BoundRoles };
+export type ServicesChange = ServicesOperation & {
+  readonly boundRoles?: BoundRoles;
+  /** With the start of a project or the restart of an app: accepts the data of its volumes despite their known losses. */
+  readonly acceptsLosses?: boolean | undefined;
+};
 
 /** Any change except that of a project, whose apps and jobs must first be derived from a release. */
 export type DefinitionChange = Exclude<ServicesChange, { readonly type: 'project' }>;

@@ -34,6 +34,7 @@ import { backupNamesOf, backupSettingsOf, findSurplusCopies, isBackupJob } from 
 import { currentReleaseOf } from '../state/projects.js';
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-states.js';
 import { assessmentOf } from './app-facts.js';
+import { findAppLossProblem } from './data-losses.js';
 import { summarizeInstances } from './instance-summary.js';
 import { findRequestProblem } from './request-problem.js';
 import { appSecretStatuses, findSecretAwaitedByRuns } from './secret-reports.js';
@@ -62,7 +63,11 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
   const assessed = assessmentOf(view, app, now);
   const { instances, isDeleting, outdated = 0, ready, verdict } = assessed;
   const readySample = instances.filter(isReadyInstance);
-  const ownProblem = findMostUrgent([findAppProblem(view, app, now, assessed), findSecondWriterProblem(view, app)]);
+  const ownProblem = findMostUrgent([
+    findAppProblem(view, app, now, assessed),
+    findAppLossProblem(view, app),
+    findSecondWriterProblem(view, app),
+  ]);
   const problem = findMostUrgent([ownProblem, findRequestProblem(view, app, now), findIngressProblem(view, app, now)]);
   return {
     verdict,
@@ -210,7 +215,7 @@ function diagnoseHeldData(view: ServicesView, app: App): Diagnosis | undefined {
   const copy = [...sharedVolumesOf(app.spec).flatMap((name) => view.sharedVolumeOf(name).current ?? []), ...own].find(
     (one) =>
       hasCurrentData(one) &&
-      (dataHoldOf(one) || one.obstacle === 'absent') &&
+      ((dataHoldOf(one) && one.losses === undefined) || one.obstacle === 'absent') &&
       !findSurplusCopies(view, app.spec.id).has(one.instanceId),
   );
   const details = { summary: 'is stopped, and cannot start on its data', since: Date.parse(app.version) };

@@ -19,6 +19,7 @@ import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import { listProjects } from '../state/projects.js';
 import { assessmentOf } from './app-facts.js';
+import { listLossProblems } from './data-losses.js';
 import { isAppSteady } from './instance-summary.js';
 import { findAppProblem, findJobProblem, findProjectProblem, toAgentProblem, toOrphanProblem } from './problems.js';
 import { findRequestProblem } from './request-problem.js';
@@ -40,6 +41,10 @@ export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: numbe
   }
   for (const job of jobs.jobs.values()) yield findJobSymptom(view, jobs, job, now);
   for (const orphan of view.orphans()) yield { ...toSymptom(toOrphanProblem(orphan)), role: orphan.role };
+  for (const { copy, problem } of listLossProblems(view)) {
+    const spec = view.apps.get(copy.appId)?.spec;
+    yield { ...toSymptom(problem), id: `lost-data${problem.id}`, role: copy.role, user: spec && hostUserOf(spec) };
+  }
   for (const project of listProjects(view, jobs)) yield findProjectSymptom(project, now);
   for (const agent of view.failingAgents()) {
     const { agentId, role } = agent;

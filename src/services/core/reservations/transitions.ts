@@ -21,6 +21,9 @@
  *            current or unrestored ── markReplaced, recover ──> outdated ── completeImport ──> current
  *            importing ── markReplaced, recover ──> outdated-import ── completeImport ──> current
  *
+ * loss       none ── recordIdentities ──> open ── recordIdentities ──> accepted       (for each volume)
+ *            open or accepted ── recordIdentities, recordImport ──> none
+ *
  * A transition asserts only the states by which its callers select the record, and accepts any value of the others. An
  * unusual stored combination therefore cannot fail an assertion. Only a caller without that test can.
  *
@@ -34,13 +37,20 @@ import type { DataVersion } from '../../../wire/volume-transfer.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { formatInstanceId, uuidOf } from '../../records/instance-id.js';
 import type { Instance, InstancePlacement } from '../../records/instances.js';
-import { dataVersionOf, outlivesApp, type Reservation, sharedVolumeIn } from '../../records/reservations.js';
+import {
+  dataVersionOf,
+  type KnownIdentity,
+  outlivesApp,
+  type Reservation,
+  sharedVolumeIn,
+} from '../../records/reservations.js';
 import { hostUsersOf } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { stopInstance } from '../instances/instances.js';
 import type { OrphanedReservation } from '../model/view.js';
 import type { ReservationRestoreFields } from '../restore/record/restore-record.js';
 import { lineageOf } from '../state/backup-jobs.js';
+import { volumeNamesOf } from '../state/open-losses.js';
 import { isProjectService } from '../state/projects.js';
 import {
   compareBySeniority,
@@ -300,12 +310,36 @@ export function recordImport(
     data,
     gap,
     hasNewerWrites: undefined,
+    identities: identitiesAfterImport(context, reservation, volume),
     importedVolumes,
     isBlank: undefined,
     unrestoredVolumes: reservation.unrestoredVolumes?.filter((name) => name !== (volume ?? name)),
   });
   context.state.haveBackupInputsChanged = true;
   requestNewOffers(context, reservation.appId);
+}
+
+/** Ends the losses of the imported volumes, in case the agent's report of the import has yet to arrive. */
+function identitiesAfterImport({ state }: ServicesContext, reservation: Reservation, volume: string | undefined) {
+  const names = volumeNamesOf(state, reservation);
+  return reservation.identities?.map((one) =>
+    volume === undefined || names.get(one.id) === volume ? { ...one, loss: undefined } : one,
+  );
+}
+
+/** Stores the identities of the volumes. Unless a loss has changed, it rebuilds no view and no backup job. */
+export function recordIdentities(
+  context: ServicesContext,
+  before: Reservation,
+  identities: readonly KnownIdentity[],
+): void {
+  const reservation = { ...before, identities };
+  if (isDeepEqual(lossesOf(before), lossesOf(reservation))) putQuietly(context, reservation);
+  else put(context, reservation);
+}
+
+function lossesOf({ identities = [] }: Reservation): readonly unknown[] {
+  return identities.flatMap(({ emptiedAt, id, loss }) => (loss === undefined ? [] : { emptiedAt, id, loss }));
 }
 
 /**
@@ -418,8 +452,7 @@ export function recordSharedWrites(context: ServicesContext, { resources = [] }:
 /** Stores and returns the next version. Unlike the other changes, it starts no review of all volumes. */
 export function raiseGeneration(context: ServicesContext, before: Reservation): DataVersion {
   const reservation = { ...before, data: nextVersionOf(context, before) };
-  context.state.reservations.set(reservation);
-  context.outbox.put({ kind: 'reservation', reservation });
+  putQuietly(context, reservation);
   return reservation.data;
 }
 
@@ -453,16 +486,24 @@ function assertState(reservation: Reservation, allowed: StartingStates): void {
 }
 
 function put(context: ServicesContext, reservation: Reservation): void {
-  const { state, outbox, volumes } = context;
+  const { state, volumes } = context;
   const before = state.reservations.get(reservation.instanceId);
   if (before === undefined) state.countRole(reservation.role, 1);
   state.haveBackupInputsChanged ||= !isDeepEqual(before && backupInputsOf(before), backupInputsOf(reservation));
-  state.reservations.set(reservation);
-  outbox.put({ kind: 'reservation', reservation });
+  putQuietly(context, reservation);
+  if (before !== undefined && !isDeepEqual(lossesOf(before), lossesOf(reservation))) {
+    volumes.invalidateDemand();
+    requestNewOffers(context, reservation.appId);
+  }
   if (presenceOf(reservation) !== 'created') volumes.resizer.forget(context, reservation.instanceId);
   if (needsUnreserve(reservation) || reservation.releasedVolumes !== undefined || outlivesApp(reservation))
     volumes.invalidateDemand();
   touch(context, reservation);
+}
+
+function putQuietly({ outbox, state }: ServicesContext, reservation: Reservation): void {
+  state.reservations.set(reservation);
+  outbox.put({ kind: 'reservation', reservation });
 }
 
 /** Stores a failed, lost or released reservation, and stops its instance. */
@@ -478,7 +519,7 @@ function putAndStop(context: ServicesContext, reservation: Reservation): void {
 function backupInputsOf(reservation: Reservation): readonly unknown[] {
   const { appId, isKept, isSpare, lineage, place, role, state, unrestoredVolumes } = reservation;
   const content = [lineage, dataVersionOf(reservation).id, hasCurrentData(reservation), unrestoredVolumes];
-  return [appId, role, state, isKept, isSpare, content, place.agentId, place.volumes];
+  return [appId, role, state, isKept, isSpare, content, place.agentId, place.volumes, lossesOf(reservation)];
 }
 
 function touch({ state, changed }: ServicesContext, { appId }: Reservation): void {

@@ -32,6 +32,9 @@ export class ReservationInventory {
   readonly #agentIdsByApp = new Map<string, Set<string>>();
   /** The last reported identities by agent id, then by role and persistence id. */
   readonly #identitiesByAgent = new Map<string, ReadonlyMap<string, VolumeIdentity>>();
+  readonly #awayAgentIds = new Set<string>();
+  /** The reports that `takeNewIdentities` has returned. */
+  readonly #taken = new WeakSet<VolumeIdentity>();
 
   get agentIds(): Iterable<string> {
     return this.#byAgent.keys();
@@ -63,10 +66,10 @@ export class ReservationInventory {
   update({ host, id: agentId, isAway, reserved = [], volumes }: SchedulerAgent, unixMs: number): void {
     if (reserved.length === 0) {
       if (isAway !== true) this.delete(agentId);
+      else if (this.#byAgent.has(agentId)) this.#awayAgentIds.add(agentId);
       return;
     }
-    if (volumes !== undefined || isAway !== true)
-      this.#identitiesByAgent.set(agentId, new Map(volumes?.map((one) => [keyOf(one.role, one.id), one])));
+    this.#updateIdentities(agentId, volumes ?? (isAway ? undefined : []));
     const entries = new Map<string, InventoryEntry>();
     const roles = reserved.map(({ reservations }) => reservations?.at(-1)?.role ?? '');
     for (const role of new Set(roles)) {
@@ -96,6 +99,34 @@ export class ReservationInventory {
     this.#indexApps(agentId, []);
     this.#byAgent.delete(agentId);
     this.#identitiesByAgent.delete(agentId);
+    this.#awayAgentIds.delete(agentId);
+  }
+
+  /**
+   * Returns the identities of the reservation's volumes that have changed since the last call, or whose agent has been
+   * away. Every event of an agent repeats its last report, which a refused launch may have overtaken.
+   */
+  takeNewIdentities(reservation: Reservation): readonly VolumeIdentity[] {
+    const entry = this.of(reservation);
+    const ids = Array.from(entry?.contents.volumes.values() ?? [], ({ disk }) => disk?.persistence?.id ?? '');
+    const reports = ids.flatMap((id) => entry?.identityOf(id) ?? []).filter((one) => !this.#taken.has(one));
+    for (const one of reports) this.#taken.add(one);
+    return reports;
+  }
+
+  /** `volumes` is undefined while the agent is away. */
+  #updateIdentities(agentId: string, volumes: readonly VolumeIdentity[] | undefined): void {
+    const before = this.#identitiesByAgent.get(agentId);
+    if (volumes === undefined) {
+      this.#awayAgentIds.add(agentId);
+      return;
+    }
+    const hasReturned = this.#awayAgentIds.delete(agentId);
+    const entries = volumes.map((one) => {
+      const last = before?.get(keyOf(one.role, one.id));
+      return [keyOf(one.role, one.id), last && !hasReturned && isDeepEqual(last, one) ? last : { ...one }] as const;
+    });
+    this.#identitiesByAgent.set(agentId, new Map(entries));
   }
 
   #identityReader(agentId: string, role: string): InventoryEntry['identityOf'] {

@@ -13,6 +13,7 @@ import type { Project } from '../../records/projects.js';
 import type { FullAgents, LaunchQueueStatus } from '../../records/queues.js';
 import {
   dataHoldOf,
+  type OpenLoss,
   type OrphanedCopy,
   outlivesApp,
   type Reservation,
@@ -24,6 +25,7 @@ import type { LostIngress } from '../../records/routes.js';
 import type { UnreachableWriter } from '../../records/unreachable-writers.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import { RouteOwners } from '../../spec/network/route-owners.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { formatAutoscale } from '../../spec/rules/autoscale-rules.js';
@@ -41,6 +43,7 @@ import { BackendChanges } from './backend-changes.js';
 import { DeletionLog } from './deletion-log.js';
 import { FixedHostPorts } from './fixed-host-ports.js';
 import { LaunchFailures, launchKeyOf } from './launch-failures.js';
+import { findOpenLosses } from './open-losses.js';
 import { findOrphans } from './orphans.js';
 import { ProbedTasks } from './probed-tasks.js';
 import { agentBlockingReason, ReservationIndex } from './reservation-index.js';
@@ -163,6 +166,8 @@ export class ServicesState implements ServicesView {
     const appEntry = known ?? new AppEntry(app, this.onInstanceChange);
     if (known === undefined) this.#entries.set(id, appEntry);
     else known.revision++;
+    // The key may have ended a hold, so offers that the app has declined may match now.
+    if (known !== undefined && !isDeepEqual(before?.spec.volumeProtection, app.spec.volumeProtection)) known.waits++;
     appEntry.app = app;
     if (app.spec.allAgents === true && !app.isDeleting) {
       appEntry.slots ??= new AgentSlots(appEntry.instances.values());
@@ -365,6 +370,10 @@ export class ServicesState implements ServicesView {
     return isReservationRetained(reservation) && dataHoldOf(this.#statusOf(reservation)) === undefined;
   }
 
+  openLossesOf(reservation: Reservation): readonly OpenLoss[] | undefined {
+    return findOpenLosses(this, reservation, (name) => this.#mayMount(reservation, name));
+  }
+
   #statusOf(reservation: Reservation): ReservationStatus {
     const entry = this.inventory.of(reservation);
     const agent = this.agents.get(reservation.place.agentId);
@@ -378,6 +387,7 @@ export class ServicesState implements ServicesView {
       resize: this.resizes.get(reservation.instanceId),
       restoreHold: this.restoreRecord.holds.get(reservation.instanceId),
       isMissing: this.isMissing(reservation) || undefined,
+      losses: this.openLossesOf(reservation),
     };
   }
 

@@ -33,6 +33,7 @@ import {
 import { beginProbes, endProbes } from '../instances/probes.js';
 import { buildEndedTasks, withEndedTasks } from '../model/ended-tasks.js';
 import { withImageInfoFromStatus } from '../model/image-notices.js';
+import { parseRefusedVolumes } from '../model/refused-volumes.js';
 import { isStoppedForJob } from '../model/releases.js';
 import {
   buildTaskStatusDetails,
@@ -48,6 +49,7 @@ import { hasRolloutEnded } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { launchKeyOf } from '../state/launch-failures.js';
 import type { ServicesContext } from '../step/context.js';
+import { recordRefusal } from '../volumes/identities.js';
 import { handleHealthCheckReport, recordUnhealthyKill, updateReadiness } from './health.js';
 import {
   aggregatePodStatus,
@@ -64,6 +66,7 @@ export function handleStatus(context: ServicesContext, status: mesos.TaskStatus)
   const jobs = context.options.jobs;
   const taskId = status.task_id.value;
   const name = parseTaskId(taskId);
+  recordRefusal(context, status);
   if (name !== undefined) handleTask(context, name, status);
   else if (jobs?.owns(taskId) === true) jobs.status(status, context.jobsHost);
   else handleUnknownTask(context, status);
@@ -375,7 +378,9 @@ function handleTerminal(
   status: mesos.TaskStatus,
 ): void {
   const ended = { ...instance, task: buildTaskStatusDetails(status, instance, context.now.unixMs) };
-  if (instance.phase !== 'stopping') rememberFailure(context, appEntry, ended, status);
+  const isRefused = parseRefusedVolumes(status) !== undefined;
+  if (isRefused) recordTaskExit(context, ended, status);
+  else if (instance.phase !== 'stopping') rememberFailure(context, appEntry, ended, status);
   if (status.reason === 'REASON_CONTAINER_PREEMPTED')
     context.offerManager.appPreempted(instance.appId, instance.place?.agentId);
   appEntry.recordAgent(instance, context.now.unixMs);
@@ -387,7 +392,7 @@ function handleTerminal(
     return;
   }
   publishInstanceChange(context, ended, conditionOfEnd(status.state));
-  if (isFailedLaunch(status) && excuseLaunch(context, appEntry, instance, spec, status)) {
+  if (isRefused || (isFailedLaunch(status) && excuseLaunch(context, appEntry, instance, spec, status))) {
     requeueInstance(context, appEntry, ended, undefined);
     return;
   }

@@ -33,15 +33,14 @@ export function reconcileBackupJobs(context: ServicesContext): void {
     (id) => state.apps.get(id)?.spec.instances === 0 && state.instancesOf(id).size > 0,
   );
   state.backupRefusals.clear();
-  // Do not back up possibly outdated copies: that backup would become the newest, which a restore uses by default.
-  const doubtful = findPossiblyOutdatedVolumes(state);
+  // Do not back up held copies: that backup would become the newest, which a restore uses by default.
+  const causes = new Map(listHeldVolumes(state));
   for (const [id, spec] of wanted) {
     const { volumes } = backupPlanOf(spec);
-    const held = volumes.find((one) => doubtful.has(one.id));
-    if (held === undefined) continue;
+    const [cause] = volumes.flatMap((one) => causes.get(one.id) ?? []);
+    if (cause === undefined) continue;
     wanted.delete(id);
-    for (const { app } of volumes)
-      state.backupRefusals.set(app, `another copy of ${held.app} may have newer data than the restored snapshot's`);
+    for (const { app } of volumes) state.backupRefusals.set(app, cause);
   }
   const changes: JobChange[] = [];
   for (const [jobId, { spec }] of jobs.jobs)
@@ -76,12 +75,16 @@ function recordBackups(context: ServicesContext): void {
   }
 }
 
-/** Returns the ids of the volumes that wait for the operator to choose a copy after a snapshot restore. */
-function findPossiblyOutdatedVolumes({ reservations, restoreRecord }: ServicesContext['state']): ReadonlySet<string> {
-  const volumes = [...restoreRecord.holds]
-    .filter(([, { otherCopies }]) => otherCopies.length > 0)
-    .flatMap(([instanceId]) => reservations.get(instanceId)?.place.volumes ?? []);
-  return new Set(volumes.map(({ id }) => id));
+/** Yields the volumes that wait for the operator to choose their data, after a loss or a snapshot restore. */
+function* listHeldVolumes(state: ServicesContext['state']): Iterable<readonly [id: string, cause: string]> {
+  for (const copy of state.reservations.all()) {
+    const name = copy.appId.slice(1);
+    for (const { id, isHeld } of state.openLossesOf(copy) ?? [])
+      if (isHeld) yield [id, `a volume of ${name} has lost data, which has to be restored or accepted first`];
+    if (state.restoreRecord.holds.get(copy.instanceId)?.otherCopies.length)
+      for (const { id } of copy.place.volumes ?? [])
+        yield [id, `another copy of ${name} may have newer data than the restored snapshot's`];
+  }
 }
 
 /**

@@ -38,6 +38,7 @@ import {
 } from '../state/reservation-states.js';
 import type { ReservationHandler, ServicesContext } from '../step/context.js';
 import { findMountConflict } from '../validation/shared-volume-changes.js';
+import { readIdentityReports } from './identities.js';
 import { OperationAttempts } from './operation-attempts.js';
 import { ReservationResizer } from './reservation-resizer.js';
 import { SharedVolumeReconciler } from './shared-volume-reconciler.js';
@@ -301,6 +302,7 @@ function updateInventory(
     mayBeFreed ||= agents.get(agent.id)?.hasPendingOperations === true || inventory.onAgent(agent.id).length > 0;
     inventory.update(agent, context.now.unixMs);
     for (const { instanceId } of inventory.onAgent(agent.id)) {
+      readIdentityReports(context, instanceId);
       const reservation = reservations.get(instanceId);
       if (reservation?.mayBeSplit === true) requestNewOffers(context, reservation.appId);
       else if (reservation !== undefined) context.changed.add(reservation.appId);
@@ -405,9 +407,13 @@ function handleOfferedVolumes(
       host,
     });
     recover(context, reservation, place);
+    readIdentityReports(context, reservation.instanceId);
     return;
   }
-  if (hasMoved) updateDetails(context, reservation, { place });
+  if (hasMoved) {
+    updateDetails(context, reservation, { place });
+    readIdentityReports(context, reservation.instanceId);
+  }
   const [appEntry, instance] = [state.appEntry(reservation.appId), state.instance(reservation.instanceId)];
   if (appEntry !== undefined && instance?.phase === 'unreachable')
     requeueInstance(context, appEntry, instance, undefined);

@@ -2,6 +2,7 @@
 
 import { isRejection } from '../../../base/rejection.js';
 import { parseMaxPause, readArchivedVersion } from '../../../wire/volume-transfer.js';
+import { describeLoss } from '../../api/messages/loss-messages.js';
 import type { VolumeReport, VolumesReport } from '../../api/reports.js';
 import type { ServicesView } from '../../core/model/view.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
@@ -62,11 +63,18 @@ export async function collectVolumes({ permissions, services: { jobs, view } }: 
   const copies = new Map(reservations.map((one) => [one.instanceId, one]));
   const withSpares = new Set(reservations.flatMap(({ appId, isSpare }) => (isSpare ? appId : [])));
   const surplus = new Map([...withSpares].flatMap((appId) => [...findSurplusCopies(view, appId)]));
-  return volumes.map((volume) => {
+  return volumes.map((report) => {
+    const volume = withOpenLoss(report, copies.get(report.instanceId));
     const [jobId, copy] = [jobIds.get(volume.id), copies.get(volume.instanceId)];
     const backup = jobId === undefined ? undefined : { jobId, lastAt: copy && lastBackupAt(copy, volume.id) };
     return { ...volume, backup, surplus: surplus.get(volume.instanceId) };
   });
+}
+
+function withOpenLoss(volume: VolumeReport, copy: ReservationStatus | undefined): VolumeReport {
+  const loss = copy?.losses?.find(({ id }) => id === volume.id);
+  if (copy === undefined || loss === undefined || !['in-use', 'spare', 'waiting'].includes(volume.state)) return volume;
+  return { ...volume, openLoss: { kind: loss.kind, isHeld: loss.isHeld }, reason: describeLoss(copy, loss) };
 }
 
 function describeReservation(

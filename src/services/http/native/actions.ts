@@ -63,7 +63,7 @@ async function prepareProjectAction(request: ApiRequest, action: Action<'project
             keepsSecrets: action.keep_secrets,
             isDryRun,
           }
-        : { ...base, action: action.action },
+        : { ...base, action: action.action, acceptsLosses: 'accept_data_risk' in action && action.accept_data_risk },
     respond: (result): ChangeResponse => ({
       kind: 'project',
       name: action.name,
@@ -119,7 +119,7 @@ async function appChangeOf(request: ApiRequest, app: App, action: Action<'app'>)
       return changeTo(scaled(request, app, counts.find((count) => count !== 0) ?? 1));
     }
     case 'restart':
-      return changeTo(app.spec, { restarts: true });
+      return { ...changeTo(app.spec, { restarts: true }), acceptsLosses: action.accept_data_risk };
     case 'rollback': {
       const { imageDigests = {}, spec } = rollbackTarget(app, versions, action.version);
       await requireRollbackImages(request, [{ imageDigests, spec }]);

@@ -2,6 +2,7 @@
 
 import { formatMegabytes, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { describeLoss } from '../../../services/api/messages/loss-messages.js';
 import {
   describeAgentObstacle,
   describeResize,
@@ -63,6 +64,7 @@ export function volumeSection({ reservations = [] }: AppReport): DetailSection {
         (reservation.isOutdated &&
           `the outdated copy of a move${reservation.hasNewerWrites ? ', which may have writes that its replacement lacks' : ''}`) ??
         (reservation.state === 'lost' ? undefined : dataHoldOf(reservation) && describeVolumeWait(reservation)) ??
+        (reservation.losses?.[0] && describeLoss(reservation, reservation.losses[0])) ??
         (resize && describeResize(reservation, resize)) ??
         (obstacle === undefined ? '' : `the agent ${describeAgentObstacle(obstacle, reservation.full)}`);
       return [volumeLink(reservation), volumeState(reservation), linkSpan('agents', place.agentId, place.host), note];

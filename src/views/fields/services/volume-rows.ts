@@ -40,7 +40,7 @@ export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
   textColumn('host', 2, ({ host }) => host),
   textColumn('path', 3, ({ mount, path }) => (mount?.path ?? path) || '-'),
   textColumn('size', 2, ({ size }) => (size === undefined ? '-' : formatMegabytes(size)), { align: 'right' }),
-  textColumn('state', 1, ({ state }) => state),
+  textColumn('state', 1, ({ openLoss, state }) => (openLoss?.isHeld ? 'held' : state)),
   textColumn('role', 4, ({ role }) => role),
   textColumn('backup', 3, ({ backup }, { now }) =>
     backup?.lastAt ? formatAgeSince(backup.lastAt / 1000, now) : backup ? 'never' : '-',
@@ -64,7 +64,7 @@ export function toVolumeRows(reports: readonly VolumeReport[]): readonly VolumeR
     reference:
       (counts.get(report.appId) === 1 ? sharedVolumeIn(report) : undefined) ??
       `${instanceReference(report)}${counts.get(report.instanceId) === 1 ? '' : `:${report.name}`}`,
-    severity: PROBLEM_STATES.includes(report.state) ? 'bad' : 'normal',
+    severity: PROBLEM_STATES.includes(report.state) || report.openLoss ? 'bad' : 'normal',
   }));
 }
 
@@ -97,6 +97,7 @@ export function volumeToJson({
   instanceId,
   mount,
   mounts,
+  openLoss,
   path,
   reference,
   role,
@@ -114,6 +115,7 @@ export function volumeToJson({
     path: mount?.path ?? path,
     size_mb: size ?? null,
     state,
+    ...(openLoss && { data_loss: { kind: openLoss.kind, held: openLoss.isHeld } }),
     ...(framework && { framework: { id: framework.id, name: framework.name ?? null, removed: framework.isRemoved } }),
     ...(mounts && { mounts: mounts.map((one) => ({ app: one.appId, path: one.path })) }),
     ...(backup && {
