@@ -200,12 +200,12 @@ groups:
         annotations:
           summary: "{{ if $labels.app }}The backup job of {{ $labels.app }} was refused: `mesoctl problem list`{{ else }}The backup {{ $labels.job_id }} failed or was missed: `mesoctl why job {{ $labels.job_id }}`{{ end }} gives the cause."
 
-      - alert: MesoctlBackupShrunk
-        expr: max by (job, job_id, role) (mesoctl_services_job_problem{problem="backup-shrunk"}) == 1
+      - alert: MesoctlBackupAfterLoss
+        expr: max by (job, job_id, role) (mesoctl_services_job_problem{problem="backup-after-loss"}) == 1
         labels:
           severity: warning
         annotations:
-          summary: "The backup {{ $labels.job_id }} has saved a volume that has lost most of its data: `mesoctl job logs {{ $labels.job_id }}` shows how to restore it or accept its size."
+          summary: "The backup {{ $labels.job_id }} has saved a volume that has lost data: `mesoctl job logs {{ $labels.job_id }}` names the backup from before, and shows how to restore it or accept the loss."
 
       - alert: MesoctlJobBlocked
         expr: max by (job, job_id, role) (mesoctl_services_job_problem{problem=~"secret-unavailable|unplaced|run-skipped"}) == 1

@@ -15,10 +15,19 @@ export interface Snapshot extends BackupOrigin, Pick<BackupVolume, 'app' | 'name
   readonly bytes: number;
   /** True if the clone's volumes have been empty at each of their backups. */
   readonly isBlank?: boolean;
-  /** The id of the last backup before a collapse in size that is still unresolved. */
-  readonly shrunkFrom?: string | undefined;
+  /** The generation that the clone gave the volume's identity. Releases before 0.5.0 record none. */
+  readonly diskGeneration?: number | undefined;
+  /** Set if the volume had lost data, which no operator had accepted or restored. */
+  readonly loss?: BackupLoss | undefined;
   /** Whether the repository has every volume of the clone. */
   readonly isComplete: boolean;
+}
+
+export interface BackupLoss {
+  /** The kind of the latest loss. Undefined if 0.4.0 has suspected it from the volume's size. */
+  readonly kind: 'emptied' | 'older' | undefined;
+  /** The id of the last backup before the first loss, and after further losses also that before the latest one. */
+  readonly retained: readonly string[];
 }
 
 export interface SnapshotListing {
@@ -28,6 +37,21 @@ export interface SnapshotListing {
   readonly unreadable: readonly string[];
   /** restic's error, if it may mean that the repository does not exist. */
   readonly missingRepository?: string | undefined;
+}
+
+const LOSS_PHRASES = { emptied: 'was emptied', older: 'went back to an older disk', shrunk: 'shrank' };
+
+/** Returns text such as "was emptied after backup 1a2b3c4d". */
+export function describeBackupLoss({ kind, retained: [first, latest] }: BackupLoss): string {
+  const phrase = LOSS_PHRASES[kind ?? 'shrunk'];
+  return latest
+    ? `lost data after backup ${first}, and ${phrase} after backup ${latest}`
+    : `${phrase} after backup ${first}`;
+}
+
+/** Whether the operator has accepted a loss of the backup's volume that happened after the backup. */
+export function isBeforeAcceptedLoss({ diskGeneration = 0 }: Snapshot, loss: BackupVolume['loss']): boolean {
+  return loss?.isAccepted === true && diskGeneration <= loss.lastGeneration;
 }
 
 /** Whether both values are known, and differ. */

@@ -11,10 +11,10 @@ export const BACKUP_PLAN_VARIABLE = 'MESOCTL_BACKUP_PLAN';
 export const BACKUP_SECRET_VARIABLE = 'MESOCTL_BACKUP_SECRET';
 /** The environment variable that lets a run create the restic repository. Only `volume backup --init` sets it. */
 export const BACKUP_INIT_VARIABLE = 'MESOCTL_BACKUP_INIT';
-/** The environment variable with which `volume backup --accept-shrink` accepts a collapse in a volume's size. */
+/** The environment variable with which `volume backup --accept-shrink` accepts the losses of the volumes. */
 export const BACKUP_SHRINK_VARIABLE = 'MESOCTL_BACKUP_ACCEPT_SHRINK';
-/** The exit status of a backup that was saved, but found a collapse in a volume's size. Its run succeeds. */
-export const BACKUP_SHRUNK_STATUS = 65;
+/** The exit status of a backup that was saved, but of a volume that has lost data. Its run succeeds. */
+export const BACKUP_AFTER_LOSS_STATUS = 65;
 
 /** The environment variable that holds a `BackupRead` as JSON. The task then reads the repository, and saves nothing. */
 export const BACKUP_READ_VARIABLE = 'MESOCTL_BACKUP_READ';
@@ -52,6 +52,19 @@ export interface BackupVolume {
   readonly data?: ArchivedVersion | undefined;
   /** When this copy became the current one of its lineage, in Unix ms. */
   readonly since?: number | undefined;
+  /** True if the volume has `protect: false`, so that no loss of its data is reported. */
+  readonly isCache?: true | undefined;
+  /** The latest loss that the scheduler knows of. */
+  readonly loss?:
+    | {
+        readonly kind: 'emptied' | 'older';
+        /** The highest generation that is known to have had the data. */
+        readonly lastGeneration: number;
+        readonly isAccepted?: true | undefined;
+        /** The `emptiedAt` that the scheduler knows. An acceptance does not cover a higher one. */
+        readonly emptiedAt?: number | undefined;
+      }
+    | undefined;
   /** The user of the volume's tasks, for mapping file owners. An empty name stands for the framework's user. */
   readonly user?: { readonly name: string; readonly isContainerRoot: boolean } | undefined;
 }

@@ -1,6 +1,7 @@
 /**
  * Release 0.2.0 creates a project, and 0.3.0 backs it up. Steps 3 and 4 of docs/recover/lost-cluster.md then run as written
- * on a new cluster of this build. disaster-recovery.test.ts covers steps 1 and 2, which read no backup.
+ * on a new cluster of this build. disaster-recovery.test.ts covers steps 1 and 2, which read no backup. The last steps
+ * mix the backups, agents and commands of 0.4.0 with those of this build.
  */
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,9 +16,15 @@ import { mesoctlPath, projectRoot } from '../harness/process.mjs';
 import { createSteps } from '../harness/steps.js';
 import { busyboxLayer } from '../images/layers.js';
 import { tar } from '../unit/fetcher/archives.js';
-import { BUILD_TIMEOUT_MS, checkOutRelease, RELEASE_0_2_SECRETS, RELEASE_0_3 } from '../upgrade/released.js';
+import {
+  BUILD_TIMEOUT_MS,
+  checkOutRelease,
+  RELEASE_0_2_SECRETS,
+  RELEASE_0_3,
+  RELEASE_0_4,
+} from '../upgrade/released.js';
 
-vi.setConfig({ testTimeout: 600_000, hookTimeout: 2 * BUILD_TIMEOUT_MS });
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 3 * BUILD_TIMEOUT_MS });
 
 const PAGE = readFileSync(join(projectRoot, 'docs/recover/lost-cluster.md'), 'utf8');
 const service = (...volumes: string[]) => ({
@@ -78,6 +85,7 @@ beforeAll(async () => {
   const paths = {
     '0.2.0': (await checkOutRelease(RELEASE_0_2_SECRETS)).binPath,
     '0.3.0': (await checkOutRelease(RELEASE_0_3)).binPath,
+    '0.4.0': (await checkOutRelease(RELEASE_0_4)).binPath,
     current: mesoctlPath,
   };
   for (const [version, path] of Object.entries(paths)) {
@@ -140,13 +148,53 @@ step('the page restores both volumes, although the same file now creates a share
   expect(await run('current', commandsOf('4.'))).toContain('Saved shop:data');
 });
 
-step('the backup of a wiped volume warns, and 0.3.0 restores the backup before it', async () => {
+step('the backup of an emptied volume warns, and 0.3.0 restores the backup before it', async () => {
   const output = await run(
     'current',
-    `mesoctl app exec shop/db -- sh -c 'echo 1 >/data/rows'; mesoctl volume backup shop:data`,
+    `mesoctl app exec shop/db -- rm /data/rows; mesoctl app restart shop/db
+    mesoctl app exec shop/db -- sh -c 'seq 50001 99999 >/data/rows'; mesoctl volume backup shop:data`,
   );
-  const [, restore, accept] = /has shrunk .* run "(.*)", or run "(.*)"/.exec(output) ?? expect.unreachable(output);
-  expect(await run('current', 'mesoctl why project shop')).toMatch(/lost\s+most\s+of\s+its\s+data/);
+  const [, id, restore, accept] =
+    /was emptied after backup (\w+).* run "(.*)", or run "(.*)"/.exec(output) ?? expect.unreachable(output);
+  for (const command of ['problem list --json || true', 'volume backups shop --env-file backup.env'])
+    expect(await run('current', `mesoctl ${command}`)).toContain(`was emptied after backup ${id}`);
   await run('current', `${accept}; mesoctl project stop shop`);
   await run('0.3.0', `${restore} --env-file backup.env; mesoctl volume export shop:data | tar -xO | grep -x 50000`);
+});
+
+const MAIL =
+  '{kind: app, name: mail, image: busybox, cmd: sleep 9999, grace: 1s, volumes: {/spool: 10M}, backup: {secret: shop/backup, keep: {last: 1}}}';
+const backUpMail = async (version: string, script: string) => {
+  const output = await run(version, `mesoctl app exec mail -- sh -c '${script}'; mesoctl volume backup mail`);
+  return /Backup (\w+) is complete/.exec(output)?.[1] ?? expect.unreachable(output);
+};
+const listMail = async (version: string) =>
+  (await run(version, 'mesoctl volume backups mail --env-file backup.env -o name')).split('\n');
+let full = '';
+
+step('an agent of 0.4.0 marks a volume that has shrunk, and a current one retains that backup', async () => {
+  await upgrade('0.4.0', cluster.agents);
+  await run('0.4.0', `echo '${MAIL}' | mesoctl app deploy -`);
+  full = await backUpMail('0.4.0', 'seq 50000 >/spool/queue');
+  await backUpMail('0.4.0', 'echo 1 >/spool/queue');
+  expect(await run('current', 'mesoctl problem list --json || true')).toMatch(/backup-after-loss/);
+  await upgrade('current', cluster.agents);
+  const newest = await backUpMail('current', 'echo 2 >/spool/queue');
+  for (const version of ['0.4.0', 'current']) expect(await listMail(version)).toEqual([newest, full]);
+});
+
+step('each release restores the backups with and without a generation, and a restore ends the loss', async () => {
+  const restore = (id: string) => `mesoctl volume restore mail ${id} --replace --env-file backup.env
+    mesoctl volume export mail | tar -xO | tail -n1`;
+  await run('current', 'mesoctl app scale mail 0');
+  for (const version of ['0.3.0', '0.4.0', 'current']) {
+    const output = await run(version, restore(''));
+    expect(output).toMatch(/^2$/m);
+    if (version !== '0.3.0') expect(output).toMatch(new RegExp(`Warning: .* backup ${full}`));
+    expect(await run(version, restore(full))).toMatch(/^50000$/m);
+  }
+  await run('current', 'mesoctl app scale mail 1');
+  const newest = await backUpMail('current', 'true');
+  expect(await listMail('current')).toEqual([newest]);
+  expect(await run('current', 'mesoctl problem list --json || true')).not.toContain('backup-after-loss');
 });

@@ -269,7 +269,7 @@ tests:
         values: "1x30"
       - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/db", role="*", problem="backup-stale"}'
         values: "1x30"
-      - series: 'mesoctl_services_job_problem{job="s", instance="a", job_id="spool.backup-1", role="*", problem="backup-shrunk"}'
+      - series: 'mesoctl_services_job_problem{job="s", instance="a", job_id="spool.backup-1", role="*", problem="backup-after-loss"}'
         values: "1x30"
       - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/api", role="*", problem="secret-unavailable"}'
         values: "1x30"
@@ -279,7 +279,7 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples:
-          - { labels: '{alertname="MesoctlBackupShrunk"}', value: 1 }
+          - { labels: '{alertname="MesoctlBackupAfterLoss"}', value: 1 }
           - { labels: '{alertname="MesoctlBackupStale"}', value: 1 }
           - { labels: '{alertname="MesoctlDeploymentIncomplete"}', value: 1 }
           - { labels: '{alertname="MesoctlJobBlocked"}', value: 1 }

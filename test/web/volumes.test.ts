@@ -161,6 +161,18 @@ test('hides a volume and its use from another team, and shows a hostile name as 
   await page.getByRole('heading', { level: 1, name: HOSTILE }).waitFor();
 });
 
+test('names the backup before a loss, and offers to accept the loss with the next backup', async ({ web }) => {
+  const backups = [{ ...BACKUP, id: '5e1f00aa', loss: `was emptied after backup ${BACKUP.id}` }, BACKUP];
+  const { errors, page, requestsFor } = await openWithFakeBackups(web.browser, 'shop:data', { backups }, SHOP);
+  await page.getByText(`The volume was emptied after backup ${BACKUP.id}`).waitFor();
+  await press(page, 'Back up now…');
+  await page.getByLabel(/Accept that the volume has lost data/).check();
+  await press(page, 'Back up');
+  await activityOf(page).getByText('1M of 5M').waitFor();
+  expect(requestsFor('backUpVolume')).toMatchObject([{ volume: 'shop:data', acceptShrink: true }]);
+  expect(errors).toEqual([]);
+});
+
 test('creates the repository with the first backup, and lists the backups without polling', async ({ web }) => {
   const list = { backups: [], missingRepository: HOSTILE };
   const { errors, finish, page, requestsFor } = await openWithFakeBackups(web.browser, 'shop:data', list, SHOP);

@@ -17,7 +17,10 @@ export default class VolumeBackup extends BaseCommand {
   static override args = backupArgs;
   static override flags = {
     init: Flags.boolean({ summary: 'create the repository first; only for a new one', exclusive: ['detach'] }),
-    'accept-shrink': Flags.boolean({ summary: 'accept that a volume has lost most of its data', exclusive: ['init'] }),
+    'accept-shrink': Flags.boolean({
+      summary: 'accept that a volume was emptied or is on an older disk',
+      exclusive: ['init'],
+    }),
     detach: Flags.boolean({ char: 'd', summary: 'print the IDs of the runs, and do not wait' }),
   };
 

@@ -1,6 +1,7 @@
 /** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
 
 import type { ContainerNeed } from '../../security/rules/team-policy.js';
+import type { BackupVolume } from '../../wire/backup-task.js';
 import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout, VersionTarget } from '../records/apps.js';
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../records/instances.js';
 import type { Job, Run, RunMember } from '../records/jobs.js';
@@ -283,6 +284,10 @@ export interface VolumeReport
   readonly isUnrestored?: true | undefined;
   /** Set for a spare on which its app would not start again: whether it is older than a copy that the app would use. */
   readonly surplus?: 'older' | 'newer' | undefined;
+  /** The volume's `protect` key. */
+  readonly protect?: boolean | undefined;
+  /** The volume's latest loss, and whether an operator has accepted it. */
+  readonly loss?: BackupVolume['loss'];
   /** The job that backs the volume up, and the start of the last run that saved it, in Unix ms. */
   readonly backup?: { readonly jobId: string; readonly lastAt?: number | undefined } | undefined;
   /** Set while a loss of the volume's data awaits an operator. `reason` describes it. */

@@ -7,7 +7,7 @@
 import { backoffMs } from '../../base/backoff.js';
 import { shallowMerge } from '../../base/merged.js';
 import { exitStatusOf } from '../../client/task-exit.js';
-import { BACKUP_PLAN_VARIABLE, BACKUP_SHRUNK_STATUS } from '../../wire/backup-task.js';
+import { BACKUP_AFTER_LOSS_STATUS, BACKUP_PLAN_VARIABLE } from '../../wire/backup-task.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import { isImageFailure, parseFailureCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -226,7 +226,7 @@ export function endTask(run: Run, { isExcused, reason, state }: TaskEnd, at: num
   const outcome = { ...result, endCause: endCauseOf(taskEnd, result) };
   const ended = withAgentLost(isGangMember ? { ...run, ...outcome, taskEnd } : shallowMerge(run, outcome), isLost);
   const isPreempted = reason === 'REASON_CONTAINER_PREEMPTED';
-  const isSaved = ended.exitStatus === BACKUP_SHRUNK_STATUS && BACKUP_PLAN_VARIABLE in run.spec.run.env;
+  const isSaved = ended.exitStatus === BACKUP_AFTER_LOSS_STATUS && BACKUP_PLAN_VARIABLE in run.spec.run.env;
   if ((state === 'TASK_FINISHED' || isSaved) && !isPreempted) return finishRun(ended, 'succeeded', at);
   const ending = run.ending ?? (reason === 'REASON_MAX_COMPLETION_TIME_REACHED' ? 'timed-out' : undefined);
   if (ending === 'requeued' || (ending !== undefined && isBeingRequeued({ ...run, ending })))

@@ -69,7 +69,7 @@ export const SEVERITIES = {
   /** A job skips its scheduled runs because an earlier run has not ended. */
   'run-skipped': 'waiting',
   /** A backup job has saved a volume whose size has collapsed, which may be an accident or by design. */
-  'backup-shrunk': 'waiting',
+  'backup-after-loss': 'waiting',
   /** Despite `backup`, an app or job has a mount that no backup can cover, or a volume without a backup so far. */
   'backup-missing': 'waiting',
   /** A reservation or a volume belongs to no app, and is retained until an operator deletes it. */

@@ -9,7 +9,7 @@ import { dueTimeText } from '../../services/api/messages/due-time.js';
 import { describePlan, shortRunName } from '../../services/api/messages/queue-messages.js';
 import type { JobReport, RunReport } from '../../services/api/reports.js';
 import { findDecidingRun, usesJobCommand } from '../../services/records/jobs.js';
-import { BACKUP_SHRUNK_STATUS } from '../../wire/backup-task.js';
+import { BACKUP_AFTER_LOSS_STATUS } from '../../wire/backup-task.js';
 import type { Response_List } from '../../wire/gen/mesoctl-api.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { isRunActive, isSuspended, memberCountsText, runMessageText } from '../fields/services/job.js';
@@ -29,18 +29,14 @@ export async function explainJob(
 ): Promise<WhyExplanation> {
   const run = report.awaitedSecret === undefined ? findExplainedRun(report) : undefined;
   // Only the run of a backup succeeds with this status.
-  const collapse =
+  const loss =
     run?.state === 'succeeded' &&
-    run.exitStatus === BACKUP_SHRUNK_STATUS &&
-    toEvidence('The saved volume has lost most of its data.', {
-      text: 'Restore it or accept its size, as the log describes.',
+    run.exitStatus === BACKUP_AFTER_LOSS_STATUS &&
+    toEvidence('The saved volume has lost data, so an earlier backup is retained.', {
+      text: 'Restore that backup or accept the loss, as the log describes.',
       commands: [sh`mesoctl job logs ${run.jobId}`],
     });
-  return withEvidence(
-    explainJobState(report, nowMs),
-    collapse,
-    run && (await queryCluster(run, client, nowMs, signal)),
-  );
+  return withEvidence(explainJobState(report, nowMs), loss, run && (await queryCluster(run, client, nowMs, signal)));
 }
 
 /** Returns the run that the report's verdict is about. A client can narrow a report to one run and its verdict. */

@@ -15,6 +15,8 @@ export interface BackupRow {
   readonly instance: string;
   readonly volume: string;
   readonly bytes: number;
+  /** Set if the volume had lost data before this backup, such as "was emptied after backup 1a2b3c4d". */
+  readonly loss?: string | undefined;
 }
 
 export interface BackupList {
@@ -87,7 +89,7 @@ interface RestoreConsent {
 export type BackupRequest =
   /** Runs a job on an agent, and takes a few seconds. Send it when the user asks or a backup ends, and do not poll it. */
   | { readonly ask: 'listBackups'; readonly volume: string }
-  /** `init` creates the repository first. `acceptShrink` accepts that the volume has lost most of its data. */
+  /** `init` creates the repository first. `acceptShrink` accepts that the volume has lost data. */
   | { readonly ask: 'backUpVolume'; readonly volume: string; readonly init?: boolean; readonly acceptShrink?: boolean }
   /** Changes nothing. It also runs a job. */
   | ({ readonly ask: 'planRestore' } & RestoreChoice)

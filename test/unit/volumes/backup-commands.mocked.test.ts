@@ -127,20 +127,32 @@ it('warns if a restore takes only part of a backup', async () => {
   expect(await restore('shop:wal')).toContain('backup new also has shop:data');
 });
 
-it.each([
-  ['shrunk', { shrunkFrom: 'old' }, {}],
-  ['recreated', {}, { data: { ...data, id: 'y' } }],
-])('restores the newest backup of a %s volume, and names the larger one', async (_, after, before) => {
-  world.snapshots = [...backupOf('new', after), ...backupOf('old', { bytes: 1e6, timeMs: 1, ...before })];
-  expect(await restore('shop')).toMatch(/in backup new, but had .* in backup old/);
+it('restores the newest backup of a recreated volume, and names that of the former one whatever its size', async () => {
+  world.snapshots = [...backupOf('new'), ...backupOf('old', { bytes: 1, timeMs: 1, data: { ...data, id: 'y' } })];
+  expect(await restore('shop')).toMatch(/backup new of shop:data is of a new volume .* backup old/);
   expect(await restore('shop', 'new')).not.toContain('Warning');
+  world.fields = { data: { protect: false }, wal: { protect: false } };
+  expect(await restore('shop')).not.toContain('Warning');
+});
+
+it('names the backup before a loss in the list and the restore, which needs an ID if the volume is protected', async () => {
+  const loss = { kind: 'emptied', retained: ['old'] };
+  world.snapshots = [...backupOf('new', { loss }), ...backupOf('old', { timeMs: 1 })];
+  await listBackups('shop', {} as never);
+  expect(world.lines[0]).toMatch(/^new .* was emptied after backup old$/);
+  expect(await restore('shop')).toContain('shop:data was emptied after backup old');
+  world.fields = { wal: { protect: true } };
+  await expect(restore('shop')).rejects.toMatchObject({
+    suggestions: ['mesoctl volume restore shop old --replace', 'mesoctl volume restore shop new --replace'],
+  });
+  expect(world.lines).toEqual([]);
 });
 
 it('lists the backups of an excluded volume, with the part of the id that differs between clusters', async () => {
   world.exclude = ['wal'];
   world.snapshots = backupOf('new', { cluster: 'services-db97ce8aa674' });
   await listBackups('shop', {} as never);
-  expect(world.lines[1]).toMatch(/shop:wal .* db97ce8aa674$/);
+  expect(world.lines[1]).toMatch(/shop:wal .* db97ce8aa674 -$/);
 });
 
 it('lists the backups of a volume that no service of the project mounts any more', async () => {

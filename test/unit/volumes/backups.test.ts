@@ -7,7 +7,7 @@ import type { CheckEndedEvent, CheckRequest } from '../../../src/daemon/agent/co
 import { BackupTasks } from '../../../src/daemon/agent/shell/backup-tasks.js';
 import { CheckRunner } from '../../../src/daemon/agent/shell/checks/checks.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
-import { requestClone } from '../../../src/runtime/volumes/backup/clone-socket.js';
+import { reportLoss, requestClone } from '../../../src/runtime/volumes/backup/clone-socket.js';
 import { RESTIC_STATUS, Restic } from '../../../src/runtime/volumes/backup/restic.js';
 import { readResticSettings, redact } from '../../../src/runtime/volumes/backup/restic-settings.js';
 import { type BackupRun, runBackup } from '../../../src/runtime/volumes/backup/run-backup.js';
@@ -146,6 +146,8 @@ describe('a backup task', () => {
     const prepared = await tasks.prepare({ framework: { id: { value }, name: '', user: '' } }, spec, undefined, []);
     expect(JSON.stringify(prepared)).not.toContain('own-code');
     await expect(requestClone(sandboxDir, new AbortController().signal)).rejects.toThrow(outcome);
+    await reportLoss(sandboxDir, 'lost\n100% of "é"', new AbortController().signal);
+    expect([tasks.finish({ containerId: 'c' }).cause, tasks.has('c')]).toEqual(['lost 100% of "é"', false]);
   });
 });
 
@@ -282,8 +284,8 @@ describe('a run with an earlier backup', () => {
     expect(await backUp({}, { keep: { last: 2 } })).toMatch(/--keep-last=2$/);
   });
 
-  it('removes nothing if the volumes are empty or a snapshot is unreadable', async () => {
-    expect(await backUp({ entries: 1 })).toMatch(/^backup .*$/);
+  it('retains the last backup of a volume that is now empty, and all if a snapshot is unreadable', async () => {
+    expect(await backUp({ entries: 1 })).toMatch(/ --keep-tag=backup=b$/);
     expect(await backUp({ unreadable: ['5c'] })).toMatch(/^backup .*\ncannot read the earlier snapshots 5c.*$/);
   });
 
@@ -311,20 +313,15 @@ describe('a run with an earlier backup', () => {
     expect(await backUp({ entries: 1 }, { volumes, predecessors: ['x'] })).toMatch(/restore backup b$/);
   });
 
-  const MB = 2 ** 20;
   const version = (id: string) => ({ data: { id, generation: 1 } });
   const holding = (id: string) => ({ volumes: [{ id: 'v', app: 'db', instance: 'a', name: 'data', ...version(id) }] });
 
-  it('saves a volume whose size has collapsed, warns, and retains the backup before it', async () => {
-    const earlier = { bytes: 3 * MB, ...version('x') };
-    const logged: string[] = [];
-    const log = (line: string) => void logged.push(line);
-    expect(await backUp({ bytes: 32, earlier }, { ...holding('x'), log })).toMatch(
-      /^backup .*shrunkFrom=b\nprune\nforget .*--keep-tag=backup=b$/,
-    );
-    expect(logged.join()).toMatch(/shrunk .*restore db b --replace.*backup db --accept-shrink/);
-    expect(await backUp({ bytes: MB, earlier }, holding('x'))).toMatch(/\nforget .*1d$/);
-    expect(await backUp({ bytes: 32, earlier }, holding('other'))).toMatch(/^backup (?!.*shrunkFrom).*\nprune/);
+  it('saves a new, empty volume if it is a cache or the operator accepts it', async () => {
+    const volume = { id: 'w', app: 'db', instance: 'b', name: 'data', since: 5 };
+    for (const run of [{ volumes: [{ ...volume, isCache: true as const }] }, { volumes: [volume], acceptsLoss: true }])
+      expect(await backUp({ entries: 1 }, run)).toMatch(/^backup .*,blank=true$/);
+    const older = [snapshot('c', { instance: 'b', isBlank: true })];
+    expect(await backUp({ entries: 1, older }, { volumes: [volume] })).toMatch(/^backup .*,blank=true\n/);
   });
 
   it('warns of an empty volume while another cluster backs up one of its name', async () => {
@@ -335,27 +332,15 @@ describe('a run with an earlier backup', () => {
     expect(logged[0]).toMatch(/^Warning: .* another cluster.*restore backup b$/);
   });
 
-  it.each([1, 2])(
-    'reports a collapse to %i entries by its status, if the scheduler knows that status',
-    async (entries) => {
-      const collapsed = { bytes: 0, entries, earlier: { bytes: 3 * MB } };
-      expect(await backUp(collapsed, { cluster: 'c' })).toMatch(/\nstatus 65$/);
-      for (const run of [{}, { cluster: 'c', acceptsShrink: true }])
-        expect(await backUp(collapsed, run)).not.toContain('status');
-    },
-  );
+  it('reports a loss by its status only if the scheduler knows that status', async () => {
+    expect(await backUp({ entries: 1 }, { cluster: 'c' })).toMatch(/\nstatus 65$/);
+    expect(await backUp({ entries: 1 })).not.toContain('status');
+  });
 
-  it('retains the backup before a collapse, until the data is back or the size is accepted', async () => {
-    const collapsed = {
-      earlier: { bytes: 32, shrunkFrom: 'a1' },
-      older: [snapshot('a1', { instance: 'a', bytes: 3 * MB })],
-    };
-    expect(await backUp({ ...collapsed, bytes: MB })).toMatch(
-      /^backup .*shrunkFrom=a1\nprune\nforget .*--keep-tag=backup=a1$/,
-    );
-    const resolved = /^backup (?!.*shrunkFrom).*\nprune\nforget/;
-    expect(await backUp({ ...collapsed, bytes: 2 * MB })).toMatch(resolved);
-    expect(await backUp({ ...collapsed, bytes: 32 }, { acceptsShrink: true })).toMatch(resolved);
+  it('finds no loss if the volume now holds other data', async () => {
+    const repository = { entries: 1, earlier: version('x') };
+    expect(await backUp(repository, holding('x'))).toMatch(/^backup .*,loss=emptied,shrunkFrom=b\n/);
+    expect(await backUp(repository, holding('y'))).not.toContain('shrunkFrom');
   });
 
   it('keeps the last backup of data that an import has replaced, or whose volume has left the set', async () => {

@@ -159,8 +159,8 @@ it.each([SHARED, OWN])('recovers %s without an ID only if the clusters succeeded
   ]);
 });
 
-it('takes the newest backup after a collapse in size, unless an ID is given', () => {
-  const all = [saved('f2', SHARED, { shrunkFrom: 'f1' }), saved('f1', SHARED)];
+it('takes the newest backup after a loss, unless an ID is given', () => {
+  const all = [saved('f2', SHARED, { loss: { kind: 'emptied', retained: ['f1'] } }), saved('f1', SHARED)];
   expect(restore([owner(SHARED)], all)).toEqual(['f2']);
   expect(restore([owner(SHARED)], all, { id: 'f1' })).toEqual(['f1']);
 });

@@ -40,7 +40,7 @@ const DATA_PROBLEMS: readonly ServiceProblem['code'][] = [
   'data-left-behind',
   'volume-unavailable',
   'backup-missing',
-  'backup-shrunk',
+  'backup-after-loss',
   'backup-stale',
 ];
 

@@ -7,7 +7,7 @@ import { resolveBackupScope } from '../../../views/operations/volumes/backup-sco
 import { selectBackups } from '../../../views/operations/volumes/restore-plan.js';
 import { runBackups } from '../../../views/operations/volumes/run-backups.js';
 import type { VolumeCatalog } from '../../../views/operations/volumes/volume-catalog.js';
-import type { Snapshot } from '../../../wire/backup-snapshot.js';
+import { describeBackupLoss, type Snapshot } from '../../../wire/backup-snapshot.js';
 import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
 import { openConsole } from '../../shared/output/console.js';
 import { send, withServicesSession } from '../../shared/sessions/services-session.js';
@@ -49,7 +49,9 @@ export async function listBackups(
         textColumn('size', 3, ({ bytes }) => formatBytes(bytes)),
         textColumn('role', 4, ({ role }) => role),
         textColumn('cluster', 4, ({ cluster }) => cluster?.slice(-12) ?? '-'),
+        textColumn('loss', 1, ({ loss }) => (loss ? describeBackupLoss(loss) : '-')),
       ],
+      optionalColumns: { loss: ({ loss }) => loss !== undefined },
       nameOf: ({ backup }) => backup,
       recordOf: backupToJson,
       empty: { text: `No backups of "${reference}".`, hint: sh`Next: mesoctl volume backup ${reference}` },
@@ -79,6 +81,7 @@ export function backupToJson({
   bytes,
   cluster,
   instance,
+  loss,
   name,
   role,
   snapshotId,
@@ -94,5 +97,6 @@ export function backupToJson({
     role,
     snapshot: snapshotId,
     cluster: cluster ?? null,
+    loss: loss ? { kind: loss.kind ?? 'shrunk', earlier_backups: loss.retained } : null,
   };
 }

@@ -269,8 +269,8 @@ export class AgentShell {
   }
 
   /** Reports a container exit and resolves once it is durable. Must not be called before `recover`. */
-  async onTerminated(termination: ContainerTermination): Promise<void> {
-    this.backups.release(termination.containerId);
+  async onTerminated(reported: ContainerTermination): Promise<void> {
+    const termination = this.backups.finish(reported);
     this.#options.clones.forget(termination.containerId);
     if (this.#commandChecks.onTerminated(termination)) return;
     const { core, sandboxes } = this.#options;

@@ -6,7 +6,7 @@
 import { isSea } from 'node:sea';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { buildNodeArgsAndEnv } from '../../../base/system/node-command.js';
-import type { ContainerSpec } from '../../../runtime/containerizer.js';
+import type { ContainerSpec, ContainerTermination } from '../../../runtime/containerizer.js';
 import type { Owner } from '../../../runtime/sandbox/mkdir-beneath.js';
 import { awaitArchive } from '../../../runtime/volumes/backup/archive-socket.js';
 import { serveClone } from '../../../runtime/volumes/backup/clone-socket.js';
@@ -46,6 +46,8 @@ interface TaskSocket {
 export class BackupTasks {
   /** The tasks' sockets, by container id. */
   readonly #sockets = new Map<string, TaskSocket>();
+  /** The losses that the tasks have reported, by container id. */
+  readonly #losses = new Map<string, string>();
 
   constructor(
     private readonly clones: Pick<VolumeClones, 'with'>,
@@ -117,7 +119,15 @@ export class BackupTasks {
     return this.#sockets.has(containerId);
   }
 
+  /** Releases the container's socket, and returns its termination with the loss that it has reported as the cause. */
+  finish(termination: ContainerTermination): ContainerTermination {
+    const loss = this.#losses.get(termination.containerId);
+    this.release(termination.containerId);
+    return loss === undefined ? termination : { ...termination, cause: termination.cause ?? loss };
+  }
+
   release(containerId: string): void {
+    this.#losses.delete(containerId);
     this.#sockets.get(containerId)?.close();
     this.#sockets.delete(containerId);
   }
@@ -132,20 +142,21 @@ export class BackupTasks {
     owner: Owner | undefined,
     expected: readonly ExpectedVolume[],
   ): Promise<() => void> {
-    const { sandboxDir, user } = spec;
+    const { containerId, sandboxDir, user } = spec;
     const admit = (sources: readonly { readonly volume: Volume }[], access: 'clone' | 'read') =>
       this.identities.admit(
         sources.map(({ volume }) => ({ volume, access })),
         expected,
       );
     if (expected.length > 0) await admit(this.#readPlan(framework, spec).sources, 'read');
-    return serveClone(sandboxDir, owner, (signal, use) => {
+    const withClone: Parameters<typeof serveClone>[2] = (signal, use) => {
       const { maxPauseMs, sources } = this.#readPlan(framework, spec);
       const runAs = user === undefined || owner?.uid === 0 ? undefined : [user];
       return this.clones.with({ sources, maxPauseMs, runAs, signal }, async (clone) =>
         use({ ...clone, identities: await admit(sources, 'clone') }),
       );
-    });
+    };
+    return serveClone(sandboxDir, owner, withClone, (text) => this.#losses.set(containerId, text));
   }
 
   /** Throws if the plan names a volume that the task may not clone. */

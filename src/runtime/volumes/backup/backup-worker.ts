@@ -15,7 +15,7 @@ import {
 } from '../../../wire/backup-task.js';
 import { startProcessTiedToParent } from '../../process/tied-process.js';
 import { offerArchive } from './archive-socket.js';
-import { requestClone } from './clone-socket.js';
+import { reportLoss, requestClone } from './clone-socket.js';
 import { dumpSnapshot, listSnapshots } from './read-backups.js';
 import { Restic } from './restic.js';
 import { readResticSettings } from './restic-settings.js';
@@ -49,11 +49,12 @@ async function main(signal: AbortSignal): Promise<void> {
     ...JSON.parse(plan),
     role,
     createsRepository: Boolean(process.env[BACKUP_INIT_VARIABLE]),
-    acceptsShrink: Boolean(process.env[BACKUP_SHRINK_VARIABLE]),
+    acceptsLoss: Boolean(process.env[BACKUP_SHRINK_VARIABLE]),
     restic,
     clone: () => requestClone('.', signal),
     sleep: (ms) => delay(ms, undefined, { signal }),
     log,
+    reportLoss: (text) => reportLoss('.', text, signal),
   });
 }
 

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
-import type { Snapshot } from '../../../wire/backup-snapshot.js';
+import type { BackupLoss, Snapshot } from '../../../wire/backup-snapshot.js';
 import { readArchivedVersion } from '../../../wire/volume-transfer.js';
 import { captureStderrTail, startProcess } from '../../process/start-process.js';
 import { type ResticSettings, redact } from './restic-settings.js';
@@ -43,13 +43,25 @@ export function formatTags(values: Readonly<Record<string, boolean | number | st
 
 function parseSnapshot({ id, tags = [], time }: ResticSnapshot) {
   const values = Object.fromEntries(new URLSearchParams(tags.join('&')));
-  const { app = '', backup = '', cluster, instance = '', lineage, name = '', role = '', shrunkFrom } = values;
+  const { app = '', backup = '', cluster, instance = '', lineage, name = '', role = '' } = values;
   const [bytes, parts, since] = [Number(values.bytes), Number(values.parts), Number(values.since ?? 0)];
   const version = { id: values.data, generation: Number(values.generation), isFinal: 'final' in values };
   const rank = values.rank === undefined ? undefined : Number(values.rank);
   const origin = { app, cluster, data: readArchivedVersion(version), instance, lineage, name, rank, role, since };
   const isBlank = 'blank' in values;
-  return { ...origin, backup, bytes, isBlank, parts, shrunkFrom, snapshotId: id, timeMs: Date.parse(time) };
+  const disk = { diskGeneration: Number(values.disk) || undefined, loss: parseLoss(values) };
+  return { ...origin, ...disk, backup, bytes, isBlank, parts, snapshotId: id, timeMs: Date.parse(time) };
+}
+
+/** Returns the tags that record a loss. The first retained backup is in `shrunkFrom`, where 0.4.0 looks for it. */
+export function toLossTags(loss: BackupLoss | undefined) {
+  return { loss: loss?.kind, shrunkFrom: loss?.retained[0], lostAgainAfter: loss?.retained[1] };
+}
+
+function parseLoss({ loss, lostAgainAfter, shrunkFrom }: Record<string, string | undefined>): BackupLoss | undefined {
+  if (!shrunkFrom) return undefined;
+  const kind = loss === 'emptied' || loss === 'older' ? loss : undefined;
+  return { kind, retained: lostAgainAfter ? [shrunkFrom, lostAgainAfter] : [shrunkFrom] };
 }
 
 export function resticStatusOf(error: unknown): unknown {

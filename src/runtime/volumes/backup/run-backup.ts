@@ -2,19 +2,42 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { getOrInsert } from '../../../base/get-or-insert.js';
 import { formatBytes, formatElapsedMs } from '../../../base/text/format.js';
-import { differ, findSuccessor, isSameHistory, type Snapshot } from '../../../wire/backup-snapshot.js';
-import { BACKUP_SHRUNK_STATUS, type BackupPlan, type BackupVolume, KEEP_PERIODS } from '../../../wire/backup-task.js';
+import {
+  type BackupLoss,
+  describeBackupLoss,
+  differ,
+  findSuccessor,
+  isSameHistory,
+  type Snapshot,
+} from '../../../wire/backup-snapshot.js';
+import {
+  BACKUP_AFTER_LOSS_STATUS,
+  type BackupPlan,
+  type BackupVolume,
+  KEEP_PERIODS,
+} from '../../../wire/backup-task.js';
 import type { RemoteClone } from './clone-socket.js';
-import { formatTags, mayBe, QUERY_TIMEOUT_MS, RESTIC_STATUS, type Restic, resticStatusOf } from './restic.js';
+import { findLoss } from './find-loss.js';
+import {
+  formatTags,
+  mayBe,
+  QUERY_TIMEOUT_MS,
+  RESTIC_STATUS,
+  type Restic,
+  resticStatusOf,
+  toLossTags,
+} from './restic.js';
 
 export interface BackupRun extends BackupPlan {
   readonly role: string;
   readonly createsRepository: boolean;
-  readonly acceptsShrink?: boolean;
+  readonly acceptsLoss?: boolean;
   readonly restic: Pick<Restic, 'list' | 'run' | 'save' | 'snapshots'>;
   clone(): Promise<RemoteClone>;
   sleep(ms: number): Promise<void>;
   log(line: string): void;
+  /** Has the agent add the text to the task's final status, from which the scheduler takes it for the problem. */
+  reportLoss?(text: string): Promise<void>;
 }
 
 const RETRY_MS = 10_000;
@@ -23,8 +46,6 @@ const LOCK_TIMEOUT_MS = 40 * 60_000;
 /** A running restic replaces its lock every five minutes, so a lock that lasts this long has lost its process. */
 const ABANDONED_LOCK_MS = 6 * 60_000;
 const PROGRESS_MS = 10_000;
-/** A volume of at least `minBytes` has collapsed below `share` of its last size, until it regains `recoveredShare`. */
-const COLLAPSE = { minBytes: 100 * 1024, share: 0.1, recoveredShare: 0.5 };
 const OPEN_ADVICE =
   'Check the server and the secret. Only if this repository has never existed, create it with "mesoctl volume backup APP --init".';
 
@@ -48,47 +69,49 @@ export async function runBackup(run: BackupRun): Promise<number> {
   if (uncovered.length > 0) log(`Warning: no backup covers ${uncovered.join(', ')}.`);
   const complete = all.filter((one) => one.isComplete && one.role === role);
   const clone = await run.clone();
-  const isEmpty = clone.sizes.every(({ entries }) => entries === 1);
-  const isBlank = isEmpty && earlier.every((one) => one.isBlank);
-  const collapses = volumes.map((volume, index) => findCollapse(run, complete, volume, clone.sizes[index]?.bytes ?? 0));
+  const isBlank = clone.sizes.every(({ entries }) => entries === 1) && earlier.every((one) => one.isBlank);
+  const losses = volumes.map((volume, index) => {
+    const cloned = { ...clone.identities?.[index], isEmpty: clone.sizes[index]?.entries === 1 };
+    return run.acceptsLoss ? undefined : findLoss(volume, cloned, historyOf({ ...volume, cluster }, complete));
+  });
   try {
-    if (isBlank) rejectEmptyReplacement(run, complete);
+    if (isBlank) rejectEmptyReplacement(run, complete, run.acceptsLoss || earlier.length > 0);
     log(`Cloned the volumes with a pause of ${formatElapsedMs(clone.pauseMs)}.`);
-    const marks = collapses.map((before) => ({ blank: isBlank, shrunkFrom: before?.backup }));
+    const marks = losses.map((loss, index) => {
+      const { backedUpAt, generation } = clone.identities?.[index]?.raised ?? {};
+      return { blank: isBlank, disk: backedUpAt ?? generation, ...toLossTags(loss) };
+    });
     await saveClone(run, clone, earlier[0]?.timeMs ?? 0, marks);
   } finally {
     clone.close();
   }
-  const pinned = collapses.flatMap((before) => before ?? []);
-  for (const before of pinned)
-    log(
-      `Warning: the volume "${before.name}" has shrunk from ${formatBytes(before.bytes)}, so backup ${before.backup} is retained. Stop its services and run "mesoctl volume restore ${before.app.split(':')[0]} ${before.backup} --replace", or run "mesoctl volume backup ${before.app} --accept-shrink"`,
-    );
+  const pinned = losses.flatMap((loss) => loss?.retained ?? []);
+  const warnings = volumes.flatMap((volume, index) => (losses[index] ? adviseOnLoss(volume, losses[index]) : []));
+  for (const warning of warnings) log(`Warning: ${warning}`);
   // Skip retention if a snapshot is unreadable, because its backup would look incomplete and be removed.
   if (unreadable.length > 0)
     throw new Error(
       `cannot read the earlier snapshots ${unreadable.join(', ')}, so none was removed: run "restic check"`,
     );
-  if (isEmpty && !isBlank) log('Warning: the volumes are empty, so no earlier backup was removed.');
-  else
-    await applyRetention(run, earlier, complete, pinned).catch((error: unknown) => {
-      if (!(error instanceof LockedError)) throw error;
-      log(`Warning: old backups stay until the next run, because ${error.message}`);
-    });
-  // A scheduler before 0.4.0, which names no cluster, would take this status for a failure.
-  return pinned.length > 0 && cluster !== undefined ? BACKUP_SHRUNK_STATUS : 0;
+  await applyRetention(run, earlier, complete, pinned).catch((error: unknown) => {
+    if (!(error instanceof LockedError)) throw error;
+    log(`Warning: old backups stay until the next run, because ${error.message}`);
+  });
+  // A scheduler before 0.4.0, which names no cluster, would take the status of a loss for a failure.
+  if (warnings.length === 0 || cluster === undefined) return 0;
+  await run.reportLoss?.(warnings.join('; '));
+  return BACKUP_AFTER_LOSS_STATUS;
 }
 
-/** Returns the last backup before the volume's data collapsed to `bytes`, unless that is accepted or repaired. */
-function findCollapse(run: BackupRun, complete: readonly Snapshot[], volume: BackupVolume, bytes: number) {
-  // Without an id, a recreated shared volume cannot be told from a moved one.
-  const history = complete.filter(
-    (one) => (one.data || one.instance === volume.instance) && continues({ ...volume, cluster: run.cluster }, one),
-  );
-  const [last] = history;
-  const before = history.find(({ backup }) => backup === last?.shrunkFrom) ?? last;
-  if (run.acceptsShrink || before === undefined || before.bytes < COLLAPSE.minBytes) return undefined;
-  return bytes < before.bytes * (before === last ? COLLAPSE.share : COLLAPSE.recoveredShare) ? before : undefined;
+function adviseOnLoss({ app, instance, name }: BackupVolume, loss: BackupLoss): string {
+  const owner = app.includes(':') ? app : `${app}/${instance}`;
+  const [retention, id] = loss.retained.length > 1 ? ['Both are', 'ID'] : ['That backup is', loss.retained[0]];
+  return `the volume "${name}" ${describeBackupLoss(loss)}. ${retention} retained. Stop its services and run "mesoctl volume restore ${owner.split(':')[0]} ${id} --replace", or run "mesoctl volume backup ${owner} --accept-shrink"`;
+}
+
+/** Returns the backups of the volume's data. Without an id, a recreated shared volume cannot be told from a moved one. */
+function historyOf(volume: BackupVolume & Pick<BackupPlan, 'cluster'>, complete: readonly Snapshot[]) {
+  return complete.filter((one) => (one.data || one.instance === volume.instance) && continues(volume, one));
 }
 
 function continues(later: Omit<BackupVolume, 'id'> & Pick<BackupPlan, 'cluster'>, earlier: Snapshot): boolean {
@@ -98,17 +121,20 @@ function continues(later: Omit<BackupVolume, 'id'> & Pick<BackupPlan, 'cluster'>
 /**
  * Throws if a new, empty volume has replaced one whose last backup has data. A successful run would appear as a fresh
  * backup of the lost data. Only warns if another cluster still backs that volume up, because both may be in use.
+ * An earlier backup of the empty volume shows that it was accepted.
  */
 function rejectEmptyReplacement(
   { cluster, log, predecessors, volumes }: BackupRun,
   complete: readonly Snapshot[],
+  isAccepted: boolean,
 ): void {
   const former = complete.filter(({ isBlank, lineage = '' }) => !isBlank && (predecessors?.includes(lineage) ?? true));
-  for (const { app, name, since = 0 } of volumes) {
+  for (const { app, name, since = 0 } of volumes.filter(({ isCache }) => !isCache)) {
     const last = former.find((one) => one.app === app && one.name === name);
     if (last === undefined || last.bytes === 0) continue;
     const advice = `If it replaces a lost one, use "mesoctl volume restore" to restore backup ${last.backup}`;
-    if (last.timeMs < since) throw new Error(`the new volume of ${app} is empty, so nothing was saved. ${advice}`);
+    if (last.timeMs < since && !isAccepted)
+      throw new Error(`the new volume of ${app} is empty, so nothing was saved. ${advice}`);
     if (differ(last.cluster, cluster))
       log(`Warning: the new volume of ${app} is empty, unlike that of another cluster. ${advice}`);
   }
@@ -171,20 +197,20 @@ async function applyRetention(
   run: BackupRun,
   earlier: readonly Snapshot[],
   complete: readonly Snapshot[],
-  pinned: readonly Snapshot[],
+  pinned: readonly string[],
 ): Promise<void> {
   const { keep, log, restic, role, volumes } = run;
   const policy = KEEP_PERIODS.flatMap((period) => (keep?.[period] ? `--keep-${period}=${keep[period]}` : []));
   if (policy.length === 0 || earlier.length === 0) return;
   // Keep everything from the last day, or a backup taken after data loss would replace that day's good one.
   if (KEEP_PERIODS.some((period) => period !== 'last' && keep?.[period])) policy.push('--keep-within=1d');
-  policy.push(...pinned.map(({ backup }) => `--keep-tag=backup=${backup}`));
+  policy.push(...pinned.map((backup) => `--keep-tag=backup=${backup}`));
   // Keep the last backup of data that this run has not saved: an import has replaced it, or its volume has left the set.
-  // If that data had collapsed, keep the backup from before as well.
+  // If that data had a loss, keep the backups from before as well.
   const backups = new Set(earlier.map(({ backup }) => backup));
   for (const one of complete.filter(({ backup }) => backups.has(backup)))
     if (!volumes.some((volume) => continues(volume, one)) && complete.find((last) => continues(last, one)) === one)
-      policy.push(...[one.backup, one.shrunkFrom ?? []].flat().map((backup) => `--keep-tag=backup=${backup}`));
+      policy.push(...[one.backup, ...(one.loss?.retained ?? [])].map((backup) => `--keep-tag=backup=${backup}`));
   const remove = (args: readonly string[]) => retryWhileLocked(run, () => restic.run(args), ABANDONED_LOCK_MS);
   // Prune first, so that a damaged repository fails the run while it still has its earlier backups. DESIGN.md explains
   // why `forget --prune` is unsafe.

@@ -6,7 +6,6 @@
 import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import { BACKUP_SHRUNK_STATUS } from '../../../wire/backup-task.js';
 import { canNeverStart, describeWaitReason } from '../../api/messages/queue-messages.js';
 import { describeVolumeWait } from '../../api/messages/reservation-messages.js';
 import { describeSecretUpdate, describeUnavailableSecret } from '../../api/messages/secret-messages.js';
@@ -34,6 +33,7 @@ import { backupNamesOf, backupSettingsOf, findSurplusCopies, isBackupJob } from 
 import { currentReleaseOf } from '../state/projects.js';
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-states.js';
 import { assessmentOf } from './app-facts.js';
+import { diagnoseBackupAfterLoss } from './backup-loss.js';
 import { findAppLossProblem } from './data-losses.js';
 import { summarizeInstances } from './instance-summary.js';
 import { findRequestProblem } from './request-problem.js';
@@ -296,7 +296,7 @@ export function findJobProblem(
   // problem is reported for that dependency's job.
   const newest = runs.find(isRunFinished);
   if (allRuns.every(isRunFinished) || newest?.state !== 'skipped' || newest.blockedBy !== undefined) {
-    const warning = diagnoseShrunkBackup(runs) ?? diagnoseMissingBackup(backupGaps, { spec, version });
+    const warning = diagnoseBackupAfterLoss(spec, runs) ?? diagnoseMissingBackup(backupGaps, { spec, version });
     return warning && toProblem('job', spec.id, warning);
   }
   const cause = 'an earlier run is still active';
@@ -329,14 +329,6 @@ function diagnoseBackup(runs: readonly Run[], queue: JobsView['queue']): Diagnos
   const [queued] = last.state === 'skipped' ? runs.flatMap(({ id }) => queue.find(id) ?? []) : [];
   const cause = queued === undefined ? last.message : `an earlier run ${describeWaitReason(queued)}`;
   return { code: 'backup-stale', summary, cause, since: endedAt };
-}
-
-/** Warns if the last successful run has found a collapse in size. Only the run of a backup succeeds with that status. */
-function diagnoseShrunkBackup(runs: readonly Run[]): Diagnosis | undefined {
-  const { endedAt: since = 0, exitStatus, jobId } = runs.find(({ state }) => state === 'succeeded') ?? {};
-  if (exitStatus !== BACKUP_SHRUNK_STATUS) return undefined;
-  const cause = `"mesoctl job logs ${jobId}" shows how to restore it or accept its size`;
-  return { code: 'backup-shrunk', summary: 'has saved a volume that has lost most of its data', cause, since };
 }
 
 export function toOrphanProblem({

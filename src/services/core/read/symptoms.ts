@@ -120,7 +120,7 @@ function findJobSymptom(view: ServicesView, jobs: JobsView, job: Job, now: numbe
   const allRuns = jobs.runsOf(job.spec.id);
   const runs = allRuns.filter(usesJobCommand);
   const run = runs.find((one) => {
-    if (['run-failed', 'backup-stale', 'backup-shrunk'].includes(problem.code))
+    if (['run-failed', 'backup-stale', 'backup-after-loss'].includes(problem.code))
       return isRunFinished(one) && one.state !== 'skipped';
     const queued = problem.code === 'unplaced' ? jobs.queue.find(one.id) : undefined;
     return queued !== undefined && canNeverStart(queued);

@@ -33,6 +33,7 @@ import { projectNameOf, serviceNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
+import { protectionOf } from './protection.js';
 import {
   compareByStartOrder,
   contentOf,
@@ -224,7 +225,14 @@ export function lineageOf({ appId, createdAt, instanceId, lineage }: Reservation
   return { id: sharedVolumeIn({ appId }) ?? lineage?.id ?? uuidOf(instanceId), since: lineage?.since ?? createdAt };
 }
 
+/** Returns the latest loss of the copy's volume, in the form that backups and restores compare with a repository. */
+export function knownLossOf({ identities }: Reservation, volumeId: string): BackupVolume['loss'] {
+  const { emptiedAt, loss } = identities?.find(({ id }) => id === volumeId) ?? {};
+  return loss && { kind: loss.kind, lastGeneration: loss.lastGeneration, isAccepted: loss.isAccepted, emptiedAt };
+}
+
 function toBackupVolume(
+  view: ServicesView,
   { copy, id, name }: BackupUnit['volumes'][number],
   owner: AppSpec | RunSpec,
   isIdle: boolean,
@@ -244,6 +252,8 @@ function toBackupVolume(
     lineage,
     data,
     since,
+    isCache: protectionOf(view, copy, name) === false || undefined,
+    loss: knownLossOf(copy, id),
     user,
   };
 }
@@ -253,12 +263,8 @@ function hostUsersOf(workload: AppSpec | RunSpec): readonly (string | undefined)
   return ('pod' in workload && workload.pod?.containers.map(({ user }) => user || common)) || [common];
 }
 
-function buildJob(
-  { framework, teams }: ServicesView,
-  subject: BackupSubject,
-  unit: BackupUnit,
-  isIdle: boolean,
-): JobSpec | undefined {
+function buildJob(view: ServicesView, subject: BackupSubject, unit: BackupUnit, isIdle: boolean): JobSpec | undefined {
+  const { framework, teams } = view;
   const { name, predecessors, rank } = unit;
   const { cron, keep, max_pause, timezone } = subject.settings;
   const workloads = unit.users.map((spec) => ('run' in spec ? spec.run : spec));
@@ -266,7 +272,7 @@ function buildJob(
   const [[owner], reservation] = [workloads, copies.find(hasData)];
   if (owner === undefined || reservation === undefined) return undefined;
   const { place, role } = reservation;
-  const volumes = unit.volumes.map((volume) => toBackupVolume(volume, owner, isIdle));
+  const volumes = unit.volumes.map((volume) => toBackupVolume(view, volume, owner, isIdle));
   const uncovered = includedMountsOf(subject).flatMap(({ app, label }) => (app === undefined ? label : []));
   const maxPauseMs = parseMaxPause(max_pause) as number;
   const plan: BackupPlan = { volumes, predecessors, cluster: framework.id, rank, uncovered, maxPauseMs, keep };

@@ -6,7 +6,8 @@ import { describeLoss } from '../../api/messages/loss-messages.js';
 import type { VolumeReport, VolumesReport } from '../../api/reports.js';
 import type { ServicesView } from '../../core/model/view.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
-import { findSurplusCopies, lastBackupAt, listBackupPlans } from '../../core/state/backup-jobs.js';
+import { findSurplusCopies, knownLossOf, lastBackupAt, listBackupPlans } from '../../core/state/backup-jobs.js';
+import { protectionOf } from '../../core/state/protection.js';
 import { findImportableVolume, findVolumeSet } from '../../core/state/volume-sets.js';
 import { findUsedVolumes } from '../../core/state/volume-users.js';
 import { dataVersionOf, outlivesApp, type ReservationStatus, sharedVolumeIn } from '../../records/reservations.js';
@@ -67,7 +68,8 @@ export async function collectVolumes({ permissions, services: { jobs, view } }: 
     const volume = withOpenLoss(report, copies.get(report.instanceId));
     const [jobId, copy] = [jobIds.get(volume.id), copies.get(volume.instanceId)];
     const backup = jobId === undefined ? undefined : { jobId, lastAt: copy && lastBackupAt(copy, volume.id) };
-    return { ...volume, backup, surplus: surplus.get(volume.instanceId) };
+    const [protect, loss] = copy ? [protectionOf(view, copy, volume.name), knownLossOf(copy, volume.id)] : [];
+    return { ...volume, backup, protect, loss, surplus: surplus.get(volume.instanceId) };
   });
 }
 

@@ -26,6 +26,8 @@ export interface VolumeOwner {
    * The minimum number of instances after a restore of the newest backups. The restore creates any that are missing.
    */
   readonly instances: number;
+  /** The `protect` key of each volume that has one, by the volume's name. */
+  readonly protection?: Readonly<Record<string, boolean | undefined>> | undefined;
   /** The id of the agent that holds the app's shared volumes. */
   readonly agentId?: string | undefined;
 }
@@ -95,6 +97,7 @@ export async function resolveBackupScope(
       allRows: [],
       hasOneVolume: true,
       instances: 1,
+      protection: { [name]: rowsOf(`${group}:${name}`).find((row) => row.protect !== undefined)?.protect },
     }))
     .filter(({ rows }) => rows.length > 0);
   const ownerOf = (spec: AppSpec): VolumeOwner => ({
@@ -105,6 +108,7 @@ export async function resolveBackupScope(
       instance === undefined ? Number((serviceOf(spec.id) as { instances?: unknown } | undefined)?.instances) || 1 : 0,
     allRows: rowsOf(spec.id.slice(1)),
     hasOneVolume: persistentVolumesOf(spec).length === 1,
+    protection: spec.volumeProtection,
     agentId: rowsOf(spec.sharedVolumes?.[0]?.volume).find(isCurrent)?.agentId,
   });
   const own = selected.flatMap(({ spec }) => ('run' in spec ? [] : ownerOf(spec)));

@@ -1,9 +1,9 @@
 /** Restores volumes from their backups. `restore-plan.ts` chooses the backups. */
 import { MesoError } from '../../../base/error.js';
-import { formatBytes, formatLocalDateTime } from '../../../base/text/format.js';
+import { formatLocalDateTime } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { withinTimeout } from '../../../client/within-timeout.js';
-import { differ, type Snapshot } from '../../../wire/backup-snapshot.js';
+import { describeBackupLoss, differ, type Snapshot } from '../../../wire/backup-snapshot.js';
 import { instanceReference, type VolumeRow } from '../../fields/services/volume-rows.js';
 import { NON_DESTRUCTIVE } from '../deleted-names.js';
 import { volumeInUseError } from '../volumes.js';
@@ -12,6 +12,7 @@ import type { BackupRepository } from './backup-repository.js';
 import type { BackupScope, VolumeOwner } from './backup-scope.js';
 import { importArchive } from './import-archive.js';
 import { type ImportTarget, withNewReservation } from './import-target.js';
+import { findUnresolvedLoss } from './restore-loss.js';
 import {
   listUnmatched,
   planRestore,
@@ -158,19 +159,25 @@ function* listCaveats(
   for (const one of all)
     if (!restored.includes(one) && restored.some(({ backup }) => backup === one.backup))
       yield `backup ${one.backup} also has ${nameOf(one)}. Unless that volume is restored from the same ID, the volumes are from different times.`;
-  for (const one of id === undefined ? restored : []) {
-    const others = all.filter((other) => other.isComplete && other.role === one.role && nameOf(other) === nameOf(one));
-    const earlier =
-      others.find(({ backup }) => backup === one.shrunkFrom) ??
-      others.find(
+  for (const { owner, snapshots } of steps)
+    for (const [name, one] of snapshots) {
+      const loss = findUnresolvedLoss(one, { name, owner }, all);
+      if (loss !== undefined)
+        yield `${nameOf(one)} ${describeBackupLoss(loss)}, and backup ${one.backup} is from after that. If data is missing, restore the earlier ID with --replace.`;
+      if (id !== undefined || owner.protection?.[name] === false) continue;
+      const former = all.find(
         (other) =>
+          other.isComplete &&
+          !other.isBlank &&
+          other.role === one.role &&
+          nameOf(other) === nameOf(one) &&
           differ(other.data?.id, one.data?.id) &&
           other.timeMs < (one.since ?? 0) &&
           !restored.some(({ data }) => data?.id === other.data?.id),
       );
-    if (earlier !== undefined && earlier.bytes > one.bytes)
-      yield `${nameOf(one)} has ${formatBytes(one.bytes)} in backup ${one.backup}, but had ${formatBytes(earlier.bytes)} in backup ${earlier.backup}. If data is missing, restore that ID with --replace.`;
-  }
+      if (former !== undefined)
+        yield `backup ${one.backup} of ${nameOf(one)} is of a new volume with other data than backup ${former.backup}. If data is missing, restore that ID with --replace.`;
+    }
 }
 
 /** Describes what the restore leaves out. */

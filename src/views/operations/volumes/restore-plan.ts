@@ -5,6 +5,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { keyOfDockerVolume } from '../../../services/spec/shared-volumes.js';
 import {
   type BackupOrigin,
+  describeBackupLoss,
   differ,
   findSuccessor,
   isSameHistory,
@@ -14,6 +15,7 @@ import {
 import { shortInstanceId } from '../../fields/services/app-volumes.js';
 import { instanceReference, type VolumeRow } from '../../fields/services/volume-rows.js';
 import type { BackupScope, VolumeOwner } from './backup-scope.js';
+import { findUnresolvedLoss } from './restore-loss.js';
 import { isCurrent } from './volume-reference.js';
 
 export interface RestoreStep {
@@ -266,8 +268,10 @@ function assign(candidates: Candidates): readonly RestoreStep[] {
     const history = isChosen ? snapshots : historyOf(target, candidates);
     const chosen = history[0] ?? spare.shift();
     const selected = chosen ? selectVolumes(chosen, target, candidates) : new Map<string, Snapshot>();
-    for (const one of isChosen ? [] : selected.values())
+    for (const [name, one] of isChosen ? [] : selected) {
       rejectDoubtful(one, history.length > 0 ? history : snapshots, target, candidates);
+      if (owner.protection?.[name]) rejectAfterLoss(one, name, target, candidates);
+    }
     const createsLast = !isChosen && target === undefined && index === targets.length - 1 && !isShared(owner);
     return { owner, target, snapshots: selected, omitted: createsLast ? spare.map(({ backup }) => backup) : [] };
   });
@@ -348,13 +352,24 @@ function rejectDoubtful(
   ];
   const [other, doubt] = doubts.find(([backup]) => backup !== undefined) ?? [];
   if (other === undefined) return;
+  const cause = `backup ${chosen.backup} of ${owner.app} ${doubt} ${other}`;
+  throw chooseIdError(cause, [other, chosen.backup], target, candidates);
+}
+
+/** Throws if the volume had lost data before its newest backup. A loss that 0.4.0 has only suspected refuses nothing. */
+function rejectAfterLoss(chosen: Snapshot, name: string, target: VolumeRow | undefined, candidates: Candidates): void {
+  const { owner, snapshots } = candidates;
+  const loss = findUnresolvedLoss(chosen, { name, owner }, snapshots);
+  if (loss?.kind === undefined) return;
+  const cause = `the protected volume "${name}" of ${owner.app} ${describeBackupLoss(loss)}, so its newest backup ${chosen.backup} may lack data`;
+  throw chooseIdError(cause, [...loss.retained, chosen.backup], target, candidates);
+}
+
+function chooseIdError(cause: string, ids: readonly string[], target: VolumeRow | undefined, candidates: Candidates) {
+  const { owner, scope } = candidates;
   // The shared volumes of one backup belong together, so the suggestion covers the whole scope.
   const whole = isShared(owner) ? { ...candidates, owner: { ...owner, app: scope.name } } : candidates;
-  throw new MesoError(
-    'AMBIGUOUS',
-    `backup ${chosen.backup} of ${owner.app} ${doubt} ${other}. Name the ID to restore`,
-    {
-      suggestions: [other, chosen.backup].map((id) => commandFor(whole, isShared(owner) ? undefined : target, { id })),
-    },
-  );
+  return new MesoError('AMBIGUOUS', `${cause}. Name the ID to restore`, {
+    suggestions: ids.map((id) => commandFor(whole, isShared(owner) ? undefined : target, { id })),
+  });
 }

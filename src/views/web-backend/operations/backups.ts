@@ -4,6 +4,7 @@ import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { isRunFinished } from '../../../services/records/jobs.js';
 import { jobIdFromRunId } from '../../../services/records/run-id.js';
+import { describeBackupLoss } from '../../../wire/backup-snapshot.js';
 import { backupCommandOf, backupReferenceOf } from '../../fields/services/backup-commands.js';
 import { DESTRUCTIVE, NON_DESTRUCTIVE } from '../../operations/deleted-names.js';
 import { resolveBackupScope } from '../../operations/volumes/backup-scope.js';
@@ -105,13 +106,14 @@ async function listBackups(
   const { missingRepository, snapshots } = await new JobRepository({ context, catalog, scope, command, signal }).list();
   const backups = selectBackups(reference, scope, snapshots)
     .slice(0, MAX_LISTED_BACKUPS)
-    .map(({ app, backup, bytes, instance, name, timeMs }) => ({
+    .map(({ app, backup, bytes, instance, loss, name, timeMs }) => ({
       id: backup,
       at: timeMs,
       app,
       instance,
       volume: name,
       bytes,
+      loss: loss && describeBackupLoss(loss),
     }));
   return { backups, missingRepository, command };
 }

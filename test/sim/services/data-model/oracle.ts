@@ -5,7 +5,7 @@
 import type { ServiceProblem } from '../../../../src/services/records/problems.js';
 import { HOST_PATH, isDataVolume, type Program, type ProjectFile, programsOf } from './project-file.js';
 import type { Repository, StoredSnapshot } from './repository.js';
-import { areEqual, type Directory, type Rows } from './rows.js';
+import { areEqual, type Directory, type Rows, raiseIdentity } from './rows.js';
 
 export type Invariant =
   | 'starts on its data'
@@ -119,11 +119,6 @@ export class Oracle {
 
   constructor(private readonly repository: Repository) {}
 
-  /** The size of a volume. Like a database, it is large from the start. */
-  sizeOf(rows: Rows): number {
-    return rows.length * 32 + (rows.length === 0 || this.#erasures.has(rows[1]) ? 0 : 8_000_000);
-  }
-
   taskStarted(writer: Writer, deployed: DeployedService | undefined): void {
     const { instances = 1, ...wanted } = deployed ?? {};
     const isOldReplica = instances > 1 && JSON.stringify(wanted) !== JSON.stringify(writer.program);
@@ -137,12 +132,13 @@ export class Oracle {
     for (const dataset of this.#datasetsOf(writer)) dataset.rows = dataset.directory.rows;
   }
 
-  /** Deletes nearly all files of a running task. */
+  /** Empties the volumes of a task, as their agent then records. The first row stays, to say whose data it was. */
   erase(writer: Writer): void {
     for (const { directory, rows, volume } of this.#datasetsOf(writer)) {
       const last = this.#backupsOf(volume, rows).at(-1);
       if (last !== undefined && !this.#erasures.has(last.rows[1])) this.#lastGood = [...this.#lastGood, last];
       directory.rows = rows.slice(0, 1);
+      raiseIdentity(directory, 'emptiedAt');
     }
     this.write(writer);
     this.#erasures.add(this.#lastRow);

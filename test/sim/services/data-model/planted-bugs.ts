@@ -45,9 +45,9 @@ export const DATA_BUGS: readonly DataBug[] = [
   },
   {
     name: 'retention removes the last backup before the data was erased',
-    file: 'runtime/volumes/backup/run-backup.ts',
-    from: 'before.bytes < COLLAPSE.minBytes',
-    to: 'true',
+    file: 'runtime/volumes/backup/find-loss.ts',
+    from: 'emptiedAt > savedGeneration',
+    to: 'false',
     invariant: 'retains good backups',
     seed: 41,
   },

@@ -14,7 +14,7 @@ import { ROLE, volumeIdsIn } from '../reserving-cluster.js';
 import { ResidentSimulation } from '../resident-simulation.js';
 import type { DeployedService, Oracle, Writer } from './oracle.js';
 import { BACKUP_SECRET, HOST_PATH, type Program } from './project-file.js';
-import { type Directory, toArchive } from './rows.js';
+import { type Directory, raiseIdentity, toArchive } from './rows.js';
 
 export interface Machine {
   readonly host: string;
@@ -241,10 +241,14 @@ export class World extends ResidentSimulation {
       this.#backups.delete(taskId);
       if (!this.#isLive(taskId)) continue;
       const clone = async () => {
-        const copies = plan.volumes.map(({ id }) => assertPresent(machine.directories.get(id), `no volume ${id}`).rows);
+        const directories = plan.volumes.map(({ id }) => assertPresent(machine.directories.get(id), `no volume ${id}`));
+        const copies = directories.map(({ rows }) => rows);
         return {
           pauseMs: 1,
-          sizes: copies.map((rows) => ({ entries: rows.length === 0 ? 1 : 2, bytes: this.#oracle.sizeOf(rows) })),
+          sizes: copies.map((rows) => ({ entries: rows.length === 0 ? 1 : 2, bytes: rows.length * 32 })),
+          identities: directories.map((one) => ({
+            raised: { role: ROLE, id: '', ...raiseIdentity(one, 'backedUpAt') },
+          })),
           async *read(index: number) {
             yield toArchive(copies[index] ?? []);
           },

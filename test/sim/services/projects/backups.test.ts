@@ -3,7 +3,7 @@
 import { expect, it, vi } from 'vitest';
 import type { JobChange } from '../../../../src/services/core/protocol/job-protocol.js';
 import { appStatusOf, findJobProblem } from '../../../../src/services/core/read/problems.js';
-import { isBackupJob, listBackupPlans } from '../../../../src/services/core/state/backup-jobs.js';
+import { backupPlanOf, isBackupJob, listBackupPlans } from '../../../../src/services/core/state/backup-jobs.js';
 import type { ApiRequest } from '../../../../src/services/http/api-request.js';
 import { collectVolumes } from '../../../../src/services/http/extension/volumes.js';
 import { buildRunPlacementDemand } from '../../../../src/services/jobs/run-demand.js';
@@ -14,6 +14,7 @@ import type { JobSpec } from '../../../../src/services/spec/job-spec.js';
 import { BACKUP_INIT_VARIABLE } from '../../../../src/wire/backup-task.js';
 import { runSpec } from '../job-simulation.js';
 import { residentSpec } from '../resident-simulation.js';
+import { SimulatedDisk } from '../simulated-disks.js';
 import { app } from './project-simulation.js';
 import { owning, project, seeding, sharing, VolumeScenario } from './volume-scenario.js';
 
@@ -411,22 +412,67 @@ it('does not mark a scheduled backup, which an agent of 0.4.0 would fail after a
     expect(buildRunPlacementDemand(run, '', []).waiting[0]?.extraEnv).not.toHaveProperty('MESOCTL_BACKUP_SCHEDULED');
 });
 
-it('takes a backup that finds a collapse for a success, and a warning until the next one', () => {
-  const { backUp, jobs, scenario, world } = start(withData(sharing('db', ['data'])));
+/** Returns a project whose last backup task has exited with the status of a loss. */
+function startAfterLoss(message: string) {
+  const started = start(withData(sharing('db', ['data'])));
+  const { backUp, jobs, scenario, world } = started;
   backUp();
   const job = () => jobs()[0] ?? expect.unreachable();
-  const problem = () => findJobProblem(job(), world.core.jobs, world.core.view.secrets, world.unixMs)?.code;
+  const problem = () => findJobProblem(job(), world.core.jobs, world.core.view.secrets, world.unixMs);
   world.overrides.set(job().spec.run.cmd ?? '', 'serve');
   world.submitJobChange({ type: 'run-job', jobId: job().spec.id });
   scenario.rest();
   const run = () => world.core.jobs.runsOf(job().spec.id)[0] ?? expect.unreachable();
-  world.cluster.update(run().taskId, 'TASK_FAILED', { message: 'Command exited with status 65' });
+  world.cluster.update(run().taskId, 'TASK_FAILED', { message });
   scenario.rest();
+  return { ...started, job, problem, run };
+}
+
+it.each([
+  ['Command exited with status 65', /^"mesoctl job logs /],
+  ['Command exited with status 65: emptied after backup a1: see', /^emptied after backup a1: see$/],
+])('takes the backup with "%s" for a success, and a warning until the next one', (message, cause) => {
+  const { backUp, problem, run, scenario, world } = startAfterLoss(message);
   world.restart();
   scenario.rest();
-  expect([run().state, problem()]).toEqual(['succeeded', 'backup-shrunk']);
+  expect(run().state).toBe('succeeded');
+  expect(problem()).toMatchObject({ code: 'backup-after-loss', cause: expect.stringMatching(cause) });
   backUp();
   expect(problem()).toBeUndefined();
+});
+
+it('ends that warning once the volume is a cache, which the plan and the list of volumes say too', async () => {
+  const { job, problem, scenario, volumes } = startAfterLoss('Command exited with status 65');
+  const file = withData(sharing('db', ['data']));
+  scenario.deploy({ ...file, volumes: { data: { ...(file.volumes.data ?? expect.unreachable()), protect: false } } });
+  expect([problem(), backupPlanOf(job().spec).volumes[0]?.isCache]).toEqual([undefined, true]);
+  expect(await volumes()).toMatchObject([{ protect: false }]);
+});
+
+it('ends that warning once the loss is accepted, which the plan and the list of volumes say too', async () => {
+  const { job, problem, scenario, volumes, world } = startAfterLoss('Command exited with status 65');
+  const { place, role } = scenario.copyOf('data') ?? expect.unreachable();
+  let hasFiles = true;
+  const disk = new SimulatedDisk(
+    role,
+    () => world.unixMs,
+    () => hasFiles,
+  );
+  const id = place.volumes?.[0]?.id ?? '';
+  world.disks.set(place.agentId, disk);
+  world.restart();
+  disk.recordWrite(id);
+  world.run(5);
+  hasFiles = false;
+  disk.admit(new Map([[id, 'clone']]), []);
+  world.run(5);
+  const losses = async () => [backupPlanOf(job().spec).volumes[0]?.loss, (await volumes())[0]?.loss];
+  const loss = { kind: 'emptied', emptiedAt: disk.files.get(id)?.emptiedAt };
+  expect([problem()?.code, await losses()]).toMatchObject(['backup-after-loss', [loss, loss]]);
+  const { spec, version } = world.core.view.apps.get('/shop/db') ?? expect.unreachable();
+  scenario.ask({ type: 'apps', apps: [{ id: spec.id, spec, basedOn: version }], force: true, acceptsLosses: true });
+  scenario.rest();
+  expect([problem(), await losses()]).toMatchObject([undefined, Array(2).fill({ ...loss, isAccepted: true })]);
 });
 
 it('backs up a volume of a stopped service once it is no longer excluded', () => {

@@ -21,7 +21,12 @@ export function BackupDialog({ volume, listing, activity, onClose }: BackupDialo
   // If the volume has had a backup, a repository that seems to be missing is more likely unreachable.
   const offersInit =
     isFirst && listing.result.state === 'success' && listing.result.value.missingRepository !== undefined;
-  const hasFailed = activity.operation?.kind === 'backup' && activity.operation.state === 'failed';
+  const backups = listing.result.state === 'success' ? listing.result.value.backups : [];
+  // Only the newest backup of a volume says whether its loss is still unresolved.
+  const hasLoss = backups.some(
+    (one) =>
+      one.loss && one === backups.find((other) => other.instance === one.instance && other.volume === one.volume),
+  );
   const [wantsInit, setWantsInit] = useState(true);
   const [acceptShrink, setAcceptShrink] = useState(false);
   const init = offersInit && wantsInit;
@@ -52,11 +57,11 @@ export function BackupDialog({ volume, listing, activity, onClose }: BackupDialo
           </p>
         </div>
       )}
-      {hasFailed && !isFirst && (
+      {hasLoss && (
         <div className="fields">
           <label>
             <input type="checkbox" checked={acceptShrink} onChange={({ target }) => setAcceptShrink(target.checked)} />{' '}
-            Accept that the volume has lost most of its data
+            Accept that the volume has lost data, and stop retaining the backup from before
           </label>
         </div>
       )}

@@ -5,6 +5,7 @@ import type { BackupRow } from '../../backups-protocol.js';
 import { renderWithDimmedUnit } from '../../components/amount.js';
 import { EmptyState } from '../../components/empty-state.js';
 import { Panel } from '../../components/panel.js';
+import { SeverityGlyph } from '../../components/state.js';
 import { Age } from '../../live/age.js';
 import { formatRequestError } from '../../live/hooks.js';
 import { usePermissionDeniedReason } from '../../shell/account.js';
@@ -22,6 +23,16 @@ const COLUMNS: readonly GridColumn<BackupRow>[] = [
   { heading: 'ID', cardSlot: 'left', style: 'name', cell: ({ id }) => <span className="id">{id}</span> },
   { heading: 'Size', cardSlot: 'right', style: 'num', cell: ({ bytes }) => renderWithDimmedUnit(formatBytes(bytes)) },
 ];
+const LOSS_COLUMN: GridColumn<BackupRow> = {
+  heading: 'Loss',
+  cardSlot: 'detail',
+  cell: ({ loss }) =>
+    loss && (
+      <div className="backup-source">
+        <SeverityGlyph severity="waiting" /> The volume {loss}
+      </div>
+    ),
+};
 /** The codes with which the master reports that no definition has backup settings for the volume. */
 const NOT_SET_UP: readonly string[] = ['REFUSED', 'NOT_FOUND'];
 
@@ -97,7 +108,12 @@ function Backups({ volume, listing: { isLoading, result }, activity }: BackupsPa
     <>
       <Grid
         caption="Backups"
-        columns={[...COLUMNS, ...listSourceColumn(volume, backups), restore]}
+        columns={[
+          ...COLUMNS,
+          ...listSourceColumn(volume, backups),
+          ...(backups.some(({ loss }) => loss) ? [LOSS_COLUMN] : []),
+          restore,
+        ]}
         rows={backups}
         keyOf={({ app, id, instance, volume: name }) => `${id} ${app} ${instance} ${name}`}
       />

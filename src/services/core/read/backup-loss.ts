@@ -1,0 +1,28 @@
+/** Finds the warning of a backup job that has saved a volume after a loss. Pure. */
+import { BACKUP_AFTER_LOSS_STATUS } from '../../../wire/backup-task.js';
+import type { Run } from '../../records/jobs.js';
+import type { JobSpec } from '../../spec/job-spec.js';
+import { backupPlanOf, isBackupJob } from '../state/backup-jobs.js';
+
+/** Returns the warning if the job's last successful run has found a loss. `runs` must be newest first. */
+export function diagnoseBackupAfterLoss(spec: JobSpec, runs: readonly Run[]) {
+  const run = isBackupJob(spec) ? runs.find(({ state }) => state === 'succeeded') : undefined;
+  if (run?.exitStatus !== BACKUP_AFTER_LOSS_STATUS || isResolvedSince(run, spec)) return undefined;
+  // An agent of 0.4.0 adds no description to the exit status.
+  const description = /: (.+)/.exec(run.message ?? '')?.[1];
+  return {
+    code: 'backup-after-loss',
+    summary: 'has saved a volume that has lost data',
+    cause: description ?? `"mesoctl job logs ${run.jobId}" shows how to restore it or accept the loss`,
+    since: run.endedAt ?? 0,
+  } as const;
+}
+
+/** Whether all volumes are now caches, or the operator has accepted their losses after the run was created. */
+function isResolvedSince(run: Run, spec: JobSpec): boolean {
+  const accepted = backupPlanOf(run.spec).volumes.flatMap(({ loss }) => (loss?.isAccepted ? loss.lastGeneration : []));
+  const { volumes } = backupPlanOf(spec);
+  const losses = volumes.flatMap(({ isCache, loss }) => (!isCache && loss) || []);
+  const isNew = losses.some(({ lastGeneration }) => !accepted.includes(lastGeneration));
+  return volumes.every(({ isCache }) => isCache) || (isNew && losses.every(({ isAccepted }) => isAccepted));
+}
