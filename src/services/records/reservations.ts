@@ -157,8 +157,10 @@ export interface ReservationStatus extends Reservation {
   readonly volumes?: readonly ReservedVolume[] | undefined;
   /** Set while no task may start on the reservation, because its record comes from a snapshot. */
   readonly restoreHold?: RestoreHold | undefined;
-  /** True if the record comes from a snapshot, and the agent does not have the reservation. */
+  /** True if the agent does not have the reservation: the record comes from a snapshot, or `hasVanished`. */
   readonly isMissing?: true | undefined;
+  /** True if the agent no longer has volumes that it has reported, as on a disk from before their creation. */
+  readonly hasVanished?: true | undefined;
   /** Undefined if there is none. */
   readonly losses?: readonly OpenLoss[] | undefined;
   /** Set while the reservation is too small for its app. */

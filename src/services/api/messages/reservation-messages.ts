@@ -37,6 +37,8 @@ export function describeVolumeWait(reservation: ReservationStatus): string | und
   const { full, place } = reservation;
   const hold = dataHoldOf(reservation);
   const shared = sharedVolumeIn(reservation);
+  if (reservation.hasVanished)
+    return `${place.host} no longer has ${shared ? `its volume ${shared}` : 'its volumes'}, as after a return to an older disk`;
   if (hold === 'unverified' || hold === 'missing') return describeSnapshotHold(reservation);
   if (hold === 'outdated') return `its volumes on ${place.host} are the outdated copy of a move`;
   const obstacle = hold === 'lost' ? 'absent' : reservation.obstacle;

@@ -48,7 +48,13 @@ import { findOrphans } from './orphans.js';
 import { ProbedTasks } from './probed-tasks.js';
 import { agentBlockingReason, ReservationIndex } from './reservation-index.js';
 import { isInventoryConfirmed, ReservationInventory } from './reservation-inventory.js';
-import { holdsData, isReservationLost, isReservationRetained, needsUnreserve } from './reservation-states.js';
+import {
+  holdsData,
+  isReservationLost,
+  isReservationRetained,
+  needsUnreserve,
+  presenceOf,
+} from './reservation-states.js';
 import { ServicePorts } from './service-ports.js';
 import { findVolumeSet } from './volume-sets.js';
 
@@ -377,6 +383,7 @@ export class ServicesState implements ServicesView {
   #statusOf(reservation: Reservation): ReservationStatus {
     const entry = this.inventory.of(reservation);
     const agent = this.agents.get(reservation.place.agentId);
+    const hasVanished = entry === undefined && this.#mustBeListed(reservation, agent);
     return {
       ...reservation,
       // A volume that the app has dropped since cannot be imported, and must not block the others.
@@ -386,9 +393,17 @@ export class ServicesState implements ServicesView {
       volumes: entry && listReservedVolumes(entry.contents),
       resize: this.resizes.get(reservation.instanceId),
       restoreHold: this.restoreRecord.holds.get(reservation.instanceId),
-      isMissing: this.isMissing(reservation) || undefined,
+      isMissing: hasVanished || this.isMissing(reservation) || undefined,
+      hasVanished: hasVanished || undefined,
       losses: this.openLossesOf(reservation),
     };
+  }
+
+  /** Whether the agent has reported the reservation's volumes before, and lists all that it has now. */
+  #mustBeListed(reservation: Reservation, agent: KnownAgent | undefined): boolean {
+    const wasReported = presenceOf(reservation) === 'created' && reservation.identities !== undefined;
+    const isListing = agent?.volumes !== undefined && isInventoryConfirmed(agent);
+    return wasReported && isListing && !this.restoreRecord.isUnverified(reservation);
   }
 
   /** Whether the app has the volume, or the instance does. In a paused update, it starts with the previous definition. */

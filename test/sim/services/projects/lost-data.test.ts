@@ -225,6 +225,23 @@ describe.for(KINDS)('a project with a volume of the kind "%s"', (kind) => {
     expect([machine.taskCount, machine.problems]).toEqual([1, []]);
   });
 
+  it('says that the volume is gone on a disk from before its creation, and starts on the newer disk', () => {
+    const machine = new Machine();
+    const { cluster } = machine.world;
+    const blank = cluster.speculativeTotal('a1');
+    machine.world.release(fileOf(kind));
+    const [total, newer] = [cluster.speculativeTotal('a1'), machine.saveDisk()];
+    machine.reboot(() => cluster.totals.set('a1', blank));
+    const { message, try: commands } = machine.statusOf().verdict;
+    expect([machine.taskCount, message]).toEqual([0, expect.stringContaining('a1 no longer has its volume')]);
+    expect(commands).toContainEqual(expect.stringMatching(/^mesoctl volume import .* --agent AGENT/));
+    machine.reboot(() => {
+      cluster.totals.set('a1', total);
+      newer();
+    });
+    expect([machine.taskCount, machine.problems]).toEqual([1, []]);
+  });
+
   it('keeps waiting after a surviving task has written to the older disk', () => {
     const machine = new Machine(fileOf(kind));
     const older = machine.saveDisk();
