@@ -224,12 +224,12 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
       force,
       accept_data_risk: z.boolean().optional().describe("Omits the warning that the rollback risks a project's data."),
     }),
+    z.strictObject({ ...appAction, action: z.literal('restart'), force, accept_data_risk: acceptsLosses }),
     z.strictObject({
       ...appAction,
       action: z.enum(['stop', 'start']).describe('`stop` scales to 0, and `start` undoes that.'),
       force,
     }),
-    z.strictObject({ ...appAction, action: z.literal('restart'), force, accept_data_risk: acceptsLosses }),
     z.strictObject({ ...appAction, action: z.enum(['promote', 'pause', 'resume', 'abort']) }),
   ]),
   z.strictObject({
