@@ -20,4 +20,4 @@ services:
       POSTGRES_HOST_AUTH_METHOD: password
     healthcheck: { test: pg_isready -h 127.0.0.1, interval: 2s }
 volumes:
-  data:
+  data: { x-mesoctl: { protect: true } }

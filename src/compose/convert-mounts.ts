@@ -205,7 +205,8 @@ export class MountConverter {
     const implied = `${composeName}_${source}`;
     const name = typeof external === 'object' ? external.name : given || (external ? source : implied);
     if (driver !== 'local') {
-      if (context.service.kind === 'app') return { driver, name, options: driver_opts };
+      if (context.service.kind === 'app')
+        return { driver, name, options: driver_opts, ...(keys.protect !== undefined && { protect: keys.protect }) };
       return report.fail(
         "a service that runs to completion cannot mount a driver's volume: use a volume without a driver",
       );

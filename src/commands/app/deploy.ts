@@ -42,6 +42,7 @@ export default class AppDeploy extends BaseCommand {
     ...buildFlags,
     pull: Flags.boolean({ summary: 'resolve image tags again, and restart the apps whose tag has moved' }),
     prune: Flags.boolean({ summary: "remove the services that a project's files lack" }),
+    'accept-data-risk': Flags.boolean({ summary: 'let a service leave the protected volume that it last wrote' }),
     ...confirmationFlags,
   };
 

@@ -19,7 +19,7 @@ export default class AppRollback extends BaseCommand {
   static override flags = {
     ...rolloutFlags,
     'accept-data-risk': Flags.boolean({
-      summary: "omit the warning that the rollback risks a project's data",
+      summary: "leave a protected volume, and omit the warning that the rollback risks a project's data",
     }),
   };
 

@@ -33,6 +33,7 @@ export default class ProjectDeploy extends BaseCommand {
     pull: Flags.boolean({ summary: 'resolve the tags of images again, although they are pinned' }),
     prune: Flags.boolean({ summary: 'remove the services that the files lack, and keep their data' }),
     'no-start': Flags.boolean({ summary: 'create the volumes and definitions, and start nothing' }),
+    'accept-data-risk': Flags.boolean({ summary: 'let a service leave the protected volume that it last wrote' }),
     ...releaseFlags,
     ...confirmationFlags,
   };

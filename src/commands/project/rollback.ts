@@ -25,7 +25,7 @@ export default class ProjectRollback extends BaseCommand {
     'dry-run': Flags.boolean({ summary: 'show the plan without making changes', default: false }),
     'keep-secrets': Flags.boolean({ summary: 'keep the current versions of the secrets' }),
     'accept-data-risk': Flags.boolean({
-      summary: 'also restore services whose data a later version may have upgraded',
+      summary: 'also restore services whose data a later version may have upgraded or moved',
     }),
   };
 

@@ -67,6 +67,10 @@ export const applyRequestSchema = z.strictObject({
     .optional()
     .describe('Neither checks nor pins the images of apps and jobs. Projects ignore it.'),
   no_start: z.boolean().optional().describe("Creates a project's volumes and definitions, and starts nothing."),
+  accept_data_risk: z
+    .boolean()
+    .optional()
+    .describe('Lets a service leave the protected volume that it last wrote, and reports no abandoned volume.'),
   allow_missing_secrets: z
     .boolean()
     .optional()
@@ -222,7 +226,12 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
       action: z.literal('rollback'),
       version: name.optional().describe('The default is the last healthy version before the current one.'),
       force,
-      accept_data_risk: z.boolean().optional().describe("Omits the warning that the rollback risks a project's data."),
+      accept_data_risk: z
+        .boolean()
+        .optional()
+        .describe(
+          "Lets the app leave a protected volume, and omits the warning that the rollback risks a project's data.",
+        ),
     }),
     z.strictObject({ ...appAction, action: z.literal('restart'), force, accept_data_risk: acceptsLosses }),
     z.strictObject({

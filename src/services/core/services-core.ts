@@ -15,13 +15,13 @@ import { autoscaleApps } from './apps/autoscale.js';
 import { recordTraffic } from './apps/record-traffic.js';
 import { ScopeTracker } from './apps/scope-tracker.js';
 import { withAcceptedLosses } from './changes/accept-losses.js';
-import { handleChangeRequest } from './changes/requests.js';
 import { handleSecretListChange } from './changes/secret-updates.js';
 import { RunLimitTable } from './model/run-limits.js';
 import type { ServicesView } from './model/view.js';
 import { handleFailedAccept } from './offers/not-accepted.js';
 import { OfferManager } from './offers/offer-manager.js';
 import { findRollbackRisk } from './projects/data-risk.js';
+import { handleGuardedRequest } from './projects/guard-volumes.js';
 import { ReleaseRunner } from './projects/release-runner.js';
 import { handleProjectRequest } from './projects/requests.js';
 import type { JobsView } from './protocol/job-protocol.js';
@@ -212,7 +212,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         const answer = withAcceptedLosses(context, change, () =>
           change.type === 'project'
             ? handleProjectRequest(context, change, by)
-            : handleChangeRequest(context, change, by),
+            : handleGuardedRequest(context, change, by),
         );
         recordForce(context, change, answer);
         outbox.push({ type: 'afterPersist', kind: 'answer', id: event.id, answer });

@@ -10,6 +10,7 @@ import type { SpecWarning } from '../spec/warnings.js';
 import { warnOfBackupCommands, warnOfMountChanges } from './mount-changes.js';
 import type { PlannedObject } from './plan-state.js';
 import { nameOf } from './planner.js';
+import { warnOfProtection } from './protection-warnings.js';
 
 /** Bounds the time of a diff, which is proportional to the file size times the maximum number of edits. */
 const MAX_DIFF_WORK = 50_000_000;
@@ -24,6 +25,7 @@ export function describeObject(planned: PlannedObject): Omit<ApplyResponse['chan
   const warnings = [
     ...planned.warnings,
     ...warnOfMountChanges(planned),
+    ...warnOfProtection(planned),
     ...warnOfBackupCommands(planned),
     ...warnOfUncheckedUpdate(planned),
   ];

@@ -9,12 +9,12 @@ import type { AppSpec } from '../spec/app-spec.js';
 import { dataHostPathsOf, persistentVolumesOf, startsNewFirst } from '../spec/app-traits.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import type { JobSpec } from '../spec/job-spec.js';
-import { holdsData, listMounts } from '../spec/mounts.js';
+import { holdsData, listMounts, type Mount } from '../spec/mounts.js';
 import type { PlannedApp, PlannedObject } from './plan-state.js';
 import { nameOf } from './planner.js';
 
 /** A mount in the terms of a warning. */
-interface DataMount {
+export interface DataMount {
   /** The container path. In a pod, it begins with the container's name and a colon. */
   readonly path: string;
   readonly kind: 'volume' | 'driver volume' | 'host path' | 'tmpfs';
@@ -22,6 +22,18 @@ interface DataMount {
   readonly source: string;
   readonly holdsData: boolean;
   readonly isWritable: boolean;
+  /** The name of the volume's driver. Volumes of different drivers differ even if their names are equal. */
+  readonly driver?: string | undefined;
+  /** Undefined for a tmpfs. */
+  readonly mount?: Mount | undefined;
+}
+
+/** A path whose data is in `old` before a change, and no longer afterwards. */
+export interface MountSwitch {
+  readonly path: string;
+  readonly old: DataMount;
+  /** The mount that has the path afterwards, if any. */
+  readonly next: DataMount | undefined;
 }
 
 /**
@@ -91,17 +103,23 @@ export function* warnOfUnknownHome(spec: AppSpec): Iterable<string> {
     yield `no task of it was found after the snapshot restore, so it may start without what it wrote to ${paths.join(', ')}. If it first ran or moved after the snapshot, pin it to that host with "where" or "deploy.placement"`;
 }
 
+/** Lists the paths at which `after` lacks the data that `before` has there. Plans and the guard of the data share this rule. */
+export function listMountSwitches(before: AppSpec | JobSpec, after: AppSpec | JobSpec): readonly MountSwitch[] {
+  const [olds, nexts] = [dataMountsOf(before), dataMountsOf(after)];
+  return [...new Set([...olds, ...nexts].map((mount) => mount.path))].flatMap((path) => {
+    const [old, next] = [findMount(olds, path), findMount(nexts, path)];
+    const locationIn = (mount: DataMount) => `${mount.driver} ${mount.source}${path.slice(mount.path.length)}`;
+    return !old?.holdsData || (next !== undefined && locationIn(next) === locationIn(old)) ? [] : { path, old, next };
+  });
+}
+
 /** Warns of each path that will start empty, on other data, or without its data. */
 export function* warnOfMountChanges(planned: PlannedObject): Iterable<string> {
   const previous = planned.before?.spec ?? planned.renamedFrom;
   if (previous === undefined) return;
   if (planned.kind === 'app' && !('run' in previous)) yield* warnOfHostChange(planned, previous);
   const [before, after] = [dataMountsOf(previous), dataMountsOf(planned.spec)];
-  for (const path of new Set([...before, ...after].map((mount) => mount.path))) {
-    const [old, next] = [findMount(before, path), findMount(after, path)];
-    if (!old?.holdsData) continue;
-    const locationIn = (mount: DataMount) => mount.source + path.slice(mount.path.length);
-    if (next !== undefined && locationIn(next) === locationIn(old)) continue;
+  for (const { next, old, path } of listMountSwitches(previous, planned.spec)) {
     const isEmpty = next?.kind === 'volume' && planned.storedVolumes?.has(next.source) === false;
     const effect =
       next === undefined || next.kind === 'tmpfs'
@@ -136,12 +154,15 @@ function dataMountsOf(spec: AppSpec | JobSpec): readonly DataMount[] {
   });
   const lasting = listMounts(spec).map((mount): DataMount => {
     const { container, isWritable, kind, name, path, subpath = '' } = mount;
+    const volume = task.container?.volumes.findLast((one) => one.containerPath === path);
     return {
       path: trim(container === undefined ? path : `${container}:${path}`),
       kind: kind === 'own volume' || kind === 'shared volume' ? 'volume' : kind,
       source: trim(kind === 'own volume' ? `${nameOf(spec.id)}:${name}${subpath}` : name),
       holdsData: holdsData(mount),
       isWritable,
+      driver: volume && 'external' in volume ? volume.external.options['dvdi/driver'] : undefined,
+      mount,
     };
   });
   return [...lasting, ...ofTmpfs];

@@ -40,6 +40,7 @@ import {
   volumeReferenceOf,
   warnOfUnusedData,
 } from './project-volumes.js';
+import { warnOfProjectProtection } from './protection-warnings.js';
 import { withPins } from './with-pins.js';
 
 export interface ProjectRequest {
@@ -178,6 +179,7 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
       ...unmatched,
       ...ofHostPaths,
       ...prefixWarningPaths(at, [...strays.warnings, ...warnOfUnusedData(document, strays.others, state)]),
+      ...prefixWarningPaths(at, warnOfProjectProtection(document, deployed, current)),
       ...uncovered.map((why) => ({ at: [...at, 'backup'], why })),
     ],
     spec: toProjectSpec(document, Object.fromEntries(steps.map(({ entry, service }) => [entry.name, service]))),

@@ -31,7 +31,7 @@ export function findLastHealthyVersion(versions: readonly App[]): App | undefine
 }
 
 /**
- * Returns the newest healthy version that differs from the current one in more than its scaling and backup settings. If
+ * Returns the newest healthy version that differs from the current one in more than its scaling, backups and protection. If
  * there is none and the app has zero instances, returns the newest differing version, because a version without
  * instances cannot become healthy.
  *
@@ -53,7 +53,14 @@ export function followsDefaultRollback([current, ...older]: readonly App[]): boo
 
 function isSameRelease(one: App, other: App | undefined): boolean {
   const releaseOf = (app: App | undefined) => [
-    { ...app?.spec, instances: 0, allAgents: undefined, autoscale: undefined, backup: undefined },
+    {
+      ...app?.spec,
+      instances: 0,
+      allAgents: undefined,
+      autoscale: undefined,
+      backup: undefined,
+      volumeProtection: undefined,
+    },
     app?.imageDigests,
   ];
   return isDeepEqual(releaseOf(one), releaseOf(other));

@@ -36,6 +36,8 @@ export const SEVERITIES = {
   degraded: 'bad',
   /** The last deployment failed, and the app was not rolled back. */
   'deployment-failed': 'bad',
+  /** A project's service runs on an empty or an earlier volume, in place of the one that it last wrote. */
+  'volume-abandoned': 'bad',
   /** A project's service has had to leave the agent where it wrote to a host path. */
   'data-left-behind': 'bad',
   /** The last run of a job failed, timed out or was missed. */

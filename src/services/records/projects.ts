@@ -27,6 +27,8 @@ export interface Release {
   readonly writers?: readonly VolumeWriter[] | undefined;
   /** For each app, the volumes that it last wrote, by mount path. */
   readonly writtenMounts?: Readonly<Record<string, Readonly<Record<string, string>>>> | undefined;
+  /** The volumes that services have left without consent, in this release or an earlier one. Some may have ended. */
+  readonly abandonedVolumes?: readonly AbandonedVolume[] | undefined;
   readonly restore?: ProjectRestore | undefined;
   /** Why the release cannot advance. */
   readonly obstacle?: ReleaseFailure | undefined;
@@ -44,6 +46,23 @@ export interface ProjectRestore {
   readonly release: number;
   /** Ids of the apps whose data may have been upgraded by a release made after the snapshot. */
   readonly unverified: readonly string[];
+}
+
+export interface VolumeName {
+  readonly kind: 'shared volume' | 'own volume' | 'driver volume';
+  /** The id of the app that mounts the volume. */
+  readonly appId: string;
+  /** The name as `Mount` has it. */
+  readonly name: string;
+}
+
+/** A change that gives an app an empty or an earlier volume in place of the one that it last wrote. */
+export interface AbandonedVolume {
+  readonly left: VolumeName;
+  readonly used: VolumeName;
+  /** True if `used` was empty, and false if a service had written to it before. */
+  readonly wasEmpty: boolean;
+  readonly at: number;
 }
 
 export interface VolumeWriter {

@@ -19,6 +19,7 @@ import {
   JOURNAL_FEATURE_LEVEL,
   newFeaturesOfApp,
   newFeaturesOfJob,
+  newFeaturesOfProject,
   newFeaturesOfRun,
   PROJECTS_FEATURE,
   RUN_CHANGES_FEATURE,
@@ -62,11 +63,17 @@ export class FeatureGate {
   }
 
   /**
-   * Checks that the cluster supports projects if the change creates a project. The features of the project's apps and
-   * jobs are checked separately.
+   * Checks that the cluster supports projects if the change creates a project, and the keys that the project starts to
+   * use. The features of the project's apps and jobs are checked separately.
    */
-  checkProjectChange({ action, name }: ProjectChange): PendingCheck | undefined {
-    return action === 'delete' || this.#options.machine.view.projects.has(name) ? undefined : this.checkReleases(name);
+  checkProjectChange(change: ProjectChange): PendingCheck | undefined {
+    const { action, name } = change;
+    const before = this.#options.machine.view.projects.get(name)?.[0].plan.spec;
+    const used = before === undefined ? [PROJECTS_FEATURE] : newFeaturesOfProject(before);
+    const added = action === 'deploy' ? newFeaturesOfProject(change.spec).filter((one) => !used.includes(one)) : [];
+    const checkKeys = () => (added.length === 0 ? undefined : this.#checkMasters(name, added));
+    if (action === 'delete' || before !== undefined) return checkKeys();
+    return this.checkReleases(name).then((conflict) => conflict ?? checkKeys());
   }
 
   async checkReleases(subject: string): PendingCheck {
@@ -200,7 +207,7 @@ export class FeatureGate {
     const { jobs, view } = this.#options.machine;
     const isProof = (features: readonly string[]) => features.length > 0 && featureLevelOf(features) >= level;
     return (
-      (view.projects.size > 0 && isProof([PROJECTS_FEATURE])) ||
+      [...view.projects.values()].some(([{ plan }]) => isProof(newFeaturesOfProject(plan.spec))) ||
       [...view.apps.keys()].some((id) =>
         view.versionsOf(id).some(({ spec }, i, all) => isProof(newFeaturesOfApp(spec, all[i + 1]?.spec))),
       ) ||

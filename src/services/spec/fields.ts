@@ -56,7 +56,7 @@ export const APP_FIELDS = {
   rollout: { hidden: 'extension', inPlace: true },
   // This needs no level, because a scheduler that ignores the field does not check requests either.
   requestCheck: { hidden: 'native', inPlace: true },
-  volumeProtection: { hidden: 'native', inPlace: true },
+  volumeProtection: { hidden: 'native', inPlace: true, level: 8, feature: 'protect' },
 } as const satisfies FieldTable<AppSpec>;
 
 /** The fields of a job's `run`. */

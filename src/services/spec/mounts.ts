@@ -59,6 +59,14 @@ export function listMounts(spec: AppSpec | JobSpec): readonly Mount[] {
   return all.map((one) => (protection.has(one.name) ? { ...one, protect: protection.get(one.name) } : one));
 }
 
+/** Returns the entries of `protection` that name an own volume or a driver volume of the app, if any do. */
+export function selectProtection(spec: AppSpec, protection: AppSpec['volumeProtection']): AppSpec['volumeProtection'] {
+  const entries = Object.entries(protection ?? {}).filter(([name]) =>
+    listMounts(spec).some((one) => one.name === name && (one.kind === 'own volume' || one.kind === 'driver volume')),
+  );
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
 /** Whether the mount is a volume of the cluster, or other storage in which the task can keep data. */
 export function holdsData({ isWritable, kind, name }: Mount): boolean {
   if (kind === 'shared volume' || kind === 'own volume') return true;

@@ -42,7 +42,9 @@ export interface ProjectInput {
 }
 
 /** The flags of `project deploy` with the same names. */
-export type DeployProjectOptions = Readonly<Record<'force' | 'prune' | 'pull', boolean>>;
+export type DeployProjectOptions = Readonly<Record<'force' | 'prune' | 'pull', boolean>> & {
+  readonly accept_data_risk?: boolean | undefined;
+};
 
 export interface DeployProjectRequest {
   readonly ask: 'deployProject';

@@ -15,12 +15,14 @@ testGuide('apps/upgrade-postgres.md', {
     const query = async () => (await lab.run(`$ mesoctl app exec shop/db -- psql ${url} -Atc "${QUERY}"`)).trim();
     expect(await query()).toBe('17|1001|501501');
     // A changed job runs again, and fails on the files in the new volume. The page's advice then leads to an upgrade.
-    const failure = await lab.run(`$ mesoctl project deploy -f compose-15.yaml
+    const failure = await lab.run(`$ mesoctl project deploy -f compose-15.yaml --accept-data-risk
 $ sed -i 's/initdb /initdb --no-instructions /' compose.yaml
-$ ! mesoctl project deploy`);
+$ ! mesoctl project deploy --accept-data-risk`);
     expect(failure).toContain('initdb: error: directory "17/data" exists but is not empty');
     expect(await query()).toBe('15|1000|500500');
-    await lab.run('$ mesoctl volume delete shop:pgdata17 --confirm shop:pgdata17\n$ mesoctl project deploy');
+    await lab.run(
+      '$ mesoctl volume delete shop:pgdata17 --confirm shop:pgdata17\n$ mesoctl project deploy --accept-data-risk',
+    );
     expect(await query()).toBe('17|1000|500500');
   },
 });

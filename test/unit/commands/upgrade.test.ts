@@ -216,7 +216,7 @@ describe('the downgrade check', () => {
   it('names every earlier release once the upgrade is complete', () => {
     const definitions = { features: ['routes'], examples: ['/web'] };
     expect(rollbackLines(cluster([NEW], [group(NEW, 1)], { registry: RAISED, definitions }))).toEqual([
-      `masters to ${PREVIOUS}: yes, the storage format is unchanged`,
+      `masters to ${PREVIOUS}: yes, until the cluster state contains the key protect`,
       `masters to ${BEFORE_LEASES}: yes, until the cluster state contains a new key or a changed run`,
       `masters to ${BEFORE_TEAMS}: yes, until the cluster state contains teams, single sign-on, pushed images, a Compose file, a project or a new key`,
       `masters to ${BEFORE_SECRETS}: no, stored versions of apps or jobs (/web) use routes, which ${BEFORE_SECRETS} does not support`,
@@ -232,8 +232,14 @@ describe('the downgrade check', () => {
   });
 
   it('needs no scheduler to allow a release that has every feature', () => {
-    const seen = cluster([PREVIOUS, NEW], [], { registry: WITH_TEAMS, definitions: 'unknown' });
-    expect(check(seen).record).toMatchObject({ back: { masters: { to: PREVIOUS, possible: true, lasting: true } } });
+    const seen = cluster([NEW], [], { registry: WITH_TEAMS, definitions: 'unknown' });
+    const { record } = check(seen, { own: '0.6.0+abc1234' });
+    expect(record).toMatchObject({ back: { masters: { to: NEW, possible: true, lasting: true } } });
+  });
+
+  it('refuses 0.4.0 while a definition has the key protect', () => {
+    const seen = cluster([NEW], [], { registry: WITH_TEAMS, definitions: using('protect') });
+    expect(check(seen, { to: '0.4.0' }).words).toBe('REFUSED NO_WAY_BACK');
   });
 
   it('knows every release', () => {

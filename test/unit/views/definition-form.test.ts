@@ -90,6 +90,15 @@ test('a change keeps comments, nested settings, other keys and the spelling of o
   expect(changed).toBe(replacements.reduce((text, [from, to]) => text.replace(from, to), APP));
 });
 
+test('the form sets and removes the protection of a volume, and keeps its other keys', () => {
+  const volume = { path: '/data', size: '1G' };
+  const fresh = writeForm('kind: app\n', { volume: { ...volume, isProtected: true } });
+  expect(parse(fresh).volumes).toEqual({ '/data': { size: '1G', protect: true } });
+  const existing = writeForm(APP, { volume: { ...volume, isProtected: true } });
+  expect(readForm(existing, 'app').values.volume).toEqual({ ...volume, isProtected: true });
+  expect(writeForm(existing, { volume })).toBe(APP);
+});
+
 test('an empty field removes its key, and a repeated variable is left for the review to reject', () => {
   const cleared = writeForm(APP, { port: '', url: ' ', variables: [], volume: { path: '', size: '1G' } });
   expect(Object.keys(parse(cleared))).toEqual(['kind', 'name', 'image', 'labels']);

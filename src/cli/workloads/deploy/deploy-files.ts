@@ -29,7 +29,7 @@ export async function deployFiles(paths: readonly string[], given: ProjectDeploy
   if (flag !== undefined) throw invalidFlagError(`--${flag}`, 'applies only to a Compose file: remove the flag');
   const written = new Map(definitionsOf(sources).map(({ directory, source }) => [source, { ...source, directory }]));
   return withServicesSession(flags, async (session) => {
-    const options = applyOptionsOf(flags);
+    const options = { ...applyOptionsOf(flags), accept_data_risk: flags['accept-data-risk'] };
     const { documents, pending } = await buildImages([...written.values()], flags, session);
     let changes: readonly Change[] = [];
     const submit = async <Response extends ApplyResponse | PlanResponse>(sent: Promise<Response>) => {

@@ -40,6 +40,7 @@ export interface ProjectDeployFlags extends AppDeployFlags, AppDeleteFlags, Buil
   readonly prune: boolean;
   readonly pull?: boolean | undefined;
   readonly 'no-start'?: boolean | undefined;
+  readonly 'accept-data-risk'?: boolean | undefined;
 }
 
 interface Outcome {
@@ -89,7 +90,7 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
   const { documents, pending } = await buildImages([{ ...secrets.source, directory, variables }], flags, session);
   const prepared = { ...unbuilt, documents };
   const { force, prune, pull } = flags;
-  const options = { force, prune, pull, no_start: flags['no-start'] };
+  const options = { force, prune, pull, no_start: flags['no-start'], accept_data_risk: flags['accept-data-risk'] };
   const printPlan = (response: ReleaseResponse) => {
     const style = { isDryRun: flags['dry-run'], keepsIds: !session.console.isTerminal };
     printPlanLines(describeRelease(prepared, response, style), session.console);

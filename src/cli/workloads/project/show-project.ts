@@ -37,6 +37,7 @@ const ROW_PARTS = {
 const DATA_PROBLEMS: readonly ServiceProblem['code'][] = [
   'second-writer',
   'data-lost',
+  'volume-abandoned',
   'data-left-behind',
   'volume-unavailable',
   'backup-missing',

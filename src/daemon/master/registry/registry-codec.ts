@@ -16,8 +16,8 @@ import { type EncodedAgents, packAgentColumns, StoredAgents } from './stored-age
 
 /** The entry format version, written to `Entry.version`. */
 export const ENTRY_VERSION = 1;
-/** The feature level of this build; see `FEATURES`. Level 7 adds no operation, only fields that the scheduler stores. */
-export const REGISTRY_FEATURE_LEVEL = 7;
+/** The feature level of this build; see `FEATURES`. Levels 7 and 8 add no operation, only fields that the scheduler stores. */
+export const REGISTRY_FEATURE_LEVEL = 8;
 /** The feature level that added secrets. */
 export const SECRETS_FEATURE_LEVEL = 5;
 export const PREEMPTION_FEATURE_LEVEL = 5;

@@ -10,6 +10,7 @@ import type { NeedCondition, ServiceSpec } from '../../spec/project-spec.js';
 import { needsOf, prerequisitesOf, runsMigrations, targetOf } from '../model/releases.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices } from './data-risk.js';
+import { findReleaseRefusal } from './guard-volumes.js';
 import { appStatusOf, changeRun, deployService, handOverRoutes } from './services.js';
 import { awaitPredecessors, awaitsRouteMove, watchApp, withStep } from './steps.js';
 import { awaitSwitch, findAppsToStop, findInterruptedSwitch, stopApp } from './volume-switches.js';
@@ -70,6 +71,9 @@ function begin(context: ServicesContext, release: Release, step: ReleaseStep, ta
   const { action } = release.plan;
   if (awaitsRouteMove(context, release, id, (one) => prerequisitesOf(release.plan.spec, one))) return {};
   if (!isDue(context, release, id) || awaitSwitch(context, release, id)) return {};
+  // The version of a superseded release may have started on a protected volume since the request was checked.
+  const risk = findReleaseRefusal(context, release, [target]);
+  if (risk !== undefined) return { code: 'refused', serviceId: id, reason: `${nameOf(id)} was refused: ${risk}.` };
   if (awaitPredecessors(context, release, target, removedBy(release))) return {};
   const app = context.state.apps.get(id);
   const isSame =

@@ -1,15 +1,21 @@
-/** Decides which services a rollback leaves on their new version, because the old one might not understand or mount their data. */
+/**
+ * Finds the volumes that a change takes its services away from. Also decides which services a rollback leaves on their
+ * new version, because the old one might not understand or mount their data.
+ */
 
-import { isRenamed } from '../../plan/mount-changes.js';
+import { isRenamed, listMountSwitches, type MountSwitch } from '../../plan/mount-changes.js';
+import { findLastHealthyVersion } from '../../records/app-versions.js';
 import type { App } from '../../records/apps.js';
-import type { Release, VolumeWriter } from '../../records/projects.js';
+import type { Project, Release, VolumeName, VolumeWriter } from '../../records/projects.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import { listMounts } from '../../spec/mounts.js';
 import { type ProjectSpec, projectNameOf, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { shareVolume } from '../../spec/succession.js';
 import { findService, hasImages, imagesOfService, isDeployedAs, needsOf, targetOf } from '../model/releases.js';
+import { hasVolumeData, volumeNameOf } from '../state/abandoned-volumes.js';
 import { deployedServiceOf, findProject } from '../state/projects.js';
+import { sharedProtectionOf } from '../state/protection.js';
 import type { ServicesContext } from '../step/context.js';
 import { appStatusOf } from './services.js';
 
@@ -74,6 +80,76 @@ function findSupersededWriter(context: ServicesContext, id: string, evidence: Ev
   return { kind: 'app', spec: old.spec, imageDigests: old.imageDigests ?? {}, needs: {} };
 }
 
+/** A path at which a service would no longer start on the volume that it last wrote there. */
+export interface Departure extends MountSwitch {
+  /** The id of the service that wrote to the volume. */
+  readonly from: string;
+  /** The id of the service that would start without it. It differs from `from` if the service is renamed. */
+  readonly to: string;
+  readonly left: VolumeName;
+  /** The volume's `protect` key as it is deployed, because an earlier file may lack it. */
+  readonly protect: boolean | undefined;
+}
+
+/**
+ * Lists the departures of a change that deploys `next`, and drops the services `leaving` from the project's definition.
+ * A service that is dropped without a successor starts on no data, and so has no departure.
+ */
+export function listDepartures(
+  context: ServicesContext,
+  next: ServiceSpec['spec'],
+  leaving: readonly string[] = [],
+): readonly Departure[] {
+  const { jobs, state } = context;
+  const deployedOf = (id: string) => deployedServiceOf(state, jobs, id)?.spec;
+  const deployed = deployedOf(next.id);
+  // An unchanged service may still wait for a volume that an accepted change has given it.
+  if (deployed !== undefined && haveSameMounts(deployed, next)) return [];
+  const project = state.projects.get(projectNameOf(next.id) ?? '');
+  const renamed = (deployed ? [] : leaving).flatMap((id) => deployedOf(id) ?? []).filter((one) => isRenamed(one, next));
+  return (renamed.length > 0 ? renamed : [next]).flatMap(({ id: from }) => {
+    const writer = findLastWriter(context, project, from);
+    const current = [deployedOf(from), writer].flatMap((spec) => (spec ? listMounts(spec) : []));
+    return (writer ? listMountSwitches(writer, next) : []).flatMap((one) => {
+      const left = one.old.isWritable ? volumeNameOf(from, one.old.mount) : undefined;
+      if (left === undefined || !hasVolumeData(state, left)) return [];
+      const protect =
+        left.kind === 'shared volume'
+          ? sharedProtectionOf(project, left.name)
+          : current.find(({ name }) => name === left.name)?.protect;
+      return { ...one, from, to: next.id, left, protect };
+    });
+  });
+}
+
+function haveSameMounts(one: ServiceSpec['spec'], other: ServiceSpec['spec']): boolean {
+  if (!('run' in one || 'run' in other || needsNewTasks(one, other))) return true;
+  return listMountSwitches(one, other).length + listMountSwitches(other, one).length === 0;
+}
+
+/** Returns a definition with the mounts that the service last ran on, or the deployed one if none is known. */
+function findLastWriter(context: ServicesContext, project: Project | undefined, id: string) {
+  const deployed = deployedServiceOf(context.state, context.jobs, id)?.spec;
+  if (deployed !== undefined && appStatusOf(context, id)?.mayHaveRun) return deployed;
+  const versions = context.state.versionsOf(id);
+  if (project?.[0].steps[id] === undefined && deployed !== undefined)
+    return findLastHealthyVersion(versions)?.spec ?? deployed;
+  const written = project && observeWriters(context, project[0], 'mayHaveRun').writtenMounts?.[id];
+  const released = (project ?? []).map(({ plan }) => findService(plan.spec, id)?.spec);
+  const isWriter = (spec: ServiceSpec['spec'] | undefined) =>
+    spec !== undefined && isDeepEqual(Object.fromEntries(writableMountsOf({ spec })), written);
+  return [deployed, ...versions.map(({ spec }) => spec), ...released].find(isWriter) ?? deployed;
+}
+
+/** Returns a clause that names the first protected volume among `departures`, if there is one. */
+export function describeProtectedDeparture(departures: readonly Departure[]): string | undefined {
+  const found = departures.find(({ protect }) => protect);
+  if (found === undefined) return undefined;
+  const { from, next, old, path, to } = found;
+  const effect = next?.mount ? `on the other data in ${next.source}` : `without it at ${path}`;
+  return `it last wrote to the protected volume ${old.source}, and ${from === to ? '' : `${serviceNameOf(to)} `}would start ${effect}`;
+}
+
 /**
  * Returns the services that must not be rolled back, by id, each with the reason. By default it examines the rollback
  * of `latest` itself.
@@ -98,6 +174,11 @@ export function findKeptServices(
     for (const writer of isRemounted ? [...successorsOf(old), id] : []) {
       const switched = describeVolumeSwitch(old, writer, writtenMounts?.[writer]);
       if (switched !== undefined) kept.set(writer, switched);
+    }
+    const departures = listDepartures(context, old.spec, successorsOf(old));
+    for (const writer of new Set(departures.map(({ from }) => from))) {
+      const left = describeProtectedDeparture(departures.filter(({ from }) => from === writer));
+      if (left !== undefined) kept.set(writer, left);
     }
     if (deployed !== undefined && hasImages(old, imagesOfService(deployed))) continue;
     const upgrade = writableVolumesOf(old, spec)
@@ -148,14 +229,17 @@ function describeVolumeSwitch(
   return undefined;
 }
 
-/** Applies the rules of a project's rollback to the rollback of one of its apps. Returns the risk as a clause, if any. */
+/**
+ * Applies the rules of a project's rollback to the rollback of one of its apps. Returns the risk as a clause, if any.
+ * For an app outside a project, only leaving a protected volume is a risk.
+ */
 export function findRollbackRisk(
   context: ServicesContext,
   { imageDigests = {}, spec }: Pick<App, 'imageDigests' | 'spec'>,
 ): string | undefined {
   const { id } = spec;
   const project = findProject(context.state, context.jobs, projectNameOf(id) ?? '');
-  if (project?.[0].steps[id] === undefined) return undefined;
+  if (project?.[0].steps[id] === undefined) return describeProtectedDeparture(listDepartures(context, spec));
   const old: ServiceSpec = { kind: 'app', spec, imageDigests, needs: {} };
   const isOld = (one: ServiceSpec | undefined) =>
     one?.kind === 'app' && !needsNewTasks(one.spec, spec) && hasImages(one, imagesOfService(old));
@@ -209,6 +293,6 @@ export function writableVolumesOf(service: ServiceSpec, { name, volumes }: Proje
 
 type Mount = readonly [path: string, volume: string];
 
-function writableMountsOf({ spec }: ServiceSpec): readonly Mount[] {
+function writableMountsOf({ spec }: Pick<ServiceSpec, 'spec'>): readonly Mount[] {
   return listMounts(spec).flatMap(({ isWritable, name, path }) => (isWritable ? [[path, name] as const] : []));
 }

@@ -7,6 +7,7 @@ import type { ChangeAuthorAndMessage } from '../../records/apps.js';
 import { oneOffProjectOf } from '../../records/jobs.js';
 import { isReleaseActive, type Project, type Release } from '../../records/projects.js';
 import { hostUsersOf } from '../../spec/app-traits.js';
+import { withProjectProtectionOf } from '../../spec/completion/rollback-spec.js';
 import { isDeepEqual, withBackupOf } from '../../spec/configuration.js';
 import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { isReplacedBy } from '../../spec/succession.js';
@@ -28,6 +29,7 @@ import {
 import type { ServicesContext } from '../step/context.js';
 import { declareProjectVolumes, deleteProjectVolumes, validateProjectVolumes } from '../volumes/shared-volumes.js';
 import { findKeptServices } from './data-risk.js';
+import { findReleaseRefusal, withAbandonedVolumes } from './guard-volumes.js';
 import { recordMigrations } from './migrations.js';
 import { planRelease, type ReleaseRequest } from './plan-release.js';
 import { reviewRestore } from './review-restore.js';
@@ -97,7 +99,7 @@ function withServices(spec: ProjectSpec, convert: (service: ServiceSpec) => Serv
 function prepareDeployment(
   context: ServicesContext,
   project: Project | undefined,
-  { force, isStopped, prune, spec }: Extract<Change, { readonly action: 'deploy' }>,
+  { acceptsDataRisk, force, isStopped, prune, spec }: Extract<Change, { readonly action: 'deploy' }>,
 ): Wanted | string {
   const { jobs, state } = context;
   const role = project?.[0].plan.spec.role ?? spec.role;
@@ -123,7 +125,12 @@ function prepareDeployment(
     if (successor)
       return `${serviceNameOf(successor.spec.id)} would use the name or a volume of ${serviceNameOf(other.spec.id)}, which is no longer in the file and would keep running. Deploy with --prune, which stops it first and keeps the data`;
   }
-  return { spec, removed: others.filter(isRemoved).map((one) => one.spec.id), isStopped: isStopped || undefined };
+  return {
+    spec,
+    removed: others.filter(isRemoved).map((one) => one.spec.id),
+    isStopped: isStopped || undefined,
+    ...(acceptsDataRisk && { acceptsDataRisk }),
+  };
 }
 
 function prepareRollback(
@@ -146,7 +153,8 @@ function prepareRollback(
     return `cannot roll back ${change.name}: ${cause}. See: ${sh`mesoctl project history ${change.name}`}`;
   }
   const current = currentSpecOf(context.state, context.jobs, project);
-  const wanted = change.keepsSecrets ? withSecretsOf(target.plan.spec, current) : target.plan.spec;
+  const earlier = withProjectProtectionOf(target.plan.spec, current);
+  const wanted = change.keepsSecrets ? withSecretsOf(earlier, current) : earlier;
   const isAdded = (id: string) => (target.steps[id]?.change ?? 'remove') === 'remove';
   const restored: Record<string, ServiceSpec | null> = {};
   for (const { spec } of Object.values(current.services)) if (isAdded(spec.id)) restored[spec.id] = null;
@@ -187,7 +195,7 @@ function beginRelease(
   change: Change,
   request: ReleaseRequest,
 ): AppChangeResult {
-  const release = planRelease(context, project, request);
+  const release = withAbandonedVolumes(context, project, planRelease(context, project, request));
   const held = Object.keys(release.steps).filter((id) => findService(request.spec, id) && isAppHeld(context, id));
   if (held[0] !== undefined && !choosesImages(request) && request.action !== 'stop')
     return refuse(
@@ -196,14 +204,16 @@ function beginRelease(
   // A release that ends the hold after a snapshot restore must be stored as new, even if it repeats a release from the
   // snapshot.
   const endsHold = held.length > 0 && !hasChosenImagesSinceRestore(project, release);
-  const repeated = project === undefined || endsHold ? undefined : findRepeatedRelease(project, release);
+  const endsProblem = request.acceptsDataRisk && project?.[0].abandonedVolumes && !release.abandonedVolumes;
+  const repeated = project === undefined || endsHold || endsProblem ? undefined : findRepeatedRelease(project, release);
   if (repeated !== undefined) return { type: 'release', release: repeated, isNew: false };
   const active = project !== undefined && isReleaseActive(project[0]) ? project[0] : undefined;
   if (active !== undefined && !change.force && request.action !== 'rollback' && !isInTrouble(context, active))
     return refuse(
       `release ${active.number} of ${active.project} is in progress. Wait for it, or supersede it with --force`,
     );
-  const refusal = validateRelease(context, release, change);
+  const risk = findReleaseRefusal(context, release);
+  const refusal = risk === undefined ? validateRelease(context, release, change) : refuse(risk);
   if (refusal !== undefined) return refusal;
   if ('isDryRun' in change && change.isDryRun === true) return { type: 'release', release, isNew: true };
   if (project?.[0].number === 0) storeRelease(context, project[0]);

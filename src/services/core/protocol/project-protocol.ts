@@ -20,6 +20,7 @@ export type ProjectChange = {
       readonly prune: readonly string[];
       /** Creates the volumes and definitions, and starts nothing. */
       readonly isStopped?: boolean | undefined;
+      readonly acceptsDataRisk?: boolean | undefined;
       readonly isDryRun?: boolean | undefined;
     }
   | {

@@ -32,6 +32,7 @@ import type { JobsView } from '../protocol/job-protocol.js';
 import { backupNamesOf, backupSettingsOf, findSurplusCopies, isBackupJob } from '../state/backup-jobs.js';
 import { currentReleaseOf } from '../state/projects.js';
 import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-states.js';
+import { diagnoseAbandonedVolume } from './abandoned-volume-problem.js';
 import { assessmentOf } from './app-facts.js';
 import { diagnoseBackupAfterLoss } from './backup-loss.js';
 import { findAppLossProblem } from './data-losses.js';
@@ -91,6 +92,7 @@ export function findAppProblem(view: ServicesView, app: App, now: number, assess
     (assessed && (diagnoseCapacity(view, app, assessed) ?? diagnoseFailedDeployment(assessed))) ??
     diagnoseUnavailableSecret(view, app) ??
     (assessed && diagnoseUnfinishedDeployment(app, assessed)) ??
+    diagnoseAbandonedVolume(view, app) ??
     diagnoseHostPathMove(view, app) ??
     diagnoseHeldData(view, app) ??
     diagnoseRefusedBackup(view, app) ??

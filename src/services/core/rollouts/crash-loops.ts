@@ -44,9 +44,8 @@ function findBlocker(context: ServicesContext, appEntry: AppEntry, target: App, 
   const { spec } = appEntry.app;
   const isAtRisk =
     volumeKindOf(target.spec) !== volumeKindOf(spec) ||
-    (findOwningProject(context.state, spec) === undefined
-      ? mayHaveChangedData(appEntry, target, code)
-      : context.findRollbackRisk(target) !== undefined);
+    (findOwningProject(context.state, spec) === undefined && mayHaveChangedData(appEntry, target, code)) ||
+    context.findRollbackRisk(target) !== undefined;
   if (isAtRisk) return 'the previous version might not be able to use the data as it is now';
   const secret = context.state.secrets.findUnavailable(target.spec);
   return secret && `the previous version needs the unavailable secret ${secret.name}`;

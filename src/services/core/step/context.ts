@@ -188,7 +188,7 @@ export class ServicesContext {
   readonly kills = new KillTracker();
   readonly offerManager: OfferHandler;
   readonly volumes: ReservationHandler;
-  /** Returns why a return to this version may harm the app's data, if the app is a project's service. */
+  /** Returns why a return to this version may harm the data of a project's service or a protected volume. */
   readonly findRollbackRisk: (old: Pick<App, 'imageDigests' | 'spec'>) => string | undefined;
   readonly portCooldown = new PortCooldown();
   /** Ids of deployments that may be able to advance. */

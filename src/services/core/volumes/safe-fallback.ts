@@ -8,10 +8,11 @@ import type { Phase } from '../decisions/phases.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 
-/** Whether starting the rollout's previous configuration would risk the data of a project. */
+/** Whether starting the rollout's previous configuration would risk the data of a project or a protected volume. */
 export function isFallbackUnsafe(context: ServicesContext, appEntry: AppEntry): boolean {
   const { app, rollout } = appEntry;
-  if (rollout?.from === undefined || !context.state.projects.has(projectNameOf(app.spec.id) ?? '')) return false;
+  const isGuarded = app.spec.volumeProtection || context.state.projects.has(projectNameOf(app.spec.id) ?? '');
+  if (rollout?.from === undefined || !isGuarded) return false;
   const old = appEntry.appOf(rollout.from);
   return old !== undefined && context.findRollbackRisk(old) !== undefined;
 }

@@ -83,6 +83,10 @@ export const volume = fields({
     'Mounts an empty file system that is held in memory. Its content counts against `mem`. The value is `true`, a size, or `{size, mode, uid, gid, exec}`. This key requires an image, and pods cannot use it.',
   ),
   read_only: key(flag, 'Mounts the volume read-only.', false),
+  protect: key(
+    flag,
+    'With `true`, the app [starts only on the data that it last wrote](docs/reference/protected-volumes.md) in this volume, and never twice. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing.',
+  ),
 });
 
 export const portEntry = z.union(

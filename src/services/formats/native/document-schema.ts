@@ -374,6 +374,10 @@ const projectVolume = fields({
     z.literal('allow'),
     'Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files.',
   ),
+  protect: key(
+    flag,
+    'With `true`, a service [starts only on the data that it last wrote](docs/reference/protected-volumes.md) in this volume, and never twice. `false` declares a cache, whose loss is not reported. A change of this key restarts nothing.',
+  ),
 });
 
 const projectSecret = fields({

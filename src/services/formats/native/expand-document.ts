@@ -37,7 +37,7 @@ import { expandImageCheck } from './image-check.js';
 import { expandPlacement } from './placement.js';
 import { defaultNetworkOf, expandAppPorts, expandEndpoints, modeOf } from './ports.js';
 import { amountOf, DURATION, PERCENTAGE, SIZE, wholeAmountOf } from './units.js';
-import { expandPodVolumes, expandSharedVolumes, expandTmpfs, expandVolumes } from './volumes.js';
+import { expandPodVolumes, expandProtection, expandSharedVolumes, expandTmpfs, expandVolumes } from './volumes.js';
 
 export const DEFAULT_RESOURCES = { cpus: 0.1, mem: 128, disk: 0, gpus: 0 };
 export const DEFAULT_DRAIN_SECONDS = 5;
@@ -87,6 +87,7 @@ export function expandApp(app: AppDocument, existing: AppSpec | undefined, build
     ...hostPorts,
     container: needsContainer ? { type: foreign?.type ?? 'MESOS', docker, volumes, portMappings } : undefined,
     ...{ sharedVolumes, networks: networks.own, scope, reaches: reachesOf(app), aliases, backup },
+    volumeProtection: expandProtection([[app.volumes, []]], 'app', builder),
     constraints: expandConstraints(app, builder, (constraint) => constraint.filter((word) => word !== undefined)),
     fetch: expandFetch(app, [], builder),
     healthChecks: check === undefined ? [] : [check],
@@ -130,6 +131,11 @@ export function expandPod(pod: PodDocument, existing: AppSpec | undefined, build
     ...service,
     ...expandInstances(pod.instances, existing),
     ...{ containers, volumes, networks: networks.own, scheduling, dependencies: [] },
+    volumeProtection: expandProtection(
+      Object.entries(pod.containers).map(([name, { volumes }]) => [volumes, ['containers', name]]),
+      'pod',
+      builder,
+    ),
   };
   return withDeclaredSecrets(builder.overlay(own, marathon, ['marathon']));
 }

@@ -73,7 +73,7 @@ function printApp(spec: AppSpec): AppDocument {
   const { container, healthChecks, secrets } = spec;
   const { options, parameters, tmpfs } = printParameters(container);
   const { others: constraints, ...placement } = printPlacement(spec.constraints);
-  const { others: foreignVolumes, volumes } = printVolumes(container?.volumes);
+  const { others: foreignVolumes, volumes } = printVolumes(container?.volumes, spec.volumeProtection);
   const ports = printAppPorts(spec);
   const foreignPorts = ports === undefined ? declaredPortsOf(spec).map(withoutForeignDefaults) : [];
   const health = healthChecks[0] && printAppHealth(healthChecks[0], declaredPortsOf(spec));
@@ -129,7 +129,7 @@ function printApp(spec: AppSpec): AppDocument {
 }
 
 function printPod(spec: AppSpec, pod: PodSpec): PodDocument {
-  const volumes = printPodVolumes(pod);
+  const volumes = printPodVolumes(pod, spec.volumeProtection);
   const parts = pod.containers.map((own) => printPodContainer(spec, own, volumes.ofContainer(own)));
   const { others: constraints, ...placement } = printPlacement(spec.constraints);
   const { network, networks } = printNetworks(

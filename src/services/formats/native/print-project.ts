@@ -34,13 +34,14 @@ export function toProjectDocument(project: ProjectSpec): ProjectDocument {
   });
 }
 
-function printVolume({ allowsRollback, isFilled, perInstance, size }: ProjectVolume) {
+function printVolume({ allowsRollback, isFilled, perInstance, protect, size }: ProjectVolume) {
   const keys = {
     size: SIZE.format(size),
     per_instance: perInstance && true,
     disk: perInstance?.type,
     fill: isFilled,
     rollback: allowsRollback ? ('allow' as const) : undefined,
+    protect,
   };
   return shorten(compact(keys, { disk: 'root', fill: true }), 'size');
 }
@@ -68,10 +69,11 @@ function printService(service: ServiceSpec, project: ProjectSpec): ServiceDocume
 
 function printMount(written: string | VolumeKeys, path: string, { volumes }: ProjectSpec): string | VolumeKeys {
   const keys: VolumeKeys = typeof written === 'string' ? { size: written } : written;
-  const { disk = 'root', name = volumeNameOfPath(path), read_only, size } = keys;
-  const { perInstance, size: declared = 0 } = volumes[name] ?? {};
+  const { disk = 'root', name = volumeNameOfPath(path), protect, read_only, size } = keys;
+  const { perInstance, protect: inherited, size: declared = 0 } = volumes[name] ?? {};
   const isOfProject = perInstance?.type === disk && size === SIZE.format(declared);
-  if (isOfProject) return shorten(compact({ name, read_only }), 'name');
+  if (isOfProject)
+    return shorten(compact({ name, read_only, protect: protect === inherited ? undefined : protect }), 'name');
   return typeof written === 'string' ? written : shorten(written, 'name');
 }
 

@@ -144,9 +144,11 @@ export function expandService(project: ProjectDocument, name: string, service: S
   const expandMount = (written: string | VolumeKeys) => {
     const reference = referenceOf(written);
     if (reference === undefined) return written;
-    const { disk, per_instance, size } = declared.get(reference) ?? {};
-    const own = typeof written === 'string' ? { name: reference } : written;
-    return per_instance === true && service.kind !== 'job' ? compact({ ...own, size, disk }) : own;
+    const { disk, per_instance, protect, size } = declared.get(reference) ?? {};
+    const own: VolumeKeys = typeof written === 'string' ? { name: reference } : written;
+    return per_instance === true && service.kind !== 'job'
+      ? compact({ ...own, size, disk, protect: own.protect ?? protect })
+      : own;
   };
   const own =
     service.kind === 'pod'
@@ -172,6 +174,7 @@ export function toProjectSpec(project: ProjectDocument, services: ProjectSpec['s
     ...(keys.per_instance === true && { perInstance: { type: disk } }),
     isFilled: keys.fill !== false,
     allowsRollback: keys.rollback === 'allow',
+    ...(keys.protect !== undefined && { protect: keys.protect }),
   }));
   const settings = compact({
     stableForSeconds: amountOf(DURATION, release.stable_for),

@@ -4,7 +4,7 @@ import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { groupBy } from '../../../base/group-by.js';
 import { withoutUndefined } from '../../../base/json-object.js';
 import type { Tmpfs } from '../../../wire/container-settings.js';
-import type { AppVolume, ExternalVolume } from '../../spec/app-spec.js';
+import type { AppSpec, AppVolume, ExternalVolume } from '../../spec/app-spec.js';
 import type { PersistentVolume, SharedVolumeMount } from '../../spec/common-spec.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { ImageOptions } from '../../spec/images/image-options.js';
@@ -27,8 +27,8 @@ const DRIVER_PREFIX = 'dvdi/';
  * always allowed.
  */
 const KEYS_OF_TYPE: Readonly<Record<Kind, Readonly<Record<string, readonly string[]>>>> = {
-  app: { host: [], driver: ['name', 'options'], size: ['name', 'disk'], tmpfs: [], name: [] },
-  pod: { host: ['name'], size: ['name', 'disk'], name: [] },
+  app: { host: [], driver: ['name', 'options', 'protect'], size: ['name', 'disk', 'protect'], tmpfs: [], name: [] },
+  pod: { host: ['name'], size: ['name', 'disk', 'protect'], name: [] },
   job: { tmpfs: [], host: [], name: [] },
 };
 
@@ -37,6 +37,9 @@ const SUPPORTED_TYPES: Readonly<Record<Kind, string>> = {
   pod: 'the volume of a pod needs "size", "host", or a "name" that its containers share. It cannot have "driver" or "tmpfs"',
   job: 'a job can mount only a volume of its project, a path of the agent or a tmpfs, because it has no volumes of its own: write {host: PATH}',
 };
+
+const MISPLACED_PROTECT =
+  'only a volume with "size" or "driver" has this key. For a volume of the project, set it in the top-level "volumes"';
 
 interface Mount extends VolumeKeys {
   readonly path: string;
@@ -51,7 +54,11 @@ function readMounts(volumes: Volumes, kind: Kind, parent: FieldPath, builder: Dr
     const others = Object.keys(volume).filter((key) => ![type, 'read_only', ...keys].includes(key));
     if (type === undefined || (kind === 'pod' && 'driver' in volume))
       return builder.fail(at, SUPPORTED_TYPES[kind]) ?? [];
-    for (const key of others) builder.fail([...at, key], `cannot be combined with "${type}": remove one of them`);
+    for (const key of others)
+      builder.fail(
+        [...at, key],
+        key === 'protect' ? MISPLACED_PROTECT : `cannot be combined with "${type}": remove one of them`,
+      );
     if (type === 'driver' && volume.name === undefined) builder.fail(at, 'the volume of a driver needs "name"');
     return { ...volume, path, at };
   });
@@ -79,6 +86,31 @@ export function expandVolumes(volumes: Volumes, kind: Kind, builder: DraftBuilde
       ...(name === path ? [] : [{ ...place, hostPath: name }]),
     ].map((volume) => builder.from(at, volume));
   });
+}
+
+/**
+ * Returns the `protect` keys of an app's volumes, or of those of a pod's containers, by volume name. Each entry of
+ * `owners` has the path of its keys in the document.
+ */
+export function expandProtection(
+  owners: readonly (readonly [Volumes, FieldPath])[],
+  kind: Kind,
+  builder: DraftBuilder,
+): AppSpec['volumeProtection'] {
+  const found = new Map<string, boolean>();
+  for (const [volumes = {}, parent] of owners)
+    for (const [path, keys] of Object.entries(volumes)) {
+      if (typeof keys === 'string' || keys.protect === undefined) continue;
+      const { protect, name = kind === 'pod' ? defaultPodVolumeName(path, undefined) : volumeNameOfPath(path) } = keys;
+      if (found.get(name) === !protect)
+        builder.fail([...parent, 'volumes', path, 'protect'], `another mount of "${name}" has the opposite value`);
+      found.set(name, protect);
+    }
+  return found.size === 0 ? undefined : Object.fromEntries(found);
+}
+
+function protectKeyOf(protection: AppSpec['volumeProtection'] = {}, name: string): VolumeKeys {
+  return Object.hasOwn(protection, name) ? { protect: protection[name] } : {};
 }
 
 function isShared({ name, read_only: _, ...others }: VolumeKeys): boolean {
@@ -223,17 +255,24 @@ function toVolumes(entries: readonly (readonly [path: string, keys: VolumeKeys])
 }
 
 /** Returns `volumes` for an app or job, and the volumes that this key cannot express. */
-export function printVolumes(all: readonly AppVolume[] = []): { volumes: Volumes; others: readonly AppVolume[] } {
+export function printVolumes(
+  all: readonly AppVolume[] = [],
+  protection?: AppSpec['volumeProtection'],
+): { volumes: Volumes; others: readonly AppVolume[] } {
   const byPath = groupBy(all, ({ containerPath }) => containerPath);
   const isAlone = ({ containerPath }: AppVolume) => byPath.get(containerPath)?.length === 1;
   const persistentAt = (name: string) => {
     const [volume] = byPath.get(name) ?? [];
-    return volume && isAlone(volume) && 'persistent' in volume ? printPersistent(volume.persistent) : undefined;
+    const keys = volume && isAlone(volume) && 'persistent' in volume ? printPersistent(volume.persistent) : undefined;
+    return keys && { ...keys, ...protectKeyOf(protection, name) };
   };
   const mountsOf = groupBy(all.filter(isAlone), (volume) => ('hostPath' in volume ? volume.hostPath : undefined));
   const keysOf = (volume: AppVolume): VolumeKeys | undefined => {
     if ('persistent' in volume) return persistentAt(volume.containerPath);
-    if ('external' in volume) return printExternal(volume.external);
+    if ('external' in volume) {
+      const keys = printExternal(volume.external);
+      return keys && { ...keys, ...protectKeyOf(protection, volume.external.name) };
+    }
     if ('secret' in volume) return undefined;
     const { containerPath, hostPath } = volume;
     if (hostPath.startsWith('/')) return { host: hostPath };
@@ -256,7 +295,7 @@ export function printVolumes(all: readonly AppVolume[] = []): { volumes: Volumes
  * Returns the pod volumes that the native `volumes` key cannot express, and a function that splits a container's mounts
  * into native `volumes` and the rest.
  */
-export function printPodVolumes({ containers, volumes }: PodSpec) {
+export function printPodVolumes({ containers, volumes }: PodSpec, protection: AppSpec['volumeProtection']) {
   const clashing = new Set(
     containers
       .flatMap(({ volumeMounts }) => [...groupBy(volumeMounts, ({ mountPath }) => mountPath).values()])
@@ -264,7 +303,8 @@ export function printPodVolumes({ containers, volumes }: PodSpec) {
   );
   const keysOf = ({ host, name, persistent, secret }: PodVolume): VolumeKeys | undefined => {
     if (secret !== undefined || clashing.has(name) || host?.startsWith('/') === false) return undefined;
-    return persistent === undefined ? { host } : printPersistent(persistent);
+    const keys = persistent === undefined ? { host } : printPersistent(persistent);
+    return keys && { ...keys, ...protectKeyOf(protection, name) };
   };
   const keysByName = new Map(volumes.map((volume) => [volume.name, keysOf(volume)]));
   const mountsByName = groupBy(

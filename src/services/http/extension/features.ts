@@ -9,6 +9,7 @@ import { outlivesApp } from '../../records/reservations.js';
 import {
   newFeaturesOfApp,
   newFeaturesOfJob,
+  newFeaturesOfProject,
   newFeaturesOfRun,
   PROJECTS_FEATURE,
   RUN_CHANGES_FEATURE,
@@ -52,7 +53,7 @@ export async function listUsedFeatures({
           : []),
       ]);
   });
-  for (const [name, [{ plan }]] of view.projects) add(name, { role: plan.spec.role }, [PROJECTS_FEATURE]);
+  for (const [name, [{ plan }]] of view.projects) add(name, { role: plan.spec.role }, newFeaturesOfProject(plan.spec));
   // Volumes without an app, such as those of a deleted project, also count as using projects: an older scheduler would
   // destroy them.
   for (const one of view.allReservations())

@@ -93,6 +93,7 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
       basedOn: project?.[0].number ?? null,
       force: body.force === true,
       isStopped: body.no_start,
+      acceptsDataRisk: body.accept_data_risk,
       isDryRun: isPlan,
     },
     respond(result, others): PlanResponse {

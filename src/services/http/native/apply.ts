@@ -170,7 +170,8 @@ export async function checkSecrets(
   );
 }
 
-function changeOf(request: ApiRequest, { objects }: Plan, { force = false, lease }: PlanRequest): AppsChange {
+function changeOf(request: ApiRequest, { objects }: Plan, body: PlanRequest): AppsChange {
+  const { accept_data_risk: acceptsDataRisk, force = false, lease } = body;
   const leaseSeconds = wholeAmountOf(LEASE, lease);
   const { view } = request.services;
   // Forcing an unchanged document ends its wait for a lost ingress.
@@ -186,6 +187,7 @@ function changeOf(request: ApiRequest, { objects }: Plan, { force = false, lease
         spec,
         imageDigests,
         at: definition.at,
+        ...(acceptsDataRisk && { acceptsDataRisk }),
         basedOn: before?.version ?? (stored?.isDeleting ? stored.version : null),
       },
     ];

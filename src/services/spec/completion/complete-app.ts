@@ -14,6 +14,7 @@ import { validateBackupExclusions } from '../backup-coverage.js';
 import { APP_FIELDS, hiddenFieldsOf } from '../fields.js';
 import { requestedImageSettings, validateImageLabels, withoutImageLabels } from '../images/image-labels.js';
 import { defaultUserFor, resolveImageSettings, validateImageSettings } from '../images/image-semantics.js';
+import { selectProtection } from '../mounts.js';
 import { validatePrivatePorts } from '../network/private-ports.js';
 import { normalizeRoute, validateRoutes } from '../network/routes.js';
 import { validateScope, withScopeNetwork, withTeamNetwork } from '../network/scope.js';
@@ -124,13 +125,16 @@ function finish(spec: AppSpec, { errors = [], existing }: DraftOptions, ofRules:
 }
 
 /** Returns the hidden fields in their stored form. Those that are not named here are stored as the draft has them. */
-function completeHiddenFields(draft: AppDraft, { files, healthChecks, sharedVolumes }: AppSpec) {
+function completeHiddenFields(draft: AppDraft, app: AppSpec) {
+  const { files, healthChecks, sharedVolumes } = app;
   const { aliases = [], restart, rollout, routes = [] } = draft;
   const minHealthySeconds = rollout?.minHealthySeconds ?? (healthChecks.length > 0 ? 0 : UNCHECKED_SECONDS);
   return hiddenFieldsOf(APP_FIELDS, {
     ...{ ...draft, files, sharedVolumes },
     aliases: aliases.length === 0 ? undefined : [...new Set(aliases.map((alias) => alias.toLowerCase()))],
     routes: routes.length === 0 ? undefined : routes.map(normalizeRoute),
+    // A request of Marathon inherits the keys of volumes that it may have removed.
+    volumeProtection: selectProtection(app, draft.volumeProtection),
     restart: restart === 'always' ? undefined : restart,
     rollout: rollout && { ...rollout, minHealthySeconds },
   });

@@ -1,18 +1,43 @@
 /** Builds the definition that a rollback deploys: the old version with some of the current settings. Pure. */
 
+import { mapValues } from '../../../base/map-values.js';
 import type { AppSpec } from '../app-spec.js';
 import { withBackupOf } from '../configuration.js';
+import { selectProtection } from '../mounts.js';
+import type { ProjectSpec } from '../project-spec.js';
 import { validateApp } from '../rules/app-rules.js';
 
 /**
- * Returns `restored` with the app's current backup settings and scaling (`instances`, `allAgents`, `autoscale`). If the
+ * Returns `restored` with the app's current backup settings, `protect` keys and scaling (`instances`, `allAgents`, `autoscale`). If the
  * current count is invalid for `restored`, as for a single-instance app, `restored` keeps its own scaling.
  */
 export function toRollbackSpec(
   restored: AppSpec,
-  { allAgents, autoscale, backup, instances }: Pick<AppSpec, 'allAgents' | 'autoscale' | 'backup' | 'instances'>,
+  current: Pick<AppSpec, 'allAgents' | 'autoscale' | 'backup' | 'instances' | 'volumeProtection'>,
 ): AppSpec {
-  const spec = withBackupOf(restored, { backup });
+  const { allAgents, autoscale, instances } = current;
+  const spec = withProtectionOf(withBackupOf(restored, current), current);
   const scaled = { ...spec, allAgents, autoscale, instances };
   return validateApp(scaled, [spec.role]).some(({ at }) => at[0] === 'instances') ? spec : scaled;
+}
+
+/** Returns a restored project with the current `protect` keys. A rollback to before a key must not end the protection. */
+export function withProjectProtectionOf(restored: ProjectSpec, current: ProjectSpec): ProjectSpec {
+  const volumes = mapValues(restored.volumes, (volume, name) => {
+    const protect = current.volumes[name]?.protect;
+    return protect === undefined ? volume : { ...volume, protect };
+  });
+  const services = mapValues(restored.services, (service, name) => {
+    const now = current.services[name];
+    return service.kind === 'app' && now?.kind === 'app'
+      ? { ...service, spec: withProtectionOf(service.spec, now.spec) }
+      : service;
+  });
+  return { ...restored, volumes, services };
+}
+
+function withProtectionOf(spec: AppSpec, { volumeProtection: current }: Pick<AppSpec, 'volumeProtection'>): AppSpec {
+  return current
+    ? { ...spec, volumeProtection: selectProtection(spec, { ...spec.volumeProtection, ...current }) }
+    : spec;
 }

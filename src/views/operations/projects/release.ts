@@ -30,7 +30,10 @@ export interface PreparedRelease {
   readonly documents: readonly SourceDocument[];
 }
 
-export type ReleaseOptions = Pick<ApplyRequest, 'force' | 'if_version' | 'no_start' | 'prune' | 'pull'>;
+export type ReleaseOptions = Pick<
+  ApplyRequest,
+  'accept_data_risk' | 'force' | 'if_version' | 'no_start' | 'prune' | 'pull'
+>;
 
 export interface ReleaseResponse extends Pick<PlanResponse, 'warnings'> {
   readonly plan: ProjectChangeResponse;

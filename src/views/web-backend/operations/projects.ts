@@ -42,7 +42,7 @@ const deployment = {
     role: text.optional(),
     profiles: names.optional(),
   }),
-  options: z.object({ force, prune: z.boolean(), pull: z.boolean() }),
+  options: z.object({ force, prune: z.boolean(), pull: z.boolean(), accept_data_risk: z.boolean().optional() }),
   base: z.object({ name: text, revision: text }).optional(),
   reviewed: text.optional(),
 };

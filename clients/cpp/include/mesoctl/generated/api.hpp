@@ -123,6 +123,8 @@ struct VolumeSpec {
   Box<std::variant<bool, std::string, VolumeTmpfsSpec>> tmpfs{};
   /// Mounts the volume read-only. The default is `false`.
   std::optional<bool> read_only{};
+  /// With `true`, the app starts only on the data that it last wrote in this volume, and never twice. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing.
+  std::optional<bool> protect{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static VolumeSpec from_json(const Json& json);
@@ -736,6 +738,8 @@ struct ProjectVolumeSpec {
   std::optional<bool> fill{};
   /// Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files. Values: allow.
   std::optional<std::string> rollback{};
+  /// With `true`, a service starts only on the data that it last wrote in this volume, and never twice. `false` declares a cache, whose loss is not reported. A change of this key restarts nothing.
+  std::optional<bool> protect{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ProjectVolumeSpec from_json(const Json& json);
@@ -1102,6 +1106,8 @@ struct ApplyRequest {
   std::optional<bool> allow_missing_secrets{};
   /// Accepts only new jobs, and deletes each after this long without the action `renew`. From `5s` to `24h`.
   std::optional<std::string> lease{};
+  /// Lets a service leave the protected volume that it last wrote, and reports no abandoned volume.
+  std::optional<bool> accept_data_risk{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ApplyRequest from_json(const Json& json);
@@ -1613,7 +1619,7 @@ struct PerformActionRequest {
   std::optional<std::int64_t> attached_ranks{};
   /// The default is the project's `rollback_to`.
   std::optional<std::int64_t> release{};
-  /// Omits the warning that the rollback risks a project's data.
+  /// Lets the app leave a protected volume, and omits the warning that the rollback risks a project's data.
   std::optional<bool> accept_data_risk{};
   /// The new time limit, counted from the start. Only an administrator extends a started run.
   std::optional<std::string> timeout{};
@@ -1684,6 +1690,8 @@ struct PlanRequest {
   Box<std::vector<PlanRequestPendingImage>> pending_images{};
   /// Accepts only new jobs, and deletes each after this long without the action `renew`. From `5s` to `24h`.
   std::optional<std::string> lease{};
+  /// Lets a service leave the protected volume that it last wrote, and reports no abandoned volume.
+  std::optional<bool> accept_data_risk{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static PlanRequest from_json(const Json& json);

@@ -85,6 +85,8 @@ class VolumeSpec(TypedDict):
     """Mounts an empty file system that is held in memory. Its content counts against `mem`. The value is `true`, a size, or `{size, mode, uid, gid, exec}`. This key requires an image, and pods cannot use it."""
     read_only: NotRequired[bool]
     """Mounts the volume read-only. The default is `false`."""
+    protect: NotRequired[bool]
+    """With `true`, the app starts only on the data that it last wrote in this volume, and never twice. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing."""
 
 class FetchSpec(TypedDict):
     """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
@@ -634,6 +636,8 @@ class ProjectVolumeSpec(TypedDict):
     """Initializes a new volume with a copy of the image's files at the mount path. The default is `true`."""
     rollback: NotRequired[Literal["allow"]]
     """Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files."""
+    protect: NotRequired[bool]
+    """With `true`, a service starts only on the data that it last wrote in this volume, and never twice. `false` declares a cache, whose loss is not reported. A change of this key restarts nothing."""
 
 _ProjectSecretSpec = TypedDict("_ProjectSecretSpec", {"from": NotRequired[str]})
 class ProjectSecretSpec(_ProjectSecretSpec):
@@ -873,6 +877,8 @@ class ApplyRequest(TypedDict):
     """Neither checks nor pins the images of apps and jobs. Projects ignore it."""
     no_start: NotRequired[bool]
     """Creates a project's volumes and definitions, and starts nothing."""
+    accept_data_risk: NotRequired[bool]
+    """Lets a service leave the protected volume that it last wrote, and reports no abandoned volume."""
     allow_missing_secrets: NotRequired[bool]
     """Accepts documents whose secrets are not usable yet. Their tasks wait for them."""
     lease: NotRequired[str]
@@ -1195,7 +1201,7 @@ class PerformActionRequest(TypedDict):
     dry_run: NotRequired[bool]
     """Changes nothing, and returns the `plan` or the refusal."""
     accept_data_risk: NotRequired[bool]
-    """Omits the warning that the rollback risks a project's data."""
+    """Lets the app leave a protected volume, and omits the warning that the rollback risks a project's data."""
 
 class PlanRequestPendingSecret(TypedDict):
     """Secrets that the client will set before it applies the documents."""
@@ -1233,6 +1239,8 @@ class PlanRequest(TypedDict):
     """Neither checks nor pins the images of apps and jobs. Projects ignore it."""
     no_start: NotRequired[bool]
     """Creates a project's volumes and definitions, and starts nothing."""
+    accept_data_risk: NotRequired[bool]
+    """Lets a service leave the protected volume that it last wrote, and reports no abandoned volume."""
     allow_missing_secrets: NotRequired[bool]
     """Accepts documents whose secrets are not usable yet. Their tasks wait for them."""
     lease: NotRequired[str]
@@ -1692,6 +1700,8 @@ class ApplyOptions(TypedDict):
     """Neither checks nor pins the images of apps and jobs. Projects ignore it."""
     no_start: NotRequired[bool]
     """Creates a project's volumes and definitions, and starts nothing."""
+    accept_data_risk: NotRequired[bool]
+    """Lets a service leave the protected volume that it last wrote, and reports no abandoned volume."""
     allow_missing_secrets: NotRequired[bool]
     """Accepts documents whose secrets are not usable yet. Their tasks wait for them."""
     lease: NotRequired[str]

@@ -95,7 +95,9 @@ export async function deployInStages(project: LocalProject, session: ServicesSes
   const feature =
     project.composeName === undefined
       ? 'kind: project'
-      : ['--pull', '--no-start'].find((flag) => Reflect.get(flags, flag.slice(2)));
+      : hasProtectKey(project.source.value)
+        ? '"protect"'
+        : ['--pull', '--no-start'].find((flag) => Reflect.get(flags, flag.slice(2)));
   if (feature !== undefined)
     throw new MesoError(
       'REFUSED',
@@ -116,12 +118,24 @@ export async function deployInStages(project: LocalProject, session: ServicesSes
 }
 
 function rejectReleaseFeatures({ source: { value } }: LocalProject, { pull }: ComposeDeployFlags): void {
-  const feature = pull ? '--pull' : findBuilds(value).length > 0 ? '"build"' : 'backup' in value && '"backup"';
+  const feature = pull
+    ? '--pull'
+    : findBuilds(value).length > 0
+      ? '"build"'
+      : 'backup' in value
+        ? '"backup"'
+        : hasProtectKey(value) && '"protect"';
   if (feature)
     throw new MesoError(
       'BAD_INPUT',
       `${feature} needs a release, which ${EARLIER_RULES_SETTING} prevents: unset that variable, or use "mesoctl project deploy"`,
     );
+}
+
+function hasProtectKey(project: object): boolean {
+  const owners = [project, ...Object.values<object>(Reflect.get(project, 'services') ?? {})];
+  const volumes = owners.flatMap((owner) => Object.values<unknown>(Reflect.get(owner, 'volumes') ?? {}));
+  return volumes.some((volume) => typeof volume === 'object' && volume !== null && 'protect' in volume);
 }
 
 function summarize({ name }: LocalProject, plan: ProjectPlan, { prune }: ComposeDeployFlags): ProjectChangeResponse {

@@ -21,6 +21,7 @@ export function lacksSecret({ isSecret, name, value }: Variable): boolean {
 export interface Volume {
   readonly path: string;
   readonly size: string;
+  readonly isProtected?: boolean;
 }
 
 export type TextFieldName =
@@ -179,17 +180,32 @@ const volume: FormKey<Volume> = {
     const [pair, other] = isMap(node) ? node.items : [];
     if (pair === undefined || other !== undefined) return undefined;
     const [path, size] = [readText(pair.key), volumeSize.read(pair.value, root)];
-    return path === undefined || size === undefined ? undefined : { path, size };
+    if (path === undefined || size === undefined) return undefined;
+    return { path, size, ...(hasProtection(pair.value) && { isProtected: true }) };
   },
-  write(node, { path, size }) {
+  write(node, { isProtected = false, path, size }) {
     if (path.trim() === '') return undefined;
     const map = isMap(node) && !isEmpty(node) ? node : new YAMLMap();
     const [pair] = map.items;
-    const value = volumeSize.write(pair?.value, size || DEFAULT_VOLUME_SIZE);
+    const value = withProtection(volumeSize.write(pair?.value, size || DEFAULT_VOLUME_SIZE), isProtected);
     map.items = [new Pair(replacing(pair?.key, textScalar(path.trim())), value)];
     return map;
   },
 };
+
+function hasProtection(keys: unknown): boolean {
+  return isMap(keys) && readInner(keys, 'protect') === 'true';
+}
+
+/** Adds or removes `protect: true`. A volume that is only a size becomes a map. */
+function withProtection(written: unknown, isProtected: boolean): unknown {
+  if (hasProtection(written) === isProtected) return written;
+  const keys = isMap(written) ? written : Object.assign(new YAMLMap(), { flow: true });
+  if (!isMap(written)) keys.set('size', written);
+  if (isProtected) keys.set('protect', new Scalar('true'));
+  else keys.delete('protect');
+  return keys;
+}
 
 /** The order is the one in which new keys are inserted. */
 export const FORM_KEYS: { readonly [Name in keyof FormValues]: FormKey<FormValues[Name]> } = {

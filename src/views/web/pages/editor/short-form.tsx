@@ -111,6 +111,16 @@ function AppFields({ form, stored }: Pick<ShortFormProps, 'form' | 'stored'>) {
           onChange={(size) => volume && form.change({ volume: { ...volume, size: size.trim() } })}
         />
       </div>
+      {volume?.path && (
+        <label>
+          <input
+            type="checkbox"
+            checked={volume.isProtected === true}
+            onChange={({ target }) => form.change({ volume: { ...volume, isProtected: target.checked } })}
+          />{' '}
+          Protect the data: start only on what the app last wrote, as a database must
+        </label>
+      )}
     </>
   );
 }

@@ -47,5 +47,6 @@ export function deployCommand(
     ...['mesoctl', 'project', 'deploy', '-f'],
     ...(isDocument ? ['project.yaml'] : ['compose.yaml', ...composeFlags]),
     ...(['prune', 'pull', 'force'] as const).flatMap((key) => (options[key] ? `--${key}` : [])),
+    ...(options.accept_data_risk ? ['--accept-data-risk'] : []),
   ]);
 }

@@ -135,7 +135,8 @@ export function EnvField({ text, onChange }: { readonly text: string; readonly o
 export function RouteHint() {
   return (
     <p className="hint">
-      To give a service a URL, add this to it: <code>{'x-mesoctl: {routes: [https://shop.example.com]}'}</code>
+      To give a service a URL, add this to it: <code>{'x-mesoctl: {routes: [https://shop.example.com]}'}</code>. To
+      protect a database, add this to its volume: <code>{'x-mesoctl: {protect: true}'}</code>
     </p>
   );
 }
@@ -144,6 +145,7 @@ const FLAGS = [
   ['prune', 'Remove the services that the text lacks, and keep their data'],
   ['pull', 'Look up the newest image of each tag'],
   ['force', 'Replace a release that is in progress, and take over apps with the same names'],
+  ['accept_data_risk', 'Let a service leave the protected volume that it last wrote (--accept-data-risk)'],
 ] as const;
 
 interface DeployOptionsProps extends FieldProps {
@@ -162,7 +164,11 @@ export function DeployOptions({ draft, isCompose, isSuggested, onChange }: Deplo
       <summary>Options</summary>
       {FLAGS.map(([key, label]) => (
         <label key={key}>
-          <input type="checkbox" checked={draft[key]} onChange={({ target }) => onChange({ [key]: target.checked })} />{' '}
+          <input
+            type="checkbox"
+            checked={draft[key] === true}
+            onChange={({ target }) => onChange({ [key]: target.checked })}
+          />{' '}
           {label}
         </label>
       ))}

@@ -38,7 +38,12 @@ export function DeployForm({ stored: loaded, onReset }: DeployFormProps) {
   const isCompose = view === 'compose';
   const review = lastReview?.isCompose === isCompose ? lastReview.review : undefined;
   const input = toInput(draft, stored, isCompose);
-  const options = { force: draft.force, prune: draft.prune, pull: draft.pull };
+  const options = {
+    force: draft.force,
+    prune: draft.prune,
+    pull: draft.pull,
+    accept_data_risk: draft.accept_data_risk || undefined,
+  };
   const isChanged = draft.compose !== '' || draft.env !== '' || draft.definition !== (stored?.text ?? '');
   useLeaveWarning(isChanged);
 

@@ -188,6 +188,10 @@ public final class Types {
     public Boolean readOnly() { return readField("read_only", BOOLEAN); }
     /** Mounts the volume read-only. The default is <code>false</code>. */
     public VolumeSpec readOnly(boolean value) { set("read_only", value); return this; }
+    /** With <code>true</code>, the app starts only on the data that it last wrote in this volume, and never twice. <code>false</code> declares a cache, whose loss is not reported. This key requires <code>size</code> or <code>driver</code>. A change of it restarts nothing. */
+    public Boolean protect() { return readField("protect", BOOLEAN); }
+    /** With <code>true</code>, the app starts only on the data that it last wrote in this volume, and never twice. <code>false</code> declares a cache, whose loss is not reported. This key requires <code>size</code> or <code>driver</code>. A change of it restarts nothing. */
+    public VolumeSpec protect(boolean value) { set("protect", value); return this; }
   }
 
   /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
@@ -1597,6 +1601,10 @@ public final class Types {
     public String rollback() { return readField("rollback", STRING); }
     /** Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files. Values: <code>allow</code>. */
     public ProjectVolumeSpec rollback(String value) { set("rollback", value); return this; }
+    /** With <code>true</code>, a service starts only on the data that it last wrote in this volume, and never twice. <code>false</code> declares a cache, whose loss is not reported. A change of this key restarts nothing. */
+    public Boolean protect() { return readField("protect", BOOLEAN); }
+    /** With <code>true</code>, a service starts only on the data that it last wrote in this volume, and never twice. <code>false</code> declares a cache, whose loss is not reported. A change of this key restarts nothing. */
+    public ProjectVolumeSpec protect(boolean value) { set("protect", value); return this; }
   }
 
   /** Defines the project's secrets, by name. A service refers to a secret as <code>{secret: PROJECT/NAME}</code>. Write <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code> to say where the deploy command finds the value. The deploy command stores the value in the cluster, and the release records only the secret's <code>{version}</code>. Services do not get a new version of a secret until you deploy a new release. */
@@ -2023,6 +2031,10 @@ public final class Types {
     public Boolean noStart() { return readField("no_start", BOOLEAN); }
     /** Creates a project's volumes and definitions, and starts nothing. */
     public ApplyRequest noStart(boolean value) { set("no_start", value); return this; }
+    /** Lets a service leave the protected volume that it last wrote, and reports no abandoned volume. */
+    public Boolean acceptDataRisk() { return readField("accept_data_risk", BOOLEAN); }
+    /** Lets a service leave the protected volume that it last wrote, and reports no abandoned volume. */
+    public ApplyRequest acceptDataRisk(boolean value) { set("accept_data_risk", value); return this; }
     /** Accepts documents whose secrets are not usable yet. Their tasks wait for them. */
     public Boolean allowMissingSecrets() { return readField("allow_missing_secrets", BOOLEAN); }
     /** Accepts documents whose secrets are not usable yet. Their tasks wait for them. */
@@ -2509,9 +2521,9 @@ public final class Types {
     public Boolean dryRun() { return readField("dry_run", BOOLEAN); }
     /** Changes nothing, and returns the <code>plan</code> or the refusal. */
     public PerformActionRequest dryRun(boolean value) { set("dry_run", value); return this; }
-    /** Omits the warning that the rollback risks a project's data. */
+    /** Lets the app leave a protected volume, and omits the warning that the rollback risks a project's data. */
     public Boolean acceptDataRisk() { return readField("accept_data_risk", BOOLEAN); }
-    /** Omits the warning that the rollback risks a project's data. */
+    /** Lets the app leave a protected volume, and omits the warning that the rollback risks a project's data. */
     public PerformActionRequest acceptDataRisk(boolean value) { set("accept_data_risk", value); return this; }
   }
 
@@ -2597,6 +2609,10 @@ public final class Types {
     public Boolean noStart() { return readField("no_start", BOOLEAN); }
     /** Creates a project's volumes and definitions, and starts nothing. */
     public PlanRequest noStart(boolean value) { set("no_start", value); return this; }
+    /** Lets a service leave the protected volume that it last wrote, and reports no abandoned volume. */
+    public Boolean acceptDataRisk() { return readField("accept_data_risk", BOOLEAN); }
+    /** Lets a service leave the protected volume that it last wrote, and reports no abandoned volume. */
+    public PlanRequest acceptDataRisk(boolean value) { set("accept_data_risk", value); return this; }
     /** Accepts documents whose secrets are not usable yet. Their tasks wait for them. */
     public Boolean allowMissingSecrets() { return readField("allow_missing_secrets", BOOLEAN); }
     /** Accepts documents whose secrets are not usable yet. Their tasks wait for them. */
