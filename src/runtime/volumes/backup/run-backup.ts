@@ -4,6 +4,7 @@ import { getOrInsert } from '../../../base/get-or-insert.js';
 import { formatBytes, formatElapsedMs } from '../../../base/text/format.js';
 import {
   type BackupLoss,
+  type BackupOrigin,
   describeBackupLoss,
   differ,
   findSuccessor,
@@ -114,7 +115,7 @@ function historyOf(volume: BackupVolume & Pick<BackupPlan, 'cluster'>, complete:
   return complete.filter((one) => (one.data || one.instance === volume.instance) && continues(volume, one));
 }
 
-function continues(later: Omit<BackupVolume, 'id'> & Pick<BackupPlan, 'cluster'>, earlier: Snapshot): boolean {
+function continues(later: BackupOrigin & Pick<Snapshot, 'app' | 'name'>, earlier: Snapshot): boolean {
   return later.app === earlier.app && later.name === earlier.name && isSameHistory(later, earlier);
 }
 

@@ -8,12 +8,11 @@ import { backupPlanOf, isBackupJob } from '../state/backup-jobs.js';
 export function diagnoseBackupAfterLoss(spec: JobSpec, runs: readonly Run[]) {
   const run = isBackupJob(spec) ? runs.find(({ state }) => state === 'succeeded') : undefined;
   if (run?.exitStatus !== BACKUP_AFTER_LOSS_STATUS || isResolvedSince(run, spec)) return undefined;
-  // An agent of 0.4.0 adds no description to the exit status.
-  const description = /: (.+)/.exec(run.message ?? '')?.[1];
+  // The message names the retained backup, unless it comes from an agent of 0.4.0.
   return {
     code: 'backup-after-loss',
     summary: 'has saved a volume that has lost data',
-    cause: description ?? `"mesoctl job logs ${run.jobId}" shows how to restore it or accept the loss`,
+    cause: `${run.message}. See "mesoctl job logs ${run.jobId}"`,
     since: run.endedAt ?? 0,
   } as const;
 }

@@ -428,15 +428,13 @@ function startAfterLoss(message: string) {
   return { ...started, job, problem, run };
 }
 
-it.each([
-  ['Command exited with status 65', /^"mesoctl job logs /],
-  ['Command exited with status 65: emptied after backup a1: see', /^emptied after backup a1: see$/],
-])('takes the backup with "%s" for a success, and a warning until the next one', (message, cause) => {
+it('takes a backup after a loss for a success, and repeats its message in a warning until the next one', () => {
+  const message = 'Command exited with status 65: the volume "data" was emptied after backup a1';
   const { backUp, problem, run, scenario, world } = startAfterLoss(message);
   world.restart();
   scenario.rest();
   expect(run().state).toBe('succeeded');
-  expect(problem()).toMatchObject({ code: 'backup-after-loss', cause: expect.stringMatching(cause) });
+  expect(problem()).toMatchObject({ code: 'backup-after-loss', cause: expect.stringContaining(message) });
   backUp();
   expect(problem()).toBeUndefined();
 });
