@@ -280,6 +280,10 @@ export interface VolumeReport
   readonly lineage?: string | undefined;
   /** The version of the content. Undefined for an orphan, and from a scheduler before 0.4.0. */
   readonly data?: ReservationStatus['data'];
+  /** When a task or an import could last write the volume, in Unix ms. Undefined if its agent does not report that. */
+  readonly writtenAt?: number | undefined;
+  /** True while the volume is a problem because it has the only record of some writes. */
+  readonly isLeftBehind?: true | undefined;
   /** True if an unfinished restore has yet to fill the volume. */
   readonly isUnrestored?: true | undefined;
   /** Set for a spare on which its app would not start again: whether it is older than a copy that the app would use. */

@@ -236,6 +236,9 @@ export const volumeResource = z
         'orphaned',
       ])
       .describe('The state that `mesoctl volume list` shows.'),
+    written_at: time(
+      'When a task or an import could last write it. Absent if its agent does not report that.',
+    ).optional(),
   })
   .meta({ id: 'Volume', description: 'A persistent volume of one instance, or a copy of a shared volume.' });
 

@@ -277,6 +277,17 @@ export class ServicesClient {
     await this.#request({ path: `/mesoctl/v1/volumes/sizes${pathOf(id)}`, json: { size } }, signal);
   }
 
+  /** Ends the problem of a volume that has the only record of some writes. `reason` appears in the audit log. */
+  async dismissVolume(
+    instanceId: string,
+    volumeId: string,
+    reason: 'dismissals' | 'exports',
+    signal: AbortSignal,
+  ): Promise<void> {
+    const path = `/mesoctl/v1/volumes/${reason}/${encodeURIComponent(instanceId)}`;
+    await this.#request({ path, json: { volumeId } }, signal);
+  }
+
   /** Keeps tasks off the volumes with these persistence ids until each is imported, or withdraws that. */
   async markRestore(ids: readonly string[], isUnrestored: boolean, signal: AbortSignal): Promise<void> {
     await this.#request({ path: '/mesoctl/v1/volumes/restores', json: { ids, isUnrestored } }, signal);
@@ -307,6 +318,7 @@ export class ServicesClient {
       readonly volume: string;
       readonly isPartial: boolean;
       readonly data: ArchivedVersion | undefined;
+      readonly writtenAt?: number | undefined;
     },
     signal: AbortSignal,
   ): Promise<void> {

@@ -232,6 +232,11 @@ class AppChecks {
           .orphans()
           .filter(({ instanceId }) => instanceId === change.instanceId)
           .map(({ role }) => permissions.whyNotDestroyVolumes(role));
+      case 'dismiss-volume':
+        return view
+          .reservationsOf(change.appId)
+          .filter(({ instanceId }) => instanceId === change.instanceId)
+          .map(({ role }) => permissions.whyNotDestroyVolumes(role));
       case 'create-reservation':
       case 'expect-pause':
       case 'grow-volume':

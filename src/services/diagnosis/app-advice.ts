@@ -29,6 +29,7 @@ import {
 } from '../spec/images/docker-requirements.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
+import { adviseOnCopies, hasCompetingCopy } from './copy-advice.js';
 
 /** The advice for a code if the facts suggest nothing more specific. */
 export const GENERAL_ADVICE: Readonly<Partial<Record<VerdictCode, string>>> = {
@@ -245,17 +246,22 @@ export function adviseOnOrphan({ host, isAbsent, name, paths }: OrphanedCopy): A
 
 /** Advises on a reservation whose instance cannot start. */
 export function adviseOnReservation(reservation: ReservationStatus, users?: VolumeUsers): Advice {
-  const { appId, full, isMissing, place, restoreHold } = reservation;
+  const { appId, full, place, restoreHold } = reservation;
   const hold = dataHoldOf(reservation);
   const obstacle = hold === 'lost' ? 'absent' : reservation.obstacle;
   const name = appId.slice(1);
-  const referenceTo = ({ instanceId }: { readonly instanceId: string }) => `${name}/${uuidOf(instanceId).slice(0, 8)}`;
-  const own = referenceTo(reservation);
+  const own = `${name}/${uuidOf(reservation.instanceId).slice(0, 8)}`;
   const { hasSeveral, paths } = pathsOf(reservation);
   // A lost copy cannot be exported or overwritten.
   const isLost = reservation.state === 'lost';
   const fill = (flags: string, source?: string) => listFillCommands(own, hasSeveral ? paths : undefined, flags, source);
   const recovery = planRecovery({ owner: name, target: own, copy: own, paths: hasSeveral ? paths : undefined }, users);
+  if (hasCompetingCopy(reservation)) {
+    const { commands, text } = adviseOnCopies(reservation, hasSeveral ? paths : undefined);
+    // The task on an unreachable agent counts as using its volumes, until the app is scaled to 0.
+    if (sharedVolumeIn(reservation) || (obstacle !== 'away' && obstacle !== 'absent')) return { text, commands };
+    return { text, commands: [sh`mesoctl app scale ${name} 0`, ...commands, ...listScaleUpCommands(appId, users)] };
+  }
   const [copy] = restoreHold?.otherCopies ?? [];
   if (isLost && (copy?.isAbsent || hold === 'outdated'))
     return {
@@ -267,17 +273,6 @@ export function adviseOnReservation(reservation: ReservationStatus, users?: Volu
       text: `Start an agent with the disks of ${copy.host}, or import a backup. To start with the older data, export it to a file and import that. ${planRecovery({ owner: name, target: own, copy: own }, undefined).alternatives}`,
       commands: fill('--replace', own),
     };
-  if (copy !== undefined) {
-    const overwrites = isMissing !== true && obstacle === undefined;
-    // The scheduler cannot tell which copy is newer, so the commands save the one that they overwrite.
-    const saves = (overwrites ? paths : []).map(
-      (path) => sh`mesoctl volume export ${hasSeveral ? `${own}:${path}` : own} ${`${own.slice(-8)}-${path}.tar`}`,
-    );
-    return {
-      text: `Export the other copy, and import it if it has the newer data of this instance, which "tar -tvf" can show. Either way, keep the files and then delete that copy with "${sh`mesoctl volume delete ${referenceTo(copy)}`}".`,
-      commands: [...saves, ...fill(overwrites ? '--replace' : sh`--agent ${copy.host}`, referenceTo(copy))],
-    };
-  }
   if (hold === 'unverified')
     return {
       text: 'Wait for a minute, and start any agent that is still RECOVERED.',

@@ -2,6 +2,7 @@
 
 import { formatAge } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { describeNewestCopy } from '../api/messages/copy-messages.js';
 import { adviseOnAwaitedWriter } from '../api/messages/driver-writers.js';
 import { describeFailedCheck, findFailedCheck } from '../api/messages/failed-check.js';
 import { describeIngressHold } from '../api/messages/ingress-loss.js';
@@ -10,6 +11,7 @@ import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import { describeResize, describeRestartBlocker, describeVolumeWait } from '../api/messages/reservation-messages.js';
 import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import type { AppReport } from '../api/reports.js';
+import { lastWriteOf } from '../records/copies.js';
 import { GRACE_MS } from '../records/grace-periods.js';
 import { effectiveHealthChecks, type Instance, isCompleted, isQueued, taskIdOf } from '../records/instances.js';
 import type { ReleaseStep } from '../records/projects.js';
@@ -184,14 +186,16 @@ function findVolumeObstacle(app: AppFacts): Obstacle | undefined {
   const { instances, lastFailure, orphanedCopy, reservations = [], rollout, wait } = app;
   const code = 'volume-unavailable';
   const idle = new Set(reservations.length === 0 ? [] : instances.filter(isIdle).map(({ id }) => id));
-  for (const reservation of reservations.filter(({ instanceId }) => idle.has(instanceId))) {
+  // After a snapshot restore, an orphan most likely succeeds the instance whose own copy is the oldest.
+  const rank = (one: (typeof reservations)[number]) => (one.restoreHold && lastWriteOf(one)) ?? 0;
+  for (const reservation of reservations.filter((one) => idle.has(one.instanceId)).sort((a, b) => rank(a) - rank(b))) {
     const cause = describeVolumeWait(reservation);
     if (cause !== undefined) return { code, cause, advice: adviseOnReservation(reservation, volumeUsersOf(app)) };
   }
   if (wait && orphanedCopy)
     return {
       code,
-      cause: `the data of an instance may be the orphaned copy ${orphanedCopy.name} on ${orphanedCopy.host}`,
+      cause: `the data of an instance may be the orphaned copy ${describeNewestCopy(orphanedCopy)}`,
       advice: adviseOnOrphan(orphanedCopy),
     };
   const failed = reservations.find(({ instanceId, reason }) => reason && lastFailure?.taskId.startsWith(instanceId));

@@ -5,6 +5,7 @@
 
 import { formatMegabytes } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { describeNewestCopy } from '../api/messages/copy-messages.js';
 import { describeVolumeWait } from '../api/messages/reservation-messages.js';
 import { uuidOf } from '../records/instance-id.js';
 import type { ReleasePlan } from '../records/projects.js';
@@ -17,6 +18,7 @@ import {
   planRecovery,
   type VolumeUsers,
 } from './app-advice.js';
+import { adviseOnCopies, hasCompetingCopy } from './copy-advice.js';
 
 const code = 'volume-unavailable';
 
@@ -78,7 +80,7 @@ export function findCreationObstacle(
     const commands = otherCopy.isAbsent
       ? recovery.commands
       : [sh`mesoctl volume export ${otherCopy.name} FILE`, sh`mesoctl volume import ${volume} FILE --agent AGENT`];
-    const cause = `the only data of volume ${volume} is the outdated or orphaned copy on ${otherCopy.host}`;
+    const cause = `the only data of volume ${volume} is the outdated or orphaned copy ${describeNewestCopy(otherCopy)}`;
     return { code, cause, advice: { text, commands } } as const;
   }
   if (isUndeclared) {
@@ -146,11 +148,22 @@ function findAccessObstacle(
   const { full, isMissing, obstacle = current.state === 'lost' ? 'absent' : undefined, place, restoreHold } = current;
   const cause = describeVolumeWait(current);
   if (cause === undefined) return undefined;
+  const { project } = splitSharedVolume(volume);
+  const whileStopped = (steps: readonly string[]) => [
+    sh`mesoctl project stop ${project}`,
+    ...steps,
+    sh`mesoctl project start ${project}`,
+  ];
+  if (hasCompetingCopy(current)) {
+    // The import is refused while any task of the project may be using the volume, even one that only the snapshot knows.
+    const held = all.flatMap((one) => (one.current && hasCompetingCopy(one.current) ? one.current : []));
+    const commands = whileStopped(held.flatMap((one) => adviseOnCopies(one, undefined).commands));
+    return { code, cause, advice: { text: adviseOnCopies(current, undefined).text, commands } } as const;
+  }
   if (restoreHold !== undefined || (obstacle ?? isMissing) === undefined)
     return { code, cause, advice: adviseOnReservation(current, users) } as const;
   const advice = adviseOnBlocker({ full, host: place.host, obstacle: obstacle ?? 'absent' });
   if (isMissing !== true && obstacle !== 'absent' && obstacle !== 'away') return { code, cause, advice } as const;
-  const { project } = splitSharedVolume(volume);
   const recoveryOf = (name: string, { instanceId }: ReservationStatus) =>
     planRecovery({ owner: name, target: name, copy: `${name}/${uuidOf(instanceId).slice(0, 8)}` }, users);
   const { action, alternatives } = recoveryOf(volume, current);
@@ -159,6 +172,5 @@ function findAccessObstacle(
   // rest.
   const lost = all.filter((one) => one.current?.place.agentId === place.agentId && one.current.isMissing === isMissing);
   const refills = lost.flatMap((one) => (one.current ? recoveryOf(one.volume, one.current).commands : []));
-  const commands = [sh`mesoctl project stop ${project}`, ...refills, sh`mesoctl project start ${project}`];
-  return { code, cause, advice: { text, commands: [...advice.commands, ...commands] } } as const;
+  return { code, cause, advice: { text, commands: [...advice.commands, ...whileStopped(refills)] } } as const;
 }

@@ -209,7 +209,8 @@ export function toVolumeResource(report: VolumeReport): VolumeResource {
   const { agentId, appId, host, id, instanceId, path, role, size, state } = report;
   const name = sharedVolumeIn(report);
   const app = name === undefined ? appId.slice(1) : splitSharedVolume(name).project;
-  return { id, name, app, instance: instanceId, role, agent_id: agentId, host, path, size_mb: size, state };
+  const written_at = toTime(report.writtenAt);
+  return { id, name, app, instance: instanceId, role, agent_id: agentId, host, path, size_mb: size, state, written_at };
 }
 
 function toTime(unixMs: number | undefined): string | undefined {

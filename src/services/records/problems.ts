@@ -74,6 +74,8 @@ export const SEVERITIES = {
   'backup-after-loss': 'waiting',
   /** Despite `backup`, an app or job has a mount that no backup can cover, or a volume without a backup so far. */
   'backup-missing': 'waiting',
+  /** A copy of a volume has the only record of some writes, and has been neither exported nor dismissed. */
+  'writes-left-behind': 'waiting',
   /** A reservation or a volume belongs to no app, and is retained until an operator deletes it. */
   orphaned: 'waiting',
 } as const;

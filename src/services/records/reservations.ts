@@ -54,8 +54,10 @@ export interface Reservation {
   readonly identities?: readonly KnownIdentity[] | undefined;
   /** The generations that an import has skipped. The content lacks what was written between them. */
   readonly gap?: { readonly after: number; readonly before: number } | undefined;
-  /** True for an outdated copy that may have writes which the copy that replaced it lacks. */
+  /** True for an outdated copy, or a spare that was lost while in use, with writes that its replacement may lack. */
   readonly hasNewerWrites?: true | undefined;
+  /** The writes that need no more attention, with at most one entry for each volume. */
+  readonly dismissals?: readonly Dismissal[] | undefined;
   /** True for a lost reservation for which its instance waits, instead of starting on empty volumes. */
   readonly isAwaited?: true | undefined;
   /** When the data took its place among the app's instances, in Unix ms. Defaults to `createdAt`. */
@@ -142,6 +144,15 @@ export interface OpenLoss extends Pick<VolumeLoss, 'at' | 'foundGeneration' | 'k
   readonly newerCopy?: { readonly instanceId: string; readonly host: string; readonly writtenAt: number } | undefined;
 }
 
+/** The state of a volume when an operator exported or dismissed it. It does not cover later writes. */
+export interface Dismissal {
+  /** The persistence id. */
+  readonly id: string;
+  /** The generation of the reservation's `DataVersion`. */
+  readonly generation: number;
+  readonly writtenAt?: number | undefined;
+}
+
 /** Why an agent cannot start tasks. `draining` also covers an agent that is deactivated or full. */
 export type AgentObstacle = 'absent' | 'away' | 'draining' | 'maintenance';
 
@@ -188,6 +199,10 @@ export interface OrphanedCopy {
   readonly isAbsent?: true | undefined;
   /** The container paths of its volumes. */
   readonly paths: readonly string[];
+  /** When the copy was last written, in Unix ms, if that is known. */
+  readonly writtenAt?: number | undefined;
+  /** The further copies of the same app or shared volume. None of them is known to be newer. */
+  readonly others?: readonly Pick<OrphanedCopy, 'host' | 'name' | 'writtenAt'>[] | undefined;
 }
 
 /** Returns the shared volume of which the reservation is a copy, if any. */
@@ -224,11 +239,13 @@ export interface SeenCopy {
   readonly instanceId: string;
   readonly agentId: string;
   readonly host: string;
+  /** When the copy was last written, in Unix ms, if that is known. */
+  readonly writtenAt?: number | undefined;
 }
 
 export interface RestoreHold {
   /** Other copies of the app's volumes that may have newer data. If empty, the hold waits for agents to reregister. */
-  readonly otherCopies: readonly { readonly instanceId: string; readonly host: string; readonly isAbsent?: true }[];
+  readonly otherCopies: readonly (Omit<SeenCopy, 'agentId'> & { readonly isAbsent?: true })[];
 }
 
 export interface ReservedVolume {
@@ -236,6 +253,8 @@ export interface ReservedVolume {
   readonly containerPath: string;
   /** The size in MB. */
   readonly size: number;
+  /** When the volume was last written, in Unix ms. Undefined if its agent does not report that. */
+  readonly writtenAt?: number | undefined;
 }
 
 export interface ResizeStatus {

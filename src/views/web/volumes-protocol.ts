@@ -18,6 +18,10 @@ export interface VolumeListRow extends ListRow {
   readonly role: string;
   readonly state: string;
   readonly reason: string | undefined;
+  /** When the volume was last written, in Unix ms. Undefined if its agent does not report that. */
+  readonly writtenAt?: number | undefined;
+  /** True while the volume is a problem because it has the only record of some writes. */
+  readonly isLeftBehind?: true | undefined;
   /** The confirmation prompt, which lists all volumes that are deleted together with this one. */
   readonly deletion: {
     readonly text: string;
@@ -31,6 +35,7 @@ export interface VolumeListRow extends ListRow {
 export type VolumeRequest =
   /** `items` are the lines of the prompt that the user confirmed. The request fails if they have changed since. */
   | { readonly ask: 'deleteVolume'; readonly key: string; readonly items: readonly string[] }
+  | { readonly ask: 'dismissVolume'; readonly key: string }
   /** Has the agent measure a volume now, as `mesoctl volume show` does. */
   | { readonly ask: 'measureVolume'; readonly key: string }
   /** Asks the agents with these IDs for their last measurements. `all` adds the volumes of other frameworks. */
@@ -39,6 +44,8 @@ export type VolumeRequest =
 export interface VolumeResponses {
   /** A message for the user. */
   readonly deleteVolume: string;
+  /** A message for the user. */
+  readonly dismissVolume: string;
   readonly measureVolume: { readonly usedBytes: number };
   /** The used bytes by row key. It lacks the volumes whose agent has not measured them or has not responded in time. */
   readonly volumeUsage: Readonly<Record<string, number>>;

@@ -182,10 +182,15 @@ it.each([
   [undefined, '--replace'],
   [true, '--agent node-2'],
 ] as const)('suggests importing the newer copy after a snapshot restore (deleted: %s)', (isMissing, target) => {
-  const restoreHold = { otherCopies: [{ instanceId: 'db.instance-c01d0000-2', host: 'node-2' }] };
-  expect(explainAppState(reportOf({ isMissing, restoreHold }))).toMatchObject({
+  const restoreHold = { otherCopies: [{ instanceId: 'db.instance-c01d0000-2', host: 'node-2', writtenAt: 2000 }] };
+  const volumes = [{ id: 'v', containerPath: 'data', size: 1, writtenAt: 1000 }];
+  expect(explainAppState(reportOf({ isMissing, restoreHold, volumes }))).toMatchObject({
     summary: expect.stringMatching(/on node-1 .* c01d0000 on node-2/),
-    commands: ['mesoctl volume export db/c01d0000 FILE', `mesoctl volume import db/7f3a0000 FILE ${target}`],
+    commands: [
+      ...(isMissing ? [] : ['mesoctl volume export db/7f3a0000 7f3a0000.tar']),
+      'mesoctl volume export db/c01d0000 c01d0000.tar',
+      `mesoctl volume import db/7f3a0000 c01d0000.tar ${target}`,
+    ],
   });
 });
 
@@ -195,6 +200,7 @@ it('suggests no export of an outdated copy that is lost', () => {
 });
 
 it.each([true, undefined] as const)('shows whether an outdated copy has writes of its own: %s', (hasNewerWrites) => {
-  const section = JSON.stringify(volumeSection(reportOf({ isOutdated: true, hasNewerWrites })));
+  const volumes = [{ id: 'v', containerPath: 'data', size: 1 }];
+  const section = JSON.stringify(volumeSection(reportOf({ isOutdated: true, hasNewerWrites, volumes })));
   expect(section.includes('replacement lacks')).toBe(hasNewerWrites === true);
 });

@@ -52,7 +52,7 @@ test.each([
 });
 
 test.each([
-  ['queue', 'matches 2 volumes: queue/cccc:data (spare on h1), queue/cccc:log (spare on h1)'],
+  ['queue', 'matches 2 volumes: queue/cccc:data (spare on h1, last written at an unknown time), queue/cccc:log ('],
   ['db/ff', 'no persistent volume matches'],
   ['db:log', 'no persistent volume matches'],
   ['web', 'no persistent volume matches'],

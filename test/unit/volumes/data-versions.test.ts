@@ -28,9 +28,9 @@ it.each([
   const input = await buffer(withVersion(chunksOf(TAR), version));
   expect(execFileSync('sh', ['-c', 'tar -t 2>&1'], { input }).toString()).toBe('rows\n');
   const file = isCompressed ? gzipSync(input) : input;
-  const { chunks, readVersion } = watchVersion(chunksOf(file));
+  const { chunks, readOrigin } = watchVersion(chunksOf(file));
   expect((await buffer(chunks)).equals(file)).toBe(true);
-  expect(await readVersion()).toEqual(version);
+  expect(await readOrigin()).toEqual({ version });
 });
 
 it.each([

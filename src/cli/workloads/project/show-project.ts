@@ -43,6 +43,7 @@ const DATA_PROBLEMS: readonly ServiceProblem['code'][] = [
   'backup-missing',
   'backup-after-loss',
   'backup-stale',
+  'writes-left-behind',
 ];
 
 export function listProjects(flags: ServicesListFlags): Promise<void> {
@@ -128,7 +129,7 @@ async function fetchWarnings(name: string, verdict: ProjectResource['verdict'], 
         (one.ingress !== undefined && verdict.state !== 'pending') ||
         (verdict.state === 'ok' && DATA_PROBLEMS.includes(one.code)),
     )
-    .filter((one) => projectNameOf(one.id) === name)
+    .filter(({ id }) => id.startsWith(`/${name}:`) || projectNameOf(id) === name)
     .map(toSymptom)
     .reverse();
   const limits = { concerns: concernsProject(name), mayAdvise: verdict.advice === undefined };

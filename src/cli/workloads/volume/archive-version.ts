@@ -1,23 +1,30 @@
-/** Carries the version of a volume's data in a comment at the start of its export. */
+/** Carries the version of a volume's data, and the time of its last write, in a comment at the start of its export. */
 
 import { ByteReader } from '../../../runtime/archive/byte-reader.js';
 import { decompress, detectCompression } from '../../../runtime/archive/compression.js';
 import { parseTarHeader, TAR_BLOCK_BYTES } from '../../../runtime/archive/tar-header.js';
 import { encodeTarComment } from '../../../runtime/archive/tar-writer.js';
+import { readWrittenAt } from '../../../services/records/copies.js';
+import type { ArchiveOrigin } from '../../../views/operations/volumes/newer-copies.js';
 import { type ArchivedVersion, readArchivedVersion } from '../../../wire/volume-transfer.js';
 
 /** Exceeds the largest block of bzip2, which yields no data until a block is complete. */
 const HEAD_BYTES = 1024 ** 2;
 
-export async function* withVersion(archive: AsyncIterable<Buffer>, version: ArchivedVersion | undefined) {
-  let comment = version && encodeTarComment(`mesoctl-data ${JSON.stringify(version)}`);
+export async function* withVersion(
+  archive: AsyncIterable<Buffer>,
+  version: ArchivedVersion | undefined,
+  writtenAt?: number,
+) {
+  const json = JSON.stringify({ ...version, writtenAt });
+  let comment = (version ?? writtenAt) === undefined ? undefined : encodeTarComment(`mesoctl-data ${json}`);
   for await (const chunk of archive) {
     yield comment === undefined ? chunk : Buffer.concat([comment, chunk]);
     comment = undefined;
   }
 }
 
-/** Passes a possibly compressed archive through as `chunks`. Afterwards, `readVersion` returns its version, if it has one. */
+/** Passes a possibly compressed archive through as `chunks`. Afterwards, `readOrigin` returns what its comment says. */
 export function watchVersion(archive: AsyncIterable<Buffer>) {
   let head = Buffer.alloc(0);
   async function* pass() {
@@ -32,16 +39,19 @@ export function watchVersion(archive: AsyncIterable<Buffer>) {
   }
   return {
     chunks: pass(),
-    readVersion: () => readComment(decompress(replay(), detectCompression(head))).catch(() => undefined),
+    readOrigin: async (): Promise<ArchiveOrigin> => {
+      const json = await readComment(decompress(replay(), detectCompression(head))).catch(() => undefined);
+      return { version: readArchivedVersion(json), writtenAt: readWrittenAt(json) };
+    },
   };
 }
 
-async function readComment(head: AsyncIterable<Buffer>): Promise<ArchivedVersion | undefined> {
+async function readComment(head: AsyncIterable<Buffer>): Promise<unknown> {
   const reader = new ByteReader(head);
   try {
     if (parseTarHeader(await reader.require(TAR_BLOCK_BYTES))?.type !== 'g') return undefined;
     const json = /^\d+ comment=mesoctl-data (.+)\n/.exec((await reader.require(TAR_BLOCK_BYTES)).toString())?.[1];
-    return readArchivedVersion(json && JSON.parse(json));
+    return json && JSON.parse(json);
   } finally {
     await reader.close();
   }

@@ -39,7 +39,7 @@ export function exportVolume(
     const row = chooseVolume(await catalog.find(reference, { ...NON_DESTRUCTIVE, agent: flags.agent }), reference);
     const agent = await AgentVolumes.of(row, catalog);
     return runTransfer(`Exporting ${row.reference}`, cluster, async (transfer) => {
-      const { appId, data, state } = row;
+      const { appId, data, instanceId, state } = row;
       const version = data && { ...data, isFinal: state !== 'in-use' || maxPauseMs === undefined || undefined };
       if (maxPauseMs !== undefined && appId !== undefined && state === 'in-use')
         await catalog
@@ -47,15 +47,25 @@ export function exportVolume(
           .catch((error: unknown) =>
             transfer.report(`Warning: health checks may fail during the pause: ${getErrorMessage(error)}`),
           );
+      // A task that was cut off from the masters may still be writing, and a live export then lacks its last writes.
+      const endsProblem = row.isLeftBehind && !(flags.live && (await agent.describe(row)).used_by);
       const copy = async (write: ChunkWriter) => {
         const body = addAbortSignal(transfer.signal, await agent.openExport(row, transfer.signal, maxPauseMs));
-        return copyArchive(transfer.count(withVersion(body, version)), write).catch((error: unknown) => {
+        return copyArchive(transfer.count(withVersion(body, version, row.writtenAt)), write).catch((error: unknown) => {
           throw error instanceof MesoError ? error : incompleteExportError(row, error);
         });
       };
       const bytes = await (file === '-'
         ? copy((chunk) => cluster.console.print(chunk))
         : saveArchive(file, flags.force, copy));
+      if (endsProblem && instanceId !== undefined)
+        await catalog
+          .callServices((services, signal) => services.dismissVolume(instanceId, row.id, 'exports', signal))
+          .catch((error: unknown) =>
+            transfer.report(
+              `Warning: the scheduler has not recorded the export, so the volume's problem remains: ${getErrorMessage(error)}. To end it, run: ${sh`mesoctl volume dismiss ${row.reference}`}`,
+            ),
+          );
       return {
         messages: [`Exported ${row.reference} from ${row.host}: ${formatBytes(bytes)}.`],
         json: flags.json ? { volume: volumeToJson(row), file, bytes } : undefined,

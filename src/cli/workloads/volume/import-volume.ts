@@ -73,7 +73,7 @@ export async function uploadArchive(
   archive: AsyncIterable<Buffer>,
   options: AgentImportOptions,
 ): Promise<ImportedArchive> {
-  const { chunks, readVersion } = watchVersion(archive);
+  const { chunks, readOrigin } = watchVersion(archive);
   const result = await agent.import(row, chunks, options);
-  return { result, version: await readVersion() };
+  return { result, ...(await readOrigin()) };
 }

@@ -1,7 +1,13 @@
 /** Implements `volume list` and `volume show`. */
 
 import { MesoError } from '../../../base/error.js';
-import { formatBytes, formatMegabytes, formatPercent, workloadName } from '../../../base/text/format.js';
+import {
+  formatBytes,
+  formatMegabytes,
+  formatPercent,
+  formatTimeAndAge,
+  workloadName,
+} from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { sharedVolumeIn } from '../../../services/records/reservations.js';
 import { detailFields } from '../../../views/fields/details/details.js';
@@ -28,10 +34,14 @@ interface VolumeUsage extends Partial<AgentVolume> {
   readonly error?: string;
 }
 
+/** The states of a copy whose data another copy may have too. */
+const COPY_STATES: readonly VolumeRow['state'][] = ['outdated', 'orphaned', 'lost', 'importing'];
+
 export function listVolumes(
   app: string | undefined,
   flags: VolumeFlags & ServicesListFlags & { readonly orphaned: boolean },
 ): Promise<void> {
+  let isTerminal = false;
   const spec = {
     columns: VOLUME_COLUMNS,
     nameOf: ({ reference }: VolumeRow) => reference,
@@ -41,10 +51,11 @@ export function listVolumes(
       hint: 'An app gets a volume with: mesoctl app run NAME --image IMAGE -v data:/data',
     },
     explain: 'mesoctl volume show',
-    // Scripts read BACKUP as the last column, so FRAMEWORK follows it only where it has a value or is requested.
+    // Scripts read BACKUP as the last column, so the others follow it only where they matter or are requested.
     optionalColumns: {
       framework: ({ framework }: VolumeRow) => framework !== undefined,
       used: ({ usedBytes }: VolumeRow) => usedBytes !== undefined,
+      written: ({ isLeftBehind, state }: VolumeRow) => isTerminal || isLeftBehind || COPY_STATES.includes(state),
     },
   };
   const print = createListPrinter(spec, flags);
@@ -59,8 +70,8 @@ export function listVolumes(
     const rows = sortVolumes(all.filter(({ state }) => !flags.orphaned || state === 'orphaned'));
     // For the same reason, a piped table has USED only on request.
     const format = resolveOutputFormat(flags);
-    const showsUse =
-      format === 'table' ? catalog.cluster.console.isTerminal || flags.columns !== undefined : format !== 'name';
+    isTerminal = catalog.cluster.console.isTerminal === true;
+    const showsUse = format === 'table' ? isTerminal || flags.columns !== undefined : format !== 'name';
     return print(showsUse ? await withUsedBytes(rows, catalog) : rows, catalog.cluster);
   });
 }
@@ -78,7 +89,7 @@ export function showVolume(reference: string, flags: VolumeFlags & Pick<Services
       return console.print(await formatJsonOrYaml(format, record));
     }
     await console.print(formatVolume(row, usage));
-    if (row.state === 'outdated' && row.hasNewerWrites)
+    if (row.hasNewerWrites)
       console.hint(
         `\nThis copy may have writes that its replacement lacks. Next: ${sh`mesoctl volume export ${row.reference} FILE`}`,
       );
@@ -104,6 +115,7 @@ async function readUsage(row: VolumeRow, catalog: CliVolumeCatalog): Promise<Vol
 }
 
 function formatVolume(row: VolumeRow, { directory, error, size_bytes, used_by, usedBytes }: VolumeUsage): string {
+  const now = Date.now() / 1000;
   const fields = detailFields([
     [sharedVolumeIn(row) ? 'Shared as' : 'App', row.appId && workloadName(row.appId)],
     [
@@ -119,6 +131,7 @@ function formatVolume(row: VolumeRow, { directory, error, size_bytes, used_by, u
         ? `unknown: ${error}`
         : `${formatBytes(usedBytes)} (${formatPercent(usedBytes, size_bytes)})`,
     ],
+    ['Last written', row.writtenAt === undefined ? 'unknown' : formatTimeAndAge(row.writtenAt / 1000, now)],
     ['In use by', used_by],
     ['Error', row.reason],
     ['Agent', `${row.host} (${row.agentId})`],
@@ -126,5 +139,5 @@ function formatVolume(row: VolumeRow, { directory, error, size_bytes, used_by, u
     ['Role', row.role],
     ['ID', row.id],
   ]);
-  return formatDetails({ name: row.reference, status: row.state, fields, sections: [] }, Date.now() / 1000);
+  return formatDetails({ name: row.reference, status: row.state, fields, sections: [] }, now);
 }

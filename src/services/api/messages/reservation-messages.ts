@@ -1,6 +1,7 @@
 /** Describes why a reservation cannot be used or resized. The problem list and `why app` share these texts. Pure. */
 import { formatCountWithNoun, formatMegabytes } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { lastWriteOf } from '../../records/copies.js';
 import { uuidOf } from '../../records/instance-id.js';
 import {
   dataHoldOf,
@@ -10,6 +11,7 @@ import {
   type RestartBlocker,
   sharedVolumeIn,
 } from '../../records/reservations.js';
+import { describeCopy, describeLastWrite } from './copy-messages.js';
 import { describeLoss, firstLossOf } from './loss-messages.js';
 
 const AGENT_OBSTACLES: Readonly<Record<RestartBlocker['obstacle'], string>> = {
@@ -63,9 +65,13 @@ export function adviseToStop({ appId }: Pick<ReservationStatus, 'appId'>): strin
     : `${ADVICE_TO_STOP_RUNS}, and its project: ${sh`mesoctl project stop ${project}`}`;
 }
 
-function describeSnapshotHold({ isMissing, place, restoreHold }: ReservationStatus): string {
-  const copies = restoreHold?.otherCopies.map(({ host, instanceId }) => `${uuidOf(instanceId).slice(0, 8)} on ${host}`);
-  const own = `its volumes on ${place.host} ${isMissing === true ? 'were deleted after' : 'date from before'} the restored snapshot`;
+function describeSnapshotHold(reservation: ReservationStatus): string {
+  const { isMissing, place, restoreHold } = reservation;
+  const copies = restoreHold?.otherCopies.map((one) =>
+    describeCopy({ ...one, name: uuidOf(one.instanceId).slice(0, 8) }),
+  );
+  const written = copies?.length && !isMissing ? ` (${describeLastWrite(lastWriteOf(reservation))})` : '';
+  const own = `its volumes on ${place.host}${written} ${isMissing === true ? 'were deleted after' : 'date from before'} the restored snapshot`;
   if (copies !== undefined && copies.length > 0) return `${own}, and newer data may be in ${copies.join(', ')}`;
   if (copies !== undefined) return `${own}, and an agent that has not returned yet may have newer data`;
   return own;

@@ -23,6 +23,7 @@ import type { ServicesContext } from '../step/context.js';
 import { findAddressClash } from '../validation/scope-conflicts.js';
 import { checkRoleShare } from '../validation/shared-limits.js';
 import { expectPause } from '../volumes/backups.js';
+import { dismissVolume } from '../volumes/dismissals.js';
 import { createReservation, deleteOrphan, finishImport, growVolume, markRestore } from '../volumes/volume-requests.js';
 import { changeApps } from './changes.js';
 import { buildAppRevertChanges, buildGroupRevertChanges } from './revert.js';
@@ -52,6 +53,8 @@ export function handleChangeRequest(
       return finishImport(context, change);
     case 'mark-restore':
       return markRestore(context, change);
+    case 'dismiss-volume':
+      return dismissVolume(context, change);
     case 'grow-volume':
       return growVolume(context, change);
     case 'expect-pause':

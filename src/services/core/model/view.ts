@@ -126,6 +126,8 @@ export interface ServicesView {
   /** Returns an orphan that may have the data of an instance that a project's service lacks. It then gets no empty volumes. */
   orphanedCopyOf(spec: App['spec']): OrphanedCopy | undefined;
   orphans(): readonly OrphanedReservation[];
+  /** Returns the volumes that have the only record of some writes, and were neither exported nor dismissed. */
+  leftBehindVolumes(): readonly LeftBehindVolume[];
   failingAgents(): readonly FailingAgent[];
   /** Returns the app's launch queue status, or undefined if no instance is waiting. */
   waitOf(appId: string): LaunchQueueStatus | undefined;
@@ -172,6 +174,16 @@ export interface OrphanedReservation {
   /** True if the orphan is only remembered, because its agent no longer reports its reservations. */
   readonly isAbsent?: true | undefined;
   readonly volumes: readonly ReservedVolume[];
+}
+
+export interface LeftBehindVolume {
+  readonly copy: ReservationStatus;
+  /** The persistence id. */
+  readonly id: string;
+  /** How commands refer to the volume. */
+  readonly name: string;
+  /** When it was last written, in Unix ms, if that is known. */
+  readonly writtenAt: number | undefined;
 }
 
 export interface WorkloadLoad extends Load {

@@ -300,6 +300,8 @@ type ServicesOperation =
       readonly isPartial?: boolean | undefined;
       /** The version of the archive, if it has one. */
       readonly data?: ArchivedVersion | undefined;
+      /** When the exported volume was last written, in Unix ms, if the archive says so. */
+      readonly writtenAt?: number | undefined;
     }
   /** Marks all targets of a restore until each is imported, or withdraws the marks. */
   | {
@@ -307,6 +309,8 @@ type ServicesOperation =
       readonly volumes: readonly { readonly appId: string; readonly instanceId: string; readonly name: string }[];
       readonly isUnrestored: boolean;
     }
+  /** Records that the writes which only this volume has were exported, or are not needed. */
+  | { readonly type: 'dismiss-volume'; readonly appId: string; readonly instanceId: string; readonly volumeId: string }
   /** Enlarges a shared volume to `size` MB, without a release. */
   | { readonly type: 'grow-volume'; readonly appId: string; readonly size: number }
   /** Announces that a live volume export may pause the tasks of an app or shared volume for up to `maxPauseMs`. */

@@ -6,6 +6,7 @@
 import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { describeLastWrite } from '../../api/messages/copy-messages.js';
 import { canNeverStart, describeWaitReason } from '../../api/messages/queue-messages.js';
 import { describeVolumeWait } from '../../api/messages/reservation-messages.js';
 import { describeSecretUpdate, describeUnavailableSecret } from '../../api/messages/secret-messages.js';
@@ -13,6 +14,7 @@ import { isLiveInstance, isReadyInstance } from '../../diagnosis/app-obstacle.js
 import type { AppAssessment } from '../../diagnosis/assess-app.js';
 import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
 import { type App, isRolloutActive } from '../../records/apps.js';
+import { latestWriteOf } from '../../records/copies.js';
 import { GRACE_MS } from '../../records/grace-periods.js';
 import { uuidOf } from '../../records/instance-id.js';
 import type { Instance } from '../../records/instances.js';
@@ -343,7 +345,8 @@ export function toOrphanProblem({
   volumes,
 }: OrphanedReservation): ServiceProblem {
   const paths = volumes.map(({ containerPath }) => containerPath).join(', ');
-  const cause = isPartial ? `the definition of ${appId} no longer names ${paths}` : 'no app knows its reservation';
+  const reason = isPartial ? `the definition of ${appId} no longer names ${paths}` : 'no app knows its reservation';
+  const cause = volumes.length === 0 ? reason : `${reason}, and it was ${describeLastWrite(latestWriteOf(volumes))}`;
   const id = `${appId}/${uuidOf(instanceId).slice(0, SHORT_UUID_LENGTH)}${isPartial ? `:${paths}` : ''}`;
   return { ...toProblem('volume', id, { code: 'orphaned', summary: `on ${host} is orphaned`, cause, since }), agentId };
 }

@@ -21,6 +21,7 @@ import { listProjects } from '../state/projects.js';
 import { assessmentOf } from './app-facts.js';
 import { listLossProblems } from './data-losses.js';
 import { isAppSteady } from './instance-summary.js';
+import { toLeftBehindProblem } from './left-behind-problem.js';
 import { findAppProblem, findJobProblem, findProjectProblem, toAgentProblem, toOrphanProblem } from './problems.js';
 import { findRequestProblem } from './request-problem.js';
 
@@ -45,6 +46,7 @@ export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: numbe
     const spec = view.apps.get(copy.appId)?.spec;
     yield { ...toSymptom(problem), id: `lost-data${problem.id}`, role: copy.role, user: spec && hostUserOf(spec) };
   }
+  for (const one of view.leftBehindVolumes()) yield { ...toSymptom(toLeftBehindProblem(one)), role: one.copy.role };
   for (const project of listProjects(view, jobs)) yield findProjectSymptom(project, now);
   for (const agent of view.failingAgents()) {
     const { agentId, role } = agent;

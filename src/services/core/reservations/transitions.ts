@@ -179,7 +179,11 @@ export function recover(context: ServicesContext, reservation: Reservation, plac
   const current = context.state.reservations.currentCopyOf(sharedVolumeIn(rest) ?? '') ?? reservation;
   const isOutdated = current === reservation ? rest.isOutdated : true;
   const rank = isAwaited ? undefined : { isSpare: true, joinedAt: context.now.unixMs };
-  put(context, { ...rest, ...rank, place, state: 'created', isOutdated });
+  // The instance that ran on a lost reservation was replaced, and has continued without its data.
+  const wasInUse = reservationUseOf(reservation) === 'active' && hasCurrentData(reservation) && !rest.isBlank;
+  const isLeftBehind = presenceOf(reservation) === 'lost' && holdsData(reservation) && wasInUse;
+  const hasNewerWrites = isLeftBehind || rest.hasNewerWrites;
+  put(context, { ...rest, ...rank, place, state: 'created', isOutdated, hasNewerWrites });
   if (isAwaited) requestNewOffers(context, rest.appId);
   context.volumes.invalidateDemand();
 }
@@ -252,7 +256,8 @@ export function setAsideOutdated(context: ServicesContext, reservation: Reservat
  */
 export function activate(context: ServicesContext, spare: Reservation, unused: readonly Reservation[]): void {
   assertState(spare, { use: ['spare'] });
-  put(context, { ...spare, isSpare: undefined });
+  const hasNewerWrites = hasCurrentData(spare) ? undefined : spare.hasNewerWrites;
+  put(context, { ...spare, isSpare: undefined, hasNewerWrites });
   for (const one of unused)
     if (hasCurrentData(one) && compareBySeniority(one, spare) < 0)
       put(context, { ...one, joinedAt: context.now.unixMs + 1 });
@@ -311,6 +316,7 @@ export function recordImport(
     gap,
     hasNewerWrites: undefined,
     identities: identitiesAfterImport(context, reservation, volume),
+    dismissals: undefined,
     importedVolumes,
     isBlank: undefined,
     unrestoredVolumes: reservation.unrestoredVolumes?.filter((name) => name !== (volume ?? name)),
@@ -416,6 +422,7 @@ export type ReservationDetails = Partial<
   Pick<
     Reservation,
     | 'createdAt'
+    | 'dismissals'
     | 'hasNewerWrites'
     | 'hostUsers'
     | 'lastBackup'

@@ -6,6 +6,7 @@
  * volumes of the app that may be newer.
  */
 
+import { latestWriteOf, sortByLastWrite } from '../../records/copies.js';
 import { appIdFromInstanceId } from '../../records/instance-id.js';
 import {
   dataVersionOf,
@@ -26,6 +27,7 @@ import {
   updateDetails,
 } from '../reservations/transitions.js';
 import { isProjectService } from '../state/projects.js';
+import { listVolumesOf } from '../state/reservation-inventory.js';
 import {
   hasCurrentData,
   hasOutdatedData,
@@ -37,7 +39,7 @@ import {
 } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 import { putFrameworkRecord } from './framework-record.js';
-import { type Sighting, withAbsentSightings } from './record/sightings.js';
+import { withAbsentSightings } from './record/sightings.js';
 
 /**
  * How long to wait for agents to register after a snapshot restore. A fixed wait is needed, because the master does not
@@ -87,12 +89,20 @@ export function reviewRestoredReservations(context: ServicesContext): void {
   if (unverified.length === 0 && state.restoreRecord.holds.size === 0) return;
   for (const one of unverified) if (isUnwanted(one) && state.isMissing(one)) deleteReservationRecord(context, one);
   const copies = [
-    ...state.orphans().filter((one) => isWholeCopy(one) && !one.isAbsent),
+    ...state
+      .orphans()
+      .filter((one) => isWholeCopy(one) && !one.isAbsent)
+      .map((one) => ({ ...one, writtenAt: latestWriteOf(one.volumes) })),
     // An unfinished import may have finished since the snapshot, and a service may have moved back to an outdated copy.
     ...unverified
       .filter((one) => hasUnfinishedImport(one) || (hasOutdatedData(one) && isOfProject(context, one)))
-      .filter((one) => state.inventory.of(one) !== undefined && isReservationRetained(one))
-      .map((one) => ({ ...one, agentId: one.place.agentId, host: one.place.host })),
+      .filter(isReservationRetained)
+      .flatMap((one) => state.inventory.of(one) ?? [])
+      .map((one) => ({
+        ...one,
+        appId: appIdFromInstanceId(one.instanceId),
+        writtenAt: latestWriteOf(listVolumesOf(one)),
+      })),
   ];
   const areAgentsReturning =
     !state.hasAgentList ||
@@ -126,7 +136,8 @@ function rememberOrphans(context: ServicesContext): void {
   const orphans = state
     .orphans()
     .filter((one) => isWholeCopy(one) && (sharedVolumeIn(one) ?? projectNameOf(one.appId)));
-  const keysOf = (all: readonly Sighting[]) => all.map((one) => `${one.agentId} ${one.instanceId}`).sort();
+  const keysOf = (all: readonly OrphanedReservation[]) =>
+    all.map((one) => `${one.agentId} ${one.instanceId} ${latestWriteOf(one.volumes)}`).sort();
   if (isDeepEqual(keysOf(orphans), keysOf(state.restoreRecord.orphans))) return;
   state.restoreRecord.orphans = orphans;
   putFrameworkRecord(context);
@@ -136,15 +147,25 @@ function isWholeCopy({ isPartial, volumes }: OrphanedReservation): boolean {
   return !isPartial && volumes.length > 0;
 }
 
-/** Returns the copies that compete with the reservation. In a project, it stores them, so that they outlast their agents. */
+/** Returns the copies that compete with the reservation, newest first. In a project, it stores them, so that they outlast their agents. */
 function trackOtherCopies(context: ServicesContext, reservation: Reservation, present: readonly SeenCopy[]) {
   const { agents, reservations, restoreRecord } = context.state;
   const before = restoreRecord.copiesSeenFor(reservation);
   const all = withAbsentSightings(agents, present, before, (id) => isReleased(reservations.get(id)));
-  const copies = all.map(({ agentId, host, instanceId }) => ({ agentId, host, instanceId }));
+  const copies = all.map(({ agentId, host, instanceId, writtenAt }) => ({
+    agentId,
+    host,
+    instanceId,
+    ...(writtenAt && { writtenAt }),
+  }));
   if (isOfProject(context, reservation) && !isDeepEqual(copies, before))
     updateDetails(context, reservation, restoreRecord.toSeenCopyFields(copies));
-  return all.map(({ host, instanceId, isAbsent }) => ({ instanceId, host, ...(isAbsent && { isAbsent }) }));
+  return sortByLastWrite(all).map(({ host, instanceId, isAbsent, writtenAt }) => ({
+    instanceId,
+    host,
+    writtenAt,
+    ...(isAbsent && { isAbsent }),
+  }));
 }
 
 /** Raises the generation once after a restore, because tasks that the snapshot does not know may have written. */

@@ -4,7 +4,6 @@
  */
 
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
-import { listReservedVolumes } from '../../placement/reservation-sizing.js';
 import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../../records/instance-id.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
 import type { OrphanedReservation, ServicesView } from '../model/view.js';
@@ -12,7 +11,7 @@ import type { RestoreRecord } from '../restore/record/restore-record.js';
 import { withAbsentSightings } from '../restore/record/sightings.js';
 import type { AppEntry } from './app-entry.js';
 import type { ReservationIndex } from './reservation-index.js';
-import type { InventoryEntry, ReservationInventory } from './reservation-inventory.js';
+import { type InventoryEntry, listVolumesOf, type ReservationInventory } from './reservation-inventory.js';
 import { presenceOf, reservationUseOf } from './reservation-states.js';
 import { runnableSpecsOf } from './resize-plan.js';
 
@@ -35,10 +34,10 @@ export function findOrphans(state: OrphanSources, appId?: string): readonly Orph
 }
 
 function orphanOf(state: OrphanSources, entry: InventoryEntry): OrphanedReservation | undefined {
-  const { agentId, contents, host, instanceId, role, since } = entry;
+  const { agentId, host, instanceId, role, since } = entry;
   const appId = appIdFromInstanceId(instanceId);
   const orphan = { instanceId, appId, role, agentId, host, since };
-  const all = listReservedVolumes(contents);
+  const all = listVolumesOf(entry);
   const reservation = state.reservations.get(instanceId);
   if (reservation === undefined) return isOwn(state, entry) ? { ...orphan, isPartial: false, volumes: all } : undefined;
   const appEntry = state.appEntry(appId);

@@ -6,11 +6,15 @@
 
 import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { VolumeIdentity } from '../../../wire/volume-identity.js';
-import { type ReservationContents, reservationContentsOf } from '../../placement/reservation-sizing.js';
+import {
+  listReservedVolumes,
+  type ReservationContents,
+  reservationContentsOf,
+} from '../../placement/reservation-sizing.js';
 import { type InstanceReservedResources, reservedResourcesByInstance } from '../../placement/reserved-resources.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { appIdFromInstanceId } from '../../records/instance-id.js';
-import type { Reservation } from '../../records/reservations.js';
+import type { Reservation, ReservedVolume } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 
 /** The resources of one instance on one agent. The entry is replaced only when they change. */
@@ -140,6 +144,14 @@ export class ReservationInventory {
       if (!appIds.has(id) && index.get(id)?.delete(agentId) && index.get(id)?.size === 0) index.delete(id);
     for (const id of appIds) getOrInsert(index, id, () => new Set()).add(agentId);
   }
+}
+
+/** Returns the volumes of an entry, each with the time of its last write. */
+export function listVolumesOf({ contents, identityOf }: InventoryEntry): readonly ReservedVolume[] {
+  return listReservedVolumes(contents).map((volume) => {
+    const writtenAt = identityOf(volume.id)?.writtenAt;
+    return writtenAt === undefined ? volume : { ...volume, writtenAt };
+  });
 }
 
 /** Whether the agent has confirmed its inventory. The master applies operations before the agent does, and they may still fail. */

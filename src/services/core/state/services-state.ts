@@ -3,10 +3,10 @@
 import type { TimerHandle } from '../../../base/timers.js';
 import { NO_TEAMS, teamOf } from '../../../security/rules/teams.js';
 import type { UnusedOffer } from '../../placement/placement.js';
-import { listReservedVolumes } from '../../placement/reservation-sizing.js';
 import { findExcludingFeature, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { App, AppEvent, HostPathHomes, Rollout } from '../../records/apps.js';
+import { lastWriteOf, latestWriteOf, sortByLastWrite } from '../../records/copies.js';
 import { appIdFromInstanceId, uuidOf } from '../../records/instance-id.js';
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../records/instances.js';
 import type { Project } from '../../records/projects.js';
@@ -35,7 +35,14 @@ import type { ArchiveEntry, Deployment, Group } from '../model/records.js';
 import { ScopeIndex } from '../model/scope-index.js';
 import { SecretCatalog } from '../model/secret-catalog.js';
 import { TrafficStore } from '../model/traffic-store.js';
-import type { BackendWatch, FailingAgent, OrphanedReservation, ServicesView, WorkloadLoad } from '../model/view.js';
+import type {
+  BackendWatch,
+  FailingAgent,
+  LeftBehindVolume,
+  OrphanedReservation,
+  ServicesView,
+  WorkloadLoad,
+} from '../model/view.js';
 import { RestoreRecord } from '../restore/record/restore-record.js';
 import { AgentSlots } from './agent-slots.js';
 import { AppEntry, type InstanceListener } from './app-entry.js';
@@ -43,11 +50,12 @@ import { BackendChanges } from './backend-changes.js';
 import { DeletionLog } from './deletion-log.js';
 import { FixedHostPorts } from './fixed-host-ports.js';
 import { LaunchFailures, launchKeyOf } from './launch-failures.js';
+import { listLeftBehindVolumes, mayBeLeftBehind } from './left-behind.js';
 import { findOpenLosses } from './open-losses.js';
 import { findOrphans } from './orphans.js';
 import { ProbedTasks } from './probed-tasks.js';
 import { agentBlockingReason, ReservationIndex } from './reservation-index.js';
-import { isInventoryConfirmed, ReservationInventory } from './reservation-inventory.js';
+import { isInventoryConfirmed, listVolumesOf, ReservationInventory } from './reservation-inventory.js';
 import {
   holdsData,
   isReservationLost,
@@ -353,12 +361,12 @@ export class ServicesState implements ServicesView {
     const current = this.reservations.currentCopyOf(volume);
     const shortage = this.volumeShortages.get(volume);
     if (current !== undefined) return { volume, current: this.#statusOf(current), shortage };
-    const known = this.reservations.of(`/${volume}`).filter((one) => !needsUnreserve(one));
-    const copy =
-      known.map((one) => ({ instanceId: one.instanceId, host: one.place.host, isAbsent: isReservationLost(one) }))[0] ??
-      findOrphans(this, `/${volume}`).find(({ volumes }) => volumes.length > 0);
+    const known = this.reservationsOf(`/${volume}`)
+      .filter((one) => !needsUnreserve(one))
+      .map((one) => ({ ...one, host: one.place.host, isAbsent: isReservationLost(one), writtenAt: lastWriteOf(one) }));
+    const orphans = findOrphans(this, `/${volume}`).filter(({ volumes }) => volumes.length > 0);
     const isUndeclared = findVolumeSet(this.projects.get(splitSharedVolume(volume).project), volume) === undefined;
-    return { volume, otherCopy: copy && nameCopy(volume, copy), shortage, isUndeclared };
+    return { volume, otherCopy: nameNewestCopy(volume, [...known, ...orphans]), shortage, isUndeclared };
   }
 
   orphanedCopyOf(spec: AppSpec): OrphanedCopy | undefined {
@@ -367,8 +375,8 @@ export class ServicesState implements ServicesView {
     const own = this.reservations.of(id).filter((one) => isReservationRetained(one) && holdsData(one));
     // Only a snapshot restore forgets some of a service's instances and not the others.
     if (own.length >= (this.restoreRecord.hasCountedRestore ? Math.max(1, spec.instances) : 1)) return undefined;
-    const copy = findOrphans(this, id).find((one) => one.role === role && !one.isPartial && one.volumes.length > 0);
-    return copy && { ...nameCopy(id.slice(1), copy), paths: copy.volumes.map(({ containerPath }) => containerPath) };
+    const copies = findOrphans(this, id).filter((one) => one.role === role && !one.isPartial && one.volumes.length > 0);
+    return nameNewestCopy(id.slice(1), copies);
   }
 
   /** Whether a task may start on the reservation. Every launch on an existing volume requires this. */
@@ -390,7 +398,7 @@ export class ServicesState implements ServicesView {
       unrestoredVolumes: reservation.unrestoredVolumes?.filter((name) => this.#mayMount(reservation, name)),
       obstacle: agentBlockingReason(agent, this.unixMs),
       full: agent?.full,
-      volumes: entry && listReservedVolumes(entry.contents),
+      volumes: entry && listVolumesOf(entry),
       resize: this.resizes.get(reservation.instanceId),
       restoreHold: this.restoreRecord.holds.get(reservation.instanceId),
       isMissing: hasVanished || this.isMissing(reservation) || undefined,
@@ -428,6 +436,11 @@ export class ServicesState implements ServicesView {
 
   orphans(): readonly OrphanedReservation[] {
     return findOrphans(this);
+  }
+
+  leftBehindVolumes(): readonly LeftBehindVolume[] {
+    const copies = [...this.reservations.all()].filter(mayBeLeftBehind);
+    return copies.flatMap((one) => listLeftBehindVolumes(this, this.#statusOf(one)));
   }
 
   waitOf(appId: string): LaunchQueueStatus | undefined {
@@ -498,7 +511,21 @@ export class ServicesState implements ServicesView {
   }
 }
 
-function nameCopy(owner: string, copy: { host: string; instanceId: string; isAbsent?: boolean | undefined }) {
-  const { host, instanceId, isAbsent } = copy;
-  return { name: `${owner}/${uuidOf(instanceId).slice(0, 8)}`, host, ...(isAbsent && { isAbsent }) };
+interface FoundCopy
+  extends Pick<ReservationStatus, 'instanceId' | 'volumes'>,
+    Pick<OrphanedCopy, 'host' | 'writtenAt'> {
+  readonly isAbsent?: boolean | undefined;
+}
+
+function nameNewestCopy(owner: string, copies: readonly FoundCopy[]): OrphanedCopy | undefined {
+  const [newest, ...others] = sortByLastWrite(
+    copies.map(({ host, instanceId, isAbsent, volumes = [], writtenAt = latestWriteOf(volumes) }) => ({
+      name: `${owner}/${uuidOf(instanceId).slice(0, 8)}`,
+      host,
+      paths: volumes.map(({ containerPath }) => containerPath),
+      writtenAt,
+      ...(isAbsent && { isAbsent }),
+    })),
+  );
+  return newest && { ...newest, others };
 }

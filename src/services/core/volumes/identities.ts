@@ -26,6 +26,8 @@ export function handleIdentityReports(
     inventory.update(agent, context.now.unixMs);
     for (const { instanceId } of inventory.onAgent(agent.id)) readIdentityReports(context, instanceId);
   }
+  // The holds after a snapshot restore rank the copies by their last writes.
+  if (context.state.restoreRecord.holds.size > 0) context.volumes.invalidateDemand();
   return true;
 }
 

@@ -42,6 +42,7 @@ import { hasCurrentData, hasUnfinishedImport, isReservationRetained, presenceOf 
 import type { ServicesState } from '../state/services-state.js';
 import { findImportableVolume } from '../state/volume-sets.js';
 import type { ServicesContext, VolumeRoom } from '../step/context.js';
+import { dismissKnownWrites, isWrittenAfter } from './dismissals.js';
 import { createSharedVolume, findAgentMismatch, findSetShortage, roomForSet } from './shared-volume-placement.js';
 
 type Request<Type> = Extract<ServicesChange, { readonly type: Type }>;
@@ -244,7 +245,7 @@ export function markRestore(
 
 export function finishImport(
   context: ServicesContext,
-  { appId, data, insteadOf: named, instanceId, isPartial, volume }: Request<'finish-import'>,
+  { appId, data, insteadOf: named, instanceId, isPartial, volume, writtenAt }: Request<'finish-import'>,
 ): AppChangeResult {
   const { state } = context;
   const reservation = state.reservations.get(instanceId);
@@ -261,8 +262,12 @@ export function finishImport(
   recordImport(context, reservation, { ...content, importedVolumes, volume });
   if (replaced !== undefined) {
     const ofEarlierVolume = reservation.importedVolumes && replaced.hasNewerWrites;
-    const hasNewerWrites = hasWritesBeyond(dataVersionOf(replaced), data) || ofEarlierVolume;
-    updateDetails(context, replaced, { hasNewerWrites });
+    const isNewer = data
+      ? hasWritesBeyond(dataVersionOf(replaced), data)
+      : isWrittenAfter(context, replaced, writtenAt);
+    const hasNewerWrites = isNewer || ofEarlierVolume;
+    const dismissals = hasNewerWrites || data !== undefined ? undefined : dismissKnownWrites(context, replaced);
+    updateDetails(context, replaced, { hasNewerWrites, dismissals });
   }
   if (isPartial === true) return DONE;
   if (missing.length > 0)

@@ -46,6 +46,7 @@ import {
   createReservation,
   deleteOrphan,
   deleteReservation,
+  dismissVolume,
   expectPause,
   finishImport,
   growVolume,
@@ -71,6 +72,8 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^volumes$/, { get: listVolumes }],
   [/^volumes\/reservations\/(.+)$/, { post: createReservation, delete: deleteReservation }],
   [/^volumes\/imports\/(.+)$/, { post: finishImport }],
+  // Both have the same effect. The audit log tells them apart by their paths.
+  [/^volumes\/(?:dismissals|exports)\/([^/]+)$/, { post: dismissVolume }],
   [/^volumes\/restores$/, { post: markRestore }],
   [/^volumes\/backup-reads\/(.+)$/, { post: startBackupRead }],
   [/^volumes\/pauses\/(.+)$/, { post: expectPause }],

@@ -8,6 +8,7 @@ import type { ListHead, OverviewReport, ProblemsReport } from '../../api/reports
 import { ownerOfRelease } from '../../auth/permissions.js';
 import { desiredInstancesOf } from '../../core/model/view.js';
 import { countReadyInstances } from '../../core/read/app-facts.js';
+import { toLeftBehindProblem } from '../../core/read/left-behind-problem.js';
 import {
   type AppStatus,
   appStatusOf,
@@ -31,6 +32,7 @@ import { forEachInTimeSlices } from '../in-slices.js';
 import { jsonReply, type Reply } from '../reply.js';
 import { buildAppReport } from './apps.js';
 import { buildJobListEntry } from './jobs.js';
+import { specOf } from './volumes.js';
 
 const MAX_PROBLEMS = 500;
 const MAX_OVERVIEW_ROWS = 12;
@@ -61,6 +63,8 @@ export async function listProblems(request: ApiRequest): Promise<Reply> {
   });
   const orphans = view.orphans().filter((orphan) => permissions.maySee(orphan));
   const found = [...orphans.map(toOrphanProblem), ...[...apps, ...jobs].flatMap(({ problem }) => problem ?? [])];
+  for (const volume of view.leftBehindVolumes())
+    if (permissions.maySee(specOf(view, volume.copy) ?? volume.copy)) found.push(toLeftBehindProblem(volume));
   // Problems of projects and agents are opt-in, because clients of 0.2.0 cannot display them.
   const projects = (query.has('projects') ? listProjects(view, services.jobs) : []).filter(([latest]) =>
     permissions.maySeeOwner(ownerOfRelease(latest)),

@@ -10,6 +10,8 @@ import { findSurplusCopies, knownLossOf, lastBackupAt, listBackupPlans } from '.
 import { protectionOf } from '../../core/state/protection.js';
 import { findImportableVolume, findVolumeSet } from '../../core/state/volume-sets.js';
 import { findUsedVolumes } from '../../core/state/volume-users.js';
+import { hasOwnWrites, readWrittenAt, volumePathsOf, writtenAtOf } from '../../records/copies.js';
+import { appIdFromInstanceId } from '../../records/instance-id.js';
 import { dataVersionOf, outlivesApp, type ReservationStatus, sharedVolumeIn } from '../../records/reservations.js';
 import { absoluteId } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -55,8 +57,8 @@ export async function collectVolumes({ permissions, services: { jobs, view } }: 
     const common = { appId, instanceId, role, agentId, host, state: 'orphaned', isPartial, obstacle, owner } as const;
     // A reservation without volumes still holds resources, so it gets a row by which it can be deleted.
     if (orphan.volumes.length === 0) volumes.push({ ...common, id: instanceId, name: '', path: '', size: 0 });
-    for (const { containerPath: name, id, size } of orphan.volumes)
-      volumes.push({ ...common, id, name, path: name, size });
+    for (const { containerPath: name, id, size, writtenAt } of orphan.volumes)
+      volumes.push({ ...common, id, name, path: name, size, writtenAt });
   }
   const jobIds = new Map(
     [...listBackupPlans(jobs)].flatMap(([jobId, plan]) => plan.volumes.map(({ id }) => [id, jobId])),
@@ -64,12 +66,14 @@ export async function collectVolumes({ permissions, services: { jobs, view } }: 
   const copies = new Map(reservations.map((one) => [one.instanceId, one]));
   const withSpares = new Set(reservations.flatMap(({ appId, isSpare }) => (isSpare ? appId : [])));
   const surplus = new Map([...withSpares].flatMap((appId) => [...findSurplusCopies(view, appId)]));
+  const leftBehind = new Set(view.leftBehindVolumes().map(({ id }) => id));
   return volumes.map((report) => {
     const volume = withOpenLoss(report, copies.get(report.instanceId));
     const [jobId, copy] = [jobIds.get(volume.id), copies.get(volume.instanceId)];
     const backup = jobId === undefined ? undefined : { jobId, lastAt: copy && lastBackupAt(copy, volume.id) };
+    const isLeftBehind = leftBehind.has(volume.id) || undefined;
     const [protect, loss] = copy ? [protectionOf(view, copy, volume.name), knownLossOf(copy, volume.id)] : [];
-    return { ...volume, backup, protect, loss, surplus: surplus.get(volume.instanceId) };
+    return { ...volume, backup, protect, loss, surplus: surplus.get(volume.instanceId), isLeftBehind };
   });
 }
 
@@ -100,10 +104,15 @@ function describeReservation(
     isKept,
     lineage: reservation.lineage?.id,
     data: dataVersionOf(reservation),
-    hasNewerWrites: reservation.isOutdated && reservation.hasNewerWrites,
     mayBeOutdated: (reservation.restoreHold?.otherCopies.length ?? 0) > 0 || undefined,
   };
-  const named = (name: string) => ({ name, isUnrestored: reservation.unrestoredVolumes?.includes(name) || undefined });
+  const named = (id: string, name: string) => ({
+    id,
+    name,
+    isUnrestored: reservation.unrestoredVolumes?.includes(name) || undefined,
+    hasNewerWrites: hasOwnWrites(reservation, id) || undefined,
+    writtenAt: writtenAtOf(reservation, id),
+  });
   const shared = sharedVolumeIn(reservation);
   if (shared !== undefined) {
     const { name } = splitSharedVolume(shared);
@@ -113,17 +122,12 @@ function describeReservation(
     if (wantedSize > (size ?? 0)) common.reason ??= view.sharedVolumeOf(shared).shortage;
     return id === undefined
       ? []
-      : [{ ...common, id, ...named(name), path: name, size, state, owner: ownerOf(view, shared, role) }];
+      : [{ ...common, ...named(id, name), path: name, size, state, owner: ownerOf(view, shared, role) }];
   }
-  // Merge both lists, because `place.volumes` lacks the volumes that were added since the last task started.
-  const names = new Map(
-    [...(place.volumes ?? []), ...(reservation.volumes ?? [])].map((one) => [one.id, one.containerPath]),
-  );
-  for (const [id, name] of names) if (reservation.releasedVolumes?.includes(name)) names.delete(id);
-  return Array.from(names, ([id, name]) => {
+  return Array.from(volumePathsOf(reservation), ([id, name]) => {
     const defined = spec && persistentVolumesOf(spec).find(({ containerPath }) => containerPath === name);
     const size = reservation.volumes?.find((volume) => volume.id === id)?.size ?? defined?.persistent.size;
-    return { ...common, id, ...named(name), path: spec === undefined ? name : volumeMountPathOf(spec, name), size };
+    return { ...common, ...named(id, name), path: spec === undefined ? name : volumeMountPathOf(spec, name), size };
   });
 }
 
@@ -146,7 +150,7 @@ function ownerOf(view: ServicesView, volume: string, role: string): VolumeReport
 }
 
 /** Returns the definition of the reservation's app, unless the app id now belongs to another role. */
-function specOf(view: ServicesView, { appId, role }: ReservationStatus): AppSpec | undefined {
+export function specOf(view: ServicesView, { appId, role }: ReservationStatus): AppSpec | undefined {
   const spec = view.apps.get(appId)?.spec;
   return spec?.role === role ? spec : undefined;
 }
@@ -190,6 +194,7 @@ export async function finishImport(request: ApiRequest, id: string): Promise<Rep
     volume,
     isPartial,
     data,
+    writtenAt: readWrittenAt(body),
   });
 }
 
@@ -210,6 +215,18 @@ export async function markRestore(request: ApiRequest): Promise<Reply> {
   const [unknown] = wanted;
   if (unknown !== undefined) return new ErrorReply(404, `volume ${unknown} not found among those of apps and projects`);
   return change(request, () => ({ type: 'mark-restore', volumes, isUnrestored }));
+}
+
+export async function dismissVolume(request: ApiRequest, instanceId: string): Promise<Reply> {
+  const fields = readStrings(await request.readFields(), 'volumeId');
+  if (isErrorReply(fields)) return fields;
+  const appId = appIdFromInstanceId(instanceId);
+  return change(request, (view) => {
+    const copy = view.reservationsOf(appId).find((one) => one.instanceId === instanceId);
+    if (copy === undefined || !request.permissions.maySee(specOf(view, copy) ?? copy))
+      return new ErrorReply(404, `No app or project has the reservation ${instanceId}`);
+    return { type: 'dismiss-volume', appId, instanceId, volumeId: fields[0] };
+  });
 }
 
 export async function growVolume(request: ApiRequest, id: string): Promise<Reply> {

@@ -62,10 +62,10 @@ export async function formatProblemMetrics(
   const listedApps = mostUrgent(apps);
   const listedJobs = mostUrgent(visibleJobs);
   return [
-    gauge('problems', 'Apps, jobs, agents and orphaned volumes that need attention.', [
+    gauge('problems', 'Apps, jobs, agents and volumes that need attention.', [
       ...totals('app', apps),
       ...totals('job', visibleJobs),
-      ['kind="volume"', view.orphans().filter(maySee).length],
+      ['kind="volume"', [...view.orphans(), ...view.leftBehindVolumes().map(({ copy }) => copy)].filter(maySee).length],
       ['kind="agent"', listAgentProblems(view, maySee).length],
     ]),
     gauge(

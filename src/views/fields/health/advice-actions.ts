@@ -3,7 +3,7 @@
  * Commands that lose data, force a change or have placeholders yield no action. Pure.
  */
 
-type AdviceTable = 'apps' | 'projects' | 'jobs' | 'agents';
+type AdviceTable = 'apps' | 'projects' | 'jobs' | 'agents' | 'volumes';
 
 /** An action that changes the object, after the confirmation that the object's own page asks for. */
 type AdviceChange =
@@ -16,6 +16,7 @@ type AdviceChange =
   | 'run'
   | 'retry'
   | 'backup'
+  | 'dismiss'
   | 'drain'
   | 'deactivate'
   | 'reactivate';
@@ -25,7 +26,7 @@ type AdviceView = 'logs' | 'history' | 'edit';
 
 export interface AdviceAction {
   readonly table: AdviceTable;
-  /** The name of an app, project or job, such as `shop/web`, or the hostname of an agent. */
+  /** The name of an app, project, job or volume, such as `shop/web`, or the hostname of an agent. */
   readonly name: string;
   readonly action: AdviceChange | AdviceView;
 }

@@ -20,6 +20,8 @@ export function findProblemActions(problem: wire.Problem): readonly AdviceAction
   if (cause === 'RELEASE') return findAdviceActions(commands, editAction(subject, first?.project));
   // Any other cause lies outside the workloads, so the codes of its symptoms do not say what to do.
   if (cause !== 'OTHER' || first === undefined) return findAdviceActions(commands);
+  if (first.code === 'writes-left-behind')
+    return [{ table: 'volumes', name: workloadName(first.subject.id), action: 'dismiss' }];
   if (first.code === 'backup-stale' && first.subject.kind === 'job') {
     const backup = { table: 'jobs', name: workloadName(first.subject.id), action: 'backup' } as const;
     return findAdviceActions(commands, [backup]).filter(({ action }) => action !== 'run' && action !== 'retry');

@@ -9,6 +9,7 @@ import {
   describeVolumeWait,
 } from '../../../services/api/messages/reservation-messages.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import { hasOwnWrites, lastWriteOf, volumePathsOf } from '../../../services/records/copies.js';
 import { dataHoldOf } from '../../../services/records/reservations.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
@@ -59,15 +60,20 @@ export function volumeSection({ reservations = [] }: AppReport): DetailSection {
     .filter(({ place }) => place.volumes?.length !== 0)
     .map((reservation) => {
       const { obstacle, place, reason, resize } = reservation;
+      const writtenAt = lastWriteOf(reservation);
+      const hasWrites = [...volumePathsOf(reservation).keys()].some((id) => hasOwnWrites(reservation, id));
       const note =
         reason ??
         (reservation.isOutdated &&
-          `the outdated copy of a move${reservation.hasNewerWrites ? ', which may have writes that its replacement lacks' : ''}`) ??
+          `the outdated copy of a move${hasWrites ? ', which may have writes that its replacement lacks' : ''}`) ??
+        (hasWrites ? 'it may have writes that its replacement lacks' : undefined) ??
         (reservation.state === 'lost' ? undefined : dataHoldOf(reservation) && describeVolumeWait(reservation)) ??
         (reservation.losses?.[0] && describeLoss(reservation, reservation.losses[0])) ??
         (resize && describeResize(reservation, resize)) ??
         (obstacle === undefined ? '' : `the agent ${describeAgentObstacle(obstacle, reservation.full)}`);
-      return [volumeLink(reservation), volumeState(reservation), linkSpan('agents', place.agentId, place.host), note];
+      const written = writtenAt === undefined ? 'unknown' : ({ time: writtenAt / 1000, format: 'age' } as const);
+      const agent = linkSpan('agents', place.agentId, place.host);
+      return [volumeLink(reservation), volumeState(reservation), agent, note || '-', written];
     });
-  return tableSection('Volumes', ['Instance', 'State', 'Agent', 'Note'], rows);
+  return tableSection('Volumes', ['Instance', 'State', 'Agent', 'Note', 'Written'], rows);
 }

@@ -49,6 +49,9 @@ export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
   textColumn('used', 2, ({ usedBytes }) => (usedBytes === undefined ? '-' : formatBytes(usedBytes)), {
     align: 'right',
   }),
+  textColumn('written', 2, ({ writtenAt }, { now }) =>
+    writtenAt === undefined ? 'unknown' : formatAgeSince(writtenAt / 1000, now),
+  ),
 ];
 
 export function formatReservationOwner({ id, name }: ReservationOwner): string {
@@ -64,7 +67,8 @@ export function toVolumeRows(reports: readonly VolumeReport[]): readonly VolumeR
     reference:
       (counts.get(report.appId) === 1 ? sharedVolumeIn(report) : undefined) ??
       `${instanceReference(report)}${counts.get(report.instanceId) === 1 ? '' : `:${report.name}`}`,
-    severity: PROBLEM_STATES.includes(report.state) || report.openLoss ? 'bad' : 'normal',
+    severity:
+      PROBLEM_STATES.includes(report.state) || report.openLoss ? 'bad' : report.isLeftBehind ? 'waiting' : 'normal',
   }));
 }
 
@@ -95,6 +99,7 @@ export function volumeToJson({
   host,
   id,
   instanceId,
+  isLeftBehind,
   mount,
   mounts,
   openLoss,
@@ -103,6 +108,7 @@ export function volumeToJson({
   role,
   size,
   state,
+  writtenAt,
 }: VolumeRow): object {
   return {
     name: reference,
@@ -116,6 +122,8 @@ export function volumeToJson({
     size_mb: size ?? null,
     state,
     ...(openLoss && { data_loss: { kind: openLoss.kind, held: openLoss.isHeld } }),
+    written_at: writtenAt === undefined ? null : new Date(writtenAt).toISOString(),
+    ...(isLeftBehind && { writes_left_behind: true }),
     ...(framework && { framework: { id: framework.id, name: framework.name ?? null, removed: framework.isRemoved } }),
     ...(mounts && { mounts: mounts.map((one) => ({ app: one.appId, path: one.path })) }),
     ...(backup && {

@@ -7,13 +7,12 @@ import { sharedVolumeIn } from '../../../services/records/reservations.js';
 import { type ArchivedVersion, hasWritesBeyond, type VolumeImportResult } from '../../../wire/volume-transfer.js';
 import { instanceReference, type VolumeRow } from '../../fields/services/volume-rows.js';
 import { type ImportTarget, withImportTarget } from './import-target.js';
+import { type ArchiveOrigin, warnOfNewerCopies } from './newer-copies.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 import { isCurrent } from './volume-reference.js';
 
-export interface ImportedArchive {
+export interface ImportedArchive extends ArchiveOrigin {
   readonly result: VolumeImportResult;
-  /** The version of the archive's data, if it is known. */
-  readonly version: ArchivedVersion | undefined;
 }
 
 interface ImportOptions {
@@ -32,17 +31,17 @@ export async function importArchive(
   { agent, finish, isNewInstance, replace, signal }: ImportOptions,
   catalog: VolumeCatalog,
 ) {
-  const { result, target, version } = await withImportTarget(
+  const { result, target, ...archive } = await withImportTarget(
     { reference, agent, isDestructive: replace, isNewInstance, signal },
     catalog,
     async (target) => ({ target, ...(await fill(target)) }),
   );
-  const { messages, row } = await handOverToApp(target, finish, version, catalog);
+  const { messages, row } = await handOverToApp(target, finish, archive, catalog);
   return {
     messages,
     result,
     row,
-    summary: [...describeImport(row, result), ...(replace ? warnOfOverwrite(target.row, version) : [])],
+    summary: [...describeImport(row, result), ...(replace ? warnOfOverwrite(target.row, archive.version) : [])],
   };
 }
 
@@ -61,14 +60,15 @@ function describeNewerWrites({ data, host, reference }: VolumeRow, archive: Arch
 async function handOverToApp(
   { replaced: source, row }: ImportTarget,
   finish: boolean,
-  data: ArchivedVersion | undefined,
+  archive: ArchiveOrigin,
   catalog: VolumeCatalog,
 ): Promise<{ readonly row: VolumeRow; readonly messages: readonly string[] }> {
   const { appId, instanceId } = row;
+  const { version: data, writtenAt } = archive;
   const isMove =
     row.state === 'importing' || row.state === 'outdated' || row.mayBeOutdated === true || source !== undefined;
   if (appId === undefined || instanceId === undefined) return { row, messages: [] };
-  const request = { instanceId, insteadOf: source?.instanceId, volume: row.name, data };
+  const request = { instanceId, insteadOf: source?.instanceId, volume: row.name, data, writtenAt };
   const record = (isPartial: boolean) =>
     catalog.callServices((services, signal) => services.finishImport(appId, { ...request, isPartial }, signal));
   if (!isMove) {
@@ -107,17 +107,7 @@ async function handOverToApp(
       `Warning: ${replaced.host} is not connected, so a task may still run on the old copy. Make sure that the machine is off.`,
     );
   const all = await catalog.ofApp(appId);
-  const hasOrphan = all.some((one) => one.state === 'orphaned' && !one.isPartial && one.name === row.name);
-  // An archive without a version is usually the export of that other copy, which is an orphan.
-  if (((replaced ?? row).mayBeOutdated || hasOrphan) && data !== undefined)
-    messages.push(
-      'Warning: another copy may have newer data than this archive, as after a snapshot restore. See: mesoctl volume list',
-    );
-  // The orphan may be what an unfinished move has left, while the service continued on the old copy.
-  else if (replaced?.mayBeOutdated)
-    messages.push(
-      `Warning: ${replaced.reference} on ${replaced.host} may have been used after this data was copied, if a move was unfinished at the snapshot restore. Check the data before you delete that copy.`,
-    );
+  messages.push(...warnOfNewerCopies(replaced ?? row, row, all, archive));
   const old = all.find(({ id }) => id === replaced?.id);
   if (old?.hasNewerWrites)
     messages.push(

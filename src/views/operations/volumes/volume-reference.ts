@@ -2,6 +2,7 @@
 
 import { isNotFound, MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { describeLastWrite } from '../../../services/api/messages/copy-messages.js';
 import type { DeletedName } from '../../../services/records/deletions.js';
 import { sharedVolumeIn } from '../../../services/records/reservations.js';
 import { absoluteId } from '../../../services/spec/app-id.js';
@@ -126,7 +127,9 @@ export function requireOne(matches: readonly VolumeRow[], reference: string): Vo
       suggestions: ['mesoctl volume list'],
     });
   if (second === undefined) return first;
-  const shown = matches.slice(0, MAX_SHOWN).map((row) => `${row.reference} (${row.state} on ${row.host})`);
+  const shown = matches
+    .slice(0, MAX_SHOWN)
+    .map((row) => `${row.reference} (${row.state} on ${row.host}, ${describeLastWrite(row.writtenAt)})`);
   const more = matches.length > MAX_SHOWN ? ', ...' : '';
   throw new MesoError('AMBIGUOUS', `"${reference}" matches ${matches.length} volumes: ${shown.join(', ')}${more}`, {
     details: { volumes: matches.map((row) => row.reference) },

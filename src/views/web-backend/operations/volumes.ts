@@ -5,6 +5,7 @@ import { groupBy } from '../../../base/group-by.js';
 import { workloadName } from '../../../base/text/format.js';
 import { mountsOf, sortVolumes, toVolumeRows, type VolumeRow } from '../../fields/services/volume-rows.js';
 import { AgentVolumes } from '../../operations/volumes/agent-volumes.js';
+import { sendDismissal } from '../../operations/volumes/dismissal.js';
 import { withUsedBytes } from '../../operations/volumes/used-bytes.js';
 import { isDeletedWith, sendVolumeDeletion, volumeDeletionPrompt, volumeInUseError } from '../../operations/volumes.js';
 import { MAX_TABLE_ROWS } from '../../web/protocol.js';
@@ -19,6 +20,7 @@ const AGENT_UNREACHABLE = { severity: 'unknown', reason: 'its agent is unreachab
 
 export const VOLUME_REQUESTS = [
   defineRequest('deleteVolume', { key: field.text, items: field.names }, deleteVolume),
+  defineRequest('dismissVolume', { key: field.text }, dismissVolume),
   defineRequest('measureVolume', { key: field.text }, measureVolume),
   defineRequest('volumeUsage', { agents: z.array(field.text).max(MAX_TABLE_ROWS), all: z.boolean() }, readUsage),
 ];
@@ -33,7 +35,7 @@ export function subscribeToVolumes(
     const { rows } = await fetchVolumes(context, () => all);
     const byInstance = groupBy(rows, ({ id, instanceId }) => instanceId ?? id);
     return rows.map((row) => {
-      const { agentId, appId, backup, host, path, reference, role, size, state } = row;
+      const { agentId, appId, backup, host, isLeftBehind, path, reference, role, size, state, writtenAt } = row;
       const isUnreachable = context.model.tables.agents.get(agentId)?.agent.state === 'UNREACHABLE';
       const { reason, severity } = isUnreachable && row.severity === 'normal' ? AGENT_UNREACHABLE : row;
       const siblings = byInstance.get(row.instanceId ?? row.id) ?? [];
@@ -49,6 +51,7 @@ export function subscribeToVolumes(
         backup,
         deletion,
         host,
+        isLeftBehind,
         mounts,
         path,
         reason,
@@ -58,9 +61,15 @@ export function subscribeToVolumes(
         size,
         state,
         usedBy: mounts.map((mount) => workloadName(mount.appId)).join(' '),
+        writtenAt,
       };
     });
   });
+}
+
+async function dismissVolume(context: BrowserClientContext, { key }: { readonly key: string }): Promise<string> {
+  const { inventory, volume } = await findVolume(context, key);
+  return sendDismissal(volume, inventory);
 }
 
 async function measureVolume(context: BrowserClientContext, { key }: { readonly key: string }) {

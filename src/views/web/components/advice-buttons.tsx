@@ -17,6 +17,7 @@ const LABELS: Readonly<Record<AdviceAction['action'], (name: string) => string>>
   run: (name) => `Run ${name} now…`,
   retry: (name) => `Retry ${name}…`,
   backup: () => 'Back up now…',
+  dismiss: () => 'Dismiss…',
   drain: (name) => `Drain ${name}…`,
   deactivate: (name) => `Deactivate ${name}…`,
   reactivate: (name) => `Reactivate ${name}…`,
@@ -44,7 +45,7 @@ export function AdviceButtons({ actions, children }: AdviceButtonsProps) {
 
 function AdviceButton({ action, name, table }: AdviceAction) {
   const isAgent = table === 'agents';
-  const isDenied = usePermissionDeniedReason(isAgent ? 'machines' : 'deploy') !== '';
+  const isDenied = usePermissionDeniedReason(isAgent ? 'machines' : table === 'volumes' ? 'operate' : 'deploy') !== '';
   const agentId = useAgentId(isAgent && !isDenied ? name : undefined);
   const key = isAgent ? agentId : table === 'jobs' ? name.replaceAll('/', '.') : name;
   if (key === undefined || (isDenied && action !== 'logs' && action !== 'history')) return null;

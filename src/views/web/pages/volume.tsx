@@ -17,9 +17,10 @@ import { ActivityPanel } from './volumes/activity-panel.js';
 import { BackupDialog } from './volumes/backup-dialog.js';
 import { BackupsPanel } from './volumes/backups-panel.js';
 import { DeleteVolumeDialog } from './volumes/delete-dialog.js';
+import { DismissButton } from './volumes/dismiss-button.js';
 import { useBackupList } from './volumes/use-backup-list.js';
 import { useVolumeActivity, type VolumeActivity } from './volumes/use-volume-activity.js';
-import { LastBackup, VolumeApp, VolumeState } from './volumes/volume-fields.js';
+import { LastBackup, LastWrite, VolumeApp, VolumeState } from './volumes/volume-fields.js';
 import './volumes/volumes.css';
 
 const BYTES_PER_MB = 1024 ** 2;
@@ -76,6 +77,7 @@ function FoundVolume({ volume, error, activity }: FoundVolumeProps) {
           {(onClose) => <BackupDialog volume={volume} listing={listing} activity={activity} onClose={onClose} />}
         </DialogButton>
       )}
+      {volume.isLeftBehind && <DismissButton volume={volume} />}
       {state !== 'deleting' && (
         <DialogButton name="Delete…" permission="operate">
           {(onClose) => <DeleteVolumeDialog volume={volume} onDeleted={() => navigate('/volumes')} onClose={onClose} />}
@@ -90,6 +92,7 @@ function FoundVolume({ volume, error, activity }: FoundVolumeProps) {
       lead={
         <>
           <VolumeState volume={volume} />. {state === 'spare' && 'No task uses it now. '}
+          {volume.isLeftBehind && 'It may have the only record of some writes. '}
           {state === 'lost' ? `Its data was on ${host}.` : `Its data is on ${host}.`}
         </>
       }
@@ -134,6 +137,7 @@ function Details({ volume, isBusy }: { readonly volume: VolumeListRow; readonly 
         items={[
           ['Used', <Use key="use" volume={volume} isBusy={isBusy} />],
           users.length > 0 ? [state === 'orphaned' ? 'Was used by' : 'Used by', users] : ['Path', path],
+          ['Last written', <LastWrite key="written" volume={volume} />],
           ['Last backup', lastBackup],
           [
             'Agent',

@@ -11,7 +11,7 @@ import type { GridColumn } from '../table/columns.js';
 import type { VolumeListRow } from '../volumes-protocol.js';
 import { DeleteVolumeDialog } from './volumes/delete-dialog.js';
 import { type MeasuredVolume, useMeasuredVolumes } from './volumes/use-measured-volumes.js';
-import { LastBackup, VolumeApp, VolumeState } from './volumes/volume-fields.js';
+import { LastBackup, LastWrite, VolumeApp, VolumeState } from './volumes/volume-fields.js';
 import './volumes/volumes.css';
 import './volumes.css';
 
@@ -76,6 +76,7 @@ const COLUMNS: readonly GridColumn<MeasuredVolume>[] = [
     label: 'last backup',
     cell: ({ backup }) => (backup === undefined ? <span className="muted">none</span> : <LastBackup backup={backup} />),
   },
+  { heading: 'Last written', cardSlot: 'detail', label: 'last written', cell: (row) => <LastWrite volume={row} /> },
 ];
 
 /** Other frameworks choose their own persistence IDs, which are unique only on one agent. */

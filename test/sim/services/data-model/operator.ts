@@ -12,6 +12,7 @@ import { setApp } from '../../../../src/cli/workloads/app/set-app.js';
 import { wipeInstance } from '../../../../src/cli/workloads/app/wipe-instance.js';
 import { backUpVolumes } from '../../../../src/cli/workloads/volume/backup-volume.js';
 import { deleteVolume } from '../../../../src/cli/workloads/volume/delete-volume.js';
+import { dismissVolume } from '../../../../src/cli/workloads/volume/dismiss-volume.js';
 import { exportVolume } from '../../../../src/cli/workloads/volume/export-volume.js';
 import { importVolume } from '../../../../src/cli/workloads/volume/import-volume.js';
 import { restoreVolumes } from '../../../../src/cli/workloads/volume/restore-volume.js';
@@ -192,6 +193,8 @@ export class Operator {
         return this.#delete(name, (confirm) => wipeInstance(name, { ...flags, confirm }));
       case 'volume delete':
         return this.#delete(name, (confirm) => deleteVolume(name, { ...flags, confirm }));
+      case 'volume dismiss':
+        return dismissVolume(name, flags);
       case 'volume export':
         return exportVolume(name, argument ?? '', flags);
       case 'volume import':

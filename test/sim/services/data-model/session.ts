@@ -20,9 +20,17 @@ export interface ObservedScenario extends Scenario {
   readonly onEffect?: (effect: ServicesEffect) => void;
   /** Called after each step of the scenario. */
   readonly onStep?: () => void;
+  /** Replaces the repair that follows the last step. */
+  readonly finish?: (operator: Operator) => Promise<void>;
 }
 
-export async function play({ onEffect, onStep, seed, steps }: ObservedScenario): Promise<Outcome> {
+export async function play({
+  finish = followAdvice,
+  onEffect,
+  onStep,
+  seed,
+  steps,
+}: ObservedScenario): Promise<Outcome> {
   const operator = new Operator(seed, PLAIN_FILE, onEffect);
   const { covered, transcript } = operator;
   try {
@@ -33,7 +41,7 @@ export async function play({ onEffect, onStep, seed, steps }: ObservedScenario):
       else await operator.rest();
       onStep?.();
     }
-    await followAdvice(operator);
+    await finish(operator);
     return { covered, transcript };
   } catch (cause) {
     const error = cause as Error;

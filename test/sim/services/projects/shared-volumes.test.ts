@@ -205,7 +205,7 @@ describe('a set of shared volumes', () => {
     scenario.rest();
     expect([scenario.tasks, scenario.obstacleOf('db')?.cause]).toEqual([
       [],
-      expect.stringContaining('outdated or orphaned copy on a1'),
+      expect.stringMatching(/outdated or orphaned copy \S+ on a1 /),
     ]);
   });
 

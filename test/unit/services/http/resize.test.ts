@@ -45,7 +45,7 @@ it.each(['/v2/apps/shop/db', '/v2/groups/shop'])(
       {
         text: expect.stringMatching(/^volume shop\/db\/\d+:log on a1 is orphaned$/),
         link: { table: 'volumes' },
-        cause: 'the definition of /shop/db no longer names log',
+        cause: 'the definition of /shop/db no longer names log, and it was last written at an unknown time',
         commands: ['mesoctl volume list --orphaned'],
       },
     ]);

@@ -170,8 +170,12 @@ describe('the obstacle of a persistent volume', () => {
     ['that is missing', /import a backup.* FILE --agent AGENT$/, volume({ isMissing: true })],
     ['that may have another copy', /RECOVERED/, volume({ restoreHold: { otherCopies: [] } })],
     ['with another copy', /export web\/abcdef01 .* import web\/12345678 FILE --replace$/, volume(copied)],
-    ['that is missing but has a copy', /FILE --agent a2$/, volume({ ...copied, isMissing: true })],
-    ['that is disconnected but has a copy', /FILE --agent a2$/, volume({ ...copied, obstacle: 'away' })],
+    ['that is missing but has a copy', /abcdef01\S*.tar --agent a2$/, volume({ ...copied, isMissing: true })],
+    [
+      'that is disconnected but has a copy',
+      /scale web 0 .*abcdef01\S*.tar --agent a2 .*scale web \d+$/,
+      volume({ ...copied, obstacle: 'away' }),
+    ],
     ['that is not offered', /^volume-unavailable .* not offered .* has the reservation/, volume(), wait(), failure()],
     ['apart from those of other instances', NONE, QUEUED, { reservations: spread }],
     ['of another instance', /^unplaced/, volume({ instanceId: 'other' }), wait()],
@@ -225,7 +229,7 @@ describe('the obstacle of a shared volume', () => {
     [{ current: { size: 9, place: {} } }, /enlarged to 10M, but no agent/],
     [{ current: { size: 9, obstacle: 'away' } }, NONE],
     [{ shortage: 'a1 is too small' }, /being created, but a1 is too small/],
-    [{ otherCopy }, /orphaned copy on a2/],
+    [{ otherCopy }, /orphaned copy old on a2/],
   ])('of 10M with %j matches %s', (status, expected) => {
     expect(findCreationObstacle({ volume: 'shop:v0', ...status } as never, 10)?.cause ?? '').toMatch(expected);
   });

@@ -2147,6 +2147,8 @@ struct Volume {
   std::optional<double> size_mb{};
   /// The state that `mesoctl volume list` shows. See VolumeState.
   std::string state{};
+  /// When a task or an import could last write it. Absent if its agent does not report that.
+  std::optional<std::string> written_at{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static Volume from_json(const Json& json);

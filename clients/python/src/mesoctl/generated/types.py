@@ -1567,6 +1567,8 @@ class Volume(TypedDict):
     """The size in MB."""
     state: VolumeState
     """The state that `mesoctl volume list` shows."""
+    written_at: NotRequired[str]
+    """When a task or an import could last write it. Absent if its agent does not report that."""
 
 class VolumePage(TypedDict):
     """A page of volumes."""

@@ -19,6 +19,15 @@ export function VolumeApp({ id, state }: { readonly id: string; readonly state: 
   return state === 'orphaned' ? workloadName(id) : <AppLink id={id} />;
 }
 
+export function LastWrite({ volume: { writtenAt } }: { readonly volume: VolumeListRow }) {
+  if (writtenAt === undefined) return <span className="muted">unknown</span>;
+  return (
+    <span>
+      <Age at={writtenAt / 1000} /> ago
+    </span>
+  );
+}
+
 export function LastBackup({ backup: { lastAt } }: { readonly backup: NonNullable<VolumeListRow['backup']> }) {
   if (lastAt === undefined) return 'never';
   return (

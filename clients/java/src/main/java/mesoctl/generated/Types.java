@@ -3124,6 +3124,8 @@ public final class Types {
     /** The state that <code>mesoctl volume list</code> shows. */
     public VolumeState state() { return readField("state", enumOf(VolumeState.UNRECOGNIZED)); }
     public String stateAsString() { return readField("state", STRING); }
+    /** When a task or an import could last write it. Absent if its agent does not report that. */
+    public String writtenAt() { return readField("written_at", STRING); }
   }
 
   /** A page of volumes. */
