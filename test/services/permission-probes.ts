@@ -447,6 +447,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['DELETE /mesoctl/v1/volumes/reservations/PROJECT_VOLUME'],
   ['POST /mesoctl/v1/volumes/imports/APP', () => ({ instanceId: 'none' })],
   ['POST /mesoctl/v1/volumes/restores', ({ ids }) => ({ ids: [ids.PERSISTENCE_ID], isUnrestored: false })],
+  ['POST /mesoctl/v1/volumes/dismissals/PROJECT_VOLUME', ({ ids }) => ({ volumeId: ids.PERSISTENCE_ID })],
   ['POST /mesoctl/v1/volumes/backup-reads/APP', () => ({ agentId: 'none' })],
   ['POST /mesoctl/v1/volumes/pauses/APP', () => ({ maxPause: '1s' })],
   ['POST /mesoctl/v1/volumes/sizes/APP', () => ({ size: 64 })],

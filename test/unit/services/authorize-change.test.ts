@@ -79,6 +79,7 @@ describe('a change of an app', () => {
     { type: 'delete-orphan', instanceId, agentId: 'a1' },
     { type: 'create-reservation', appId: '/web', agentId: 'a1' },
     { type: 'finish-import', appId: '/web', instanceId },
+    { type: 'dismiss-volume', appId: '/web', instanceId, volumeId: 'v' },
     { type: 'expect-pause', appId: '/web', maxPauseMs: 1 },
     { type: 'grow-volume', appId: '/web', size: 1 },
     { type: 'reset-delay', appId: '/web' },

@@ -286,7 +286,11 @@ test('the metrics name the apps and jobs with problems, but only those that the 
     membersOf: () => [],
     activeMembersOf: () => new Map(),
   };
-  const view = Object.assign(viewOf(DRAINED).view, { orphans: () => [{ role: 'db' }], failingAgents: () => [] });
+  const view = Object.assign(viewOf(DRAINED).view, {
+    orphans: () => [{ role: 'db' }],
+    leftBehindVolumes: () => [],
+    failingAgents: () => [],
+  });
   const samplesFor = async (maySee: (spec: { readonly role: string }) => boolean) =>
     (await formatProblemMetrics(view, { jobs, maySee }, NOW)).match(/^mesoctl.*/gm);
   expect(await samplesFor(() => true)).toEqual([

@@ -23,7 +23,15 @@ function setUp() {
   const framework: { id?: string } = { id: 'f1' };
   const failingAgents = () => failing.map((host) => ({ agentId: host, host, message: 'no disk', since: 0 }));
   const options = {
-    view: { framework, apps: new Map(), projects: new Map(), orphans: () => [], failingAgents },
+    view: {
+      framework,
+      apps: new Map(),
+      projects: new Map(),
+      orphans: () => [],
+      leftBehindVolumes: () => [],
+      allReservations: () => [],
+      failingAgents,
+    },
     jobs: { jobs: new Map() },
     readLimits: () => [],
     operator: { callExtension },

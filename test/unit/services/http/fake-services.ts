@@ -118,6 +118,7 @@ export class FakeServices implements ActiveScheduler {
       recentAgentsOf: () => [],
       allReservations: () => this.reservations,
       orphans: () => this.orphans,
+      leftBehindVolumes: () => [],
       failingAgents: () => [],
       reservationsOf: (id) => this.reservations.filter(({ appId }) => appId === id),
       waitOf: (id) => this.waits.get(id),

@@ -109,6 +109,12 @@ describe('the code of a problem', () => {
     expect(actionsOf({ kind: 'app', id: '/shop/web', code: 'ingress-lost' })).toEqual([]);
   });
 
+  test('offers to dismiss a copy with writes of its own', () => {
+    expect(actionsOf({ kind: 'volume', id: '/shop:data/7f3a01b2', code: 'writes-left-behind' })).toEqual([
+      'dismiss volumes shop:data/7f3a01b2',
+    ]);
+  });
+
   test('offers one button for a stale backup', () => {
     const advice = { text: 'Run it now.', commands: [sh`mesoctl job run ${'shop.backup'}`] };
     expect(actionsOf({ kind: 'job', id: 'shop.backup', code: 'backup-stale', advice })).toEqual([
