@@ -147,6 +147,14 @@ groups:
         annotations:
           summary: "The app {{ $labels.app }} has no ready instance: `mesoctl why app {{ $labels.app }}` gives the cause."
 
+      - alert: MesoctlSecondWriter
+        expr: max by (job, app, role) (mesoctl_services_app_problem{problem="second-writer"}) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Two tasks of {{ $labels.app }} can write to its driver volume: `mesoctl why app {{ $labels.app }}` gives the next step."
+
       - alert: MesoctlIngressLost
         expr: max by (job, ingress) (mesoctl_services_ingress_lost) == 1
         for: 1m

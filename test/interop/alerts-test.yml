@@ -271,6 +271,8 @@ tests:
         values: "1x30"
       - series: 'mesoctl_services_job_problem{job="s", instance="a", job_id="spool.backup-1", role="*", problem="backup-after-loss"}'
         values: "1x30"
+      - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/orders", role="*", problem="second-writer"}'
+        values: "1x30"
       - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/api", role="*", problem="secret-unavailable"}'
         values: "1x30"
       - series: 'mesoctl_services_job_problem{job="s", instance="a", job_id="report", role="*", problem="secret-unavailable"}'
@@ -283,6 +285,7 @@ tests:
           - { labels: '{alertname="MesoctlBackupStale"}', value: 1 }
           - { labels: '{alertname="MesoctlDeploymentIncomplete"}', value: 1 }
           - { labels: '{alertname="MesoctlJobBlocked"}', value: 1 }
+          - { labels: '{alertname="MesoctlSecondWriter"}', value: 1 }
 
   - name: routes
     interval: 1m

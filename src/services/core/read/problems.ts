@@ -52,7 +52,7 @@ export interface AppStatus {
   readonly outdated: number;
   /** The most urgent problem. Undefined if the app needs no attention. */
   readonly problem: ServiceProblem | undefined;
-  /** The most urgent problem other than failing requests. */
+  /** The most urgent problem other than a second writer, failing requests or a lost ingress. */
   readonly ownProblem: ServiceProblem | undefined;
 }
 
@@ -66,12 +66,13 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
   const assessed = assessmentOf(view, app, now);
   const { instances, isDeleting, outdated = 0, ready, verdict } = assessed;
   const readySample = instances.filter(isReadyInstance);
-  const ownProblem = findMostUrgent([
-    findAppProblem(view, app, now, assessed),
-    findAppLossProblem(view, app),
+  const ownProblem = findMostUrgent([findAppProblem(view, app, now, assessed), findAppLossProblem(view, app)]);
+  const problem = findMostUrgent([
+    ownProblem,
     findSecondWriterProblem(view, app),
+    findRequestProblem(view, app, now),
+    findIngressProblem(view, app, now),
   ]);
-  const problem = findMostUrgent([ownProblem, findRequestProblem(view, app, now), findIngressProblem(view, app, now)]);
   return {
     verdict,
     state: stateOf(assessed),
