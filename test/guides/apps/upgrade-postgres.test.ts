@@ -24,5 +24,17 @@ $ ! mesoctl project deploy --accept-data-risk`);
       '$ mesoctl volume delete shop:pgdata17 --confirm shop:pgdata17\n$ mesoctl project deploy --accept-data-risk',
     );
     expect(await query()).toBe('17|1000|500500');
+    // Without the key, the earlier file is deployed and reported. The problem's advice leads back to the rows.
+    const problem = await lab.run(`$ sed -i 's/{x-mesoctl: {protect: true}}//' compose.yaml compose-15.yaml
+$ mesoctl project deploy
+$ mesoctl project deploy -f compose-15.yaml
+$ mesoctl why app shop/db || true`);
+    expect(problem).toContain('runs without its data in shop:pgdata17');
+    await lab.run(`$ ${/mesoctl project rollback shop \d+ --accept-data-risk/.exec(problem)?.[0]}`);
+    expect(await query()).toBe('17|1000|500500');
+    const dismissed = await lab.run(`$ mesoctl project deploy -f compose-15.yaml
+$ mesoctl volume dismiss shop:pgdata17
+$ mesoctl why app shop/db`);
+    expect(dismissed).not.toContain('runs without its data');
   },
 });

@@ -6,6 +6,7 @@
 import { nameOf } from '../../plan/planner.js';
 import { findLastHealthyVersion } from '../../records/app-versions.js';
 import type { ChangeAuthorAndMessage } from '../../records/apps.js';
+import { volumePathsOf } from '../../records/copies.js';
 import type { AbandonedVolume, Project, Release, VolumeName } from '../../records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { listMounts } from '../../spec/mounts.js';
@@ -126,14 +127,28 @@ export function handleGuardedRequest(
   if (result.type !== 'deployed' && result.type !== 'done') return result;
   for (const departure of departures)
     updateAbandonedVolumes(context, departure.to, (project) => addAbandonedVolumes(context, project, [departure]));
-  if (change.type === 'finish-import') {
-    const isFilled = (project: Project, one: AbandonedVolume) =>
-      reservationIdOf(one.used) === change.appId && !hasStartedWithout(project, one);
+  if (change.type === 'finish-import' || change.type === 'dismiss-volume')
     updateAbandonedVolumes(context, change.appId, (project) =>
-      (project[0].abandonedVolumes ?? []).filter((one) => !isFilled(project, one)),
+      (project[0].abandonedVolumes ?? []).filter((one) => !endsRecord(context, change, project, one)),
     );
-  }
   return result;
+}
+
+/** Whether the change dismisses the volume that was left, or fills the other one before a task has started on it. */
+function endsRecord(
+  { state }: ServicesContext,
+  change: Extract<DefinitionChange, { readonly type: 'dismiss-volume' | 'finish-import' }>,
+  project: Project,
+  record: AbandonedVolume,
+): boolean {
+  const { left, used } = record;
+  if (change.type === 'finish-import')
+    return reservationIdOf(used) === change.appId && !hasStartedWithout(project, record);
+  if (left.kind === 'driver volume' || reservationIdOf(left) !== change.appId) return false;
+  const copy = state.reservationsOf(change.appId).find(({ instanceId }) => instanceId === change.instanceId);
+  return (
+    left.kind === 'shared volume' || (copy !== undefined && volumePathsOf(copy).get(change.volumeId) === left.name)
+  );
 }
 
 /** `id` is that of a service or a shared volume. */

@@ -22,12 +22,17 @@ export function diagnoseAbandonedVolume(view: ServicesView, { spec: { id } }: Ap
     return state === 'succeeded' && findMountOf(spec, found.left) && !findMountOf(spec, found.used);
   });
   const back = target ? sh`mesoctl project rollback ${name} ${String(target.number)} --accept-data-risk` : undefined;
-  const text = `To return to ${left}, ${back ? 'roll back' : 'deploy the file that mounts it'}. The writes since then stay only in ${used}. To keep using ${used}, deploy the current file with --accept-data-risk.`;
+  // A driver volume has no copy to dismiss.
+  const keep =
+    found.left.kind === 'driver volume'
+      ? 'mesoctl project deploy --accept-data-risk'
+      : sh`mesoctl volume dismiss ${left}`;
+  const text = `To return to ${left}, ${back ? 'roll back' : 'deploy the file that mounts it'}. The writes since then stay only in ${used}. To keep using ${used}, run the ${back ? 'second ' : ''}command.`;
   return {
     code: 'volume-abandoned',
     summary: `runs without its data in ${left}`,
     cause: `a deployment started it on the ${found.wasEmpty ? 'empty' : 'abandoned'} volume ${used}, in place of the volume that it last wrote`,
     since: found.at,
-    advice: { text, commands: [...(back ? [back] : []), 'mesoctl project deploy --accept-data-risk'] },
+    advice: { text, commands: [...(back ? [back] : []), keep] },
   } satisfies Partial<ServiceProblem>;
 }

@@ -228,6 +228,25 @@ describe.each(['shared', 'own'])('a new, empty %s volume without the key', (kind
     });
   });
 
+  it('is no problem once the volume that was left is dismissed, even after a takeover', () => {
+    const shop = new Shop(fileOf(kind, 'old'), fileOf(kind, 'new'));
+    const dismiss = (name: string) => {
+      const copies = shop.world.core.view.allReservations();
+      const [change] = copies.flatMap(({ appId, instanceId, volumes = [] }) =>
+        volumes.flatMap(({ containerPath, id }) =>
+          containerPath.endsWith(name) ? { type: 'dismiss-volume' as const, appId, instanceId, volumeId: id } : [],
+        ),
+      );
+      expect(shop.ask(change ?? expect.unreachable()).type).toBe('done');
+    };
+    dismiss('new');
+    expect(shop.problemOf()?.advice?.commands?.[1]).toMatch(/^mesoctl volume dismiss shop\S*:old$/);
+    dismiss('old');
+    shop.world.restart();
+    shop.rest();
+    expect(shop.problemOf()).toBeUndefined();
+  });
+
   it('is a problem of a renamed service', () => {
     const shop = new Shop(fileOf(kind, 'old'));
     shop.deploy(fileOf(kind, 'new', undefined, 'postgres'), { prune: ['db'] });
