@@ -7,7 +7,7 @@ import type { JobSpec } from '../../spec/job-spec.js';
 import { listMounts, type Mount } from '../../spec/mounts.js';
 import type { ServicesView } from '../model/view.js';
 import { sharedProtectionOf } from './protection.js';
-import { needsUnreserve } from './reservation-states.js';
+import { hasContent } from './reservation-states.js';
 
 type View = Pick<ServicesView, 'allReservations' | 'apps'>;
 
@@ -41,10 +41,7 @@ export function hasVolumeData(view: Pick<View, 'allReservations'>, volume: Volum
     (volumes?.some(isNamed) ?? (formerVolumes?.includes(name) || place.volumes?.some(isNamed)));
   const isCopy = (one: ReservationStatus) =>
     one.appId === reservationIdOf(volume) && (kind === 'shared volume' || hasVolume(one));
-  return (
-    kind === 'driver volume' ||
-    view.allReservations().some((one) => isCopy(one) && !one.isBlank && !needsUnreserve(one))
-  );
+  return kind === 'driver volume' || view.allReservations().some((one) => isCopy(one) && hasContent(one));
 }
 
 /** Lists the records whose app is deployed on the other volume, while the data that it left exists and is no cache. */

@@ -95,6 +95,11 @@ export function holdsData({ place }: Reservation): boolean {
   return place.volumes?.length !== 0;
 }
 
+/** Whether a task or an import has filled the volumes, and they are not being deleted. */
+export function hasContent(reservation: Reservation): boolean {
+  return !reservation.isBlank && !needsUnreserve(reservation);
+}
+
 /** Orders reservations by how long their data has been in service, longest first. */
 export function compareBySeniority(a: Reservation, b: Reservation): number {
   const ageOrder = (a.joinedAt ?? a.createdAt) - (b.joinedAt ?? b.createdAt);
