@@ -34,7 +34,7 @@ const DENIED_TO_DEPLOY =
 const CALLERS = ['anonymous', ...ACCOUNTS.map(({ name }) => name)];
 /** These responses refuse a caller with another status than 401 or 403. */
 const REFUSALS =
-  /(App|Pod|Group|Job) '.*' does not exist|"message":"(project|app|job|run|volume) \S+ not found|has no orphaned reservation|No project has the reservation|Job not found|Group \S+ has no version|DeploymentPlan|not found in tasks queue|Not authorized to register|does not match principal/;
+  /(App|Pod|Group|Job) '.*' does not exist|"message":"(project|app|job|run|volume) \S+ not found|has no orphaned reservation|No (app or )?project has the reservation|Job not found|Group \S+ has no version|DeploymentPlan|not found in tasks queue|Not authorized to register|does not match principal/;
 /** Matches the response to a malformed probe. An existing quota is no fault of the probe, although its error has the same prefix. */
 const BROKEN_PROBE =
   /Failed to (validate(?!.*already has a quota)|parse|convert)|Invalid JSON|Object is not valid|No endpoint at|The input stream ended/;
