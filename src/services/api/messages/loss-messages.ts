@@ -43,7 +43,7 @@ export function adviseOnLoss(reservation: ReservationStatus, loss: OpenLoss, ins
   // The volumes of an instance are restored together, so that they are from the same time.
   const refill =
     newerCopy === undefined
-      ? [sh`mesoctl volume restore ${referenceTo(reservation, false)} --replace`]
+      ? [sh`mesoctl volume restore ${sharedVolumeIn(reservation) ?? referenceTo(reservation, false)} --replace`]
       : [sh`mesoctl volume export ${referenceTo(newerCopy)} FILE`, sh`mesoctl volume import ${target} FILE --replace`];
   const scale = (count: number) => (instances > 0 ? [sh`mesoctl app scale ${owner} ${String(count)}`] : []);
   const overwrite = isHeld ? '' : ', which overwrites what was written since the loss';

@@ -24,7 +24,7 @@ import type { ActiveScheduler } from '../../../../src/services/shell/services.js
 import { ROLE } from '../reserving-cluster.js';
 import type { Import } from './oracle.js';
 import type { Repository } from './repository.js';
-import { raiseIdentity, rowsIn, toArchive } from './rows.js';
+import { rowsIn, toArchive } from './rows.js';
 import type { World } from './world.js';
 
 /** The variable through which the bundled product finds the boundary. */
@@ -101,7 +101,7 @@ export class Boundary {
 
   /** Serves the `/volumes` routes of the agents. */
   async sendRequest({ address, path, upload }: HttpRequest): Promise<HttpResponse> {
-    const { directories, host, state } = this.world.machineOf(address.host);
+    const { directories, disk, host, state } = this.world.machineOf(address.host);
     if (state === 'unreachable') throw new MesoError('AGENT_UNREACHABLE', `cannot connect to ${host}`);
     const [route, search] = path.split('?');
     if (route === '/volumes') {
@@ -123,7 +123,8 @@ export class Boundary {
     const chunks: Uint8Array[] = [];
     for await (const chunk of upload.chunks) chunks.push(chunk);
     directory.rows = rowsIn(Buffer.concat(chunks));
-    raiseIdentity(directory, 'importedAt');
+    directory.isEmptied = undefined;
+    disk.recordImport(query.get('id') ?? '');
     this.onImport({ directory, rows: directory.rows, snapshot: this.repository.lastDumped });
     return toResponse(200, JSON.stringify({ entries: 2, bytes: 1, skipped_devices: 0, cleared_setuid: 0 }));
   }

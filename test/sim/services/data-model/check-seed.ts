@@ -1,19 +1,20 @@
 /** Runs a seed, and shrinks its scenario if it fails. */
+import { scenarioOf } from './data-accidents.js';
 import type { Play } from './load-model.js';
-import { type Scenario, type Step, scenarioOf } from './scenario.js';
+import type { Scenario, Step } from './scenario.js';
 
 /** Returns what the seed has covered. Rejects with the shortest sequence found that fails in the same way. */
-export async function checkSeed(play: Play, seed: number): Promise<ReadonlySet<string>> {
-  const { covered, failure } = await play(scenarioOf(seed));
+export async function checkSeed(play: Play, seed: number, draw = scenarioOf): Promise<ReadonlySet<string>> {
+  const { covered, failure } = await play(draw(seed));
   if (failure === undefined) return covered;
-  const scenario = await shrink(play, scenarioOf(seed), failure);
+  const scenario = await shrink(play, draw(seed), failure);
   const { error, transcript } = await play(scenario);
   const repeat = `To repeat it: MESOCTL_SEED=${seed} MESOCTL_SEEDS=1 npm test -- data-model.slow`;
   const lines = [
     `Seed ${seed} breaks "${failure}": ${error?.message}`,
     ...transcript,
     JSON.stringify(scenario),
-    repeat,
+    draw === scenarioOf ? repeat : '',
   ];
   throw new Error(lines.join('\n'), { cause: error });
 }

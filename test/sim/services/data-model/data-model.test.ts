@@ -1,9 +1,9 @@
 /** A sample of the data model's seeds, and the sequences in which it has found faults. */
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { checkSeed } from './check-seed.js';
 import { loadModel, type Play } from './load-model.js';
 import type { ProjectFile } from './project-file.js';
-import type { Step } from './scenario.js';
+import { basicScenarioOf, type Step } from './scenario.js';
 
 let play: Play;
 beforeAll(async () => {
@@ -182,6 +182,28 @@ it.for(Object.entries(SEQUENCES))('%s', async ([, sequence]) => {
   expect(error, transcript.join('\n')).toBeUndefined();
 });
 
+describe.for([{}, { hasWal: true }, { isPerInstance: true, hasWal: true }])('with the volumes %j', (edit) => {
+  it.for([
+    ['an older disk', {}, ['disk snapshot', 'app restart shop/db', 'volume backup shop', 'older disk']],
+    ['an emptying', { isProtected: true }, ['app restart shop/db', 'volume backup shop', 'erase']],
+  ] as const)('leads to the backup after %s, and backs up nothing meanwhile', async ([, more, lines]) => {
+    const steps = [deploy({ ...edit, ...more }), ...[...lines, 'schedule'].map((line) => ({ do: line }))];
+    const { covered, error, transcript } = await play({ seed: 1, steps });
+    const outcome = [error, covered.has('advised volume restore'), covered.has('project start --accept-data-risk')];
+    expect(outcome, transcript.join('\n')).toEqual([undefined, true, false]);
+  });
+
+  it('leads to the acceptance of an older disk if no backup is newer', async () => {
+    const lines = ['volume backup shop', 'disk snapshot', 'app restart shop/db', 'older disk'];
+    const { covered, error, transcript } = await play({
+      seed: 1,
+      steps: [deploy(edit), ...lines.map((line) => ({ do: line }))],
+    });
+    const outcome = [error, covered.has('advised volume restore'), covered.has('project start --accept-data-risk')];
+    expect(outcome, transcript.join('\n')).toEqual([undefined, false, true]);
+  });
+});
+
 it.for([
   ['volume backup shop', /Warning: shop\/db\S* \(lost\) has no backup job/],
   ['app scale shop/db 1', /warning: a scale-down keeps the oldest data, even if that was lost/],
@@ -218,7 +240,9 @@ it.for([false, true])('does not hide an orphan when per_instance changes from %s
 it('saves a copy before the advice after a snapshot restore overwrites it', async () => {
   const steps = [deploy(), ...['snapshot', ...MOVE, 'snapshot restore'].map((one) => ({ do: one }))];
   const { transcript } = await play({ seed: 1, steps });
-  expect(transcript.join('\n')).toMatch(/export shop:data\/(\w+) \1-data\.tar .* import shop:data\/\1 FILE --replace/);
+  expect(transcript.join('\n')).toMatch(
+    /export shop:data\/(\w+) \1-data\.tar .* import shop:data\/\1 \w+-data\.tar --replace/,
+  );
 });
 
 it('advises no export from an agent that is gone, and finds the backup of its orphan', async () => {
@@ -248,7 +272,7 @@ const FAILED_SEEDS = [
 ];
 
 it.for(FAILED_SEEDS)('passes the seed %i, which has found a fault', async (seed) => {
-  await expect(checkSeed(play, seed)).resolves.toBeDefined();
+  await expect(checkSeed(play, seed, basicScenarioOf)).resolves.toBeDefined();
 });
 
 /** Everything that has to succeed in some seed, so that the model cannot pass by being refused. */
@@ -263,14 +287,17 @@ const EXERCISED = [
   ...['volume backup', 'schedule', 'retention', 'erase', 'agent drain', 'agent gone', 'power loss', 'partition'],
   ...['return of drained machine', 'return of unreachable machine', 'return of gone machine'],
   ...['takeover', 'snapshot restore', 'rebuild', 'advised volume restore', 'advised volume delete'],
+  ...['older disk', 'earlier file', 'project deploy --accept-data-risk', 'project start --accept-data-risk'],
 ];
 /** A few seeds that cover that list. If the scenarios change, further seeds fill the gaps. */
 const SAMPLE = [1253, 1277, 1288, 1290, 1305, 1308, 1444, 1471, 1554];
+const SAMPLE_WITH_ACCIDENTS = [0, 2, 3, 27, 42, 824];
 const MAX_EXTRA_SEEDS = 300;
 
 it('keeps both invariants in seeds that exercise every command', { timeout: 600_000 }, async () => {
   const missing = new Set(EXERCISED);
-  for (const seed of [...SAMPLE, ...Array(MAX_EXTRA_SEEDS).keys()])
+  for (const seed of SAMPLE) for (const name of await checkSeed(play, seed, basicScenarioOf)) missing.delete(name);
+  for (const seed of [...SAMPLE_WITH_ACCIDENTS, ...Array(MAX_EXTRA_SEEDS).keys()])
     if (missing.size > 0) for (const name of await checkSeed(play, seed)) missing.delete(name);
   expect([...missing]).toEqual([]);
 });

@@ -1,8 +1,8 @@
 /** Digests of what the scheduler does in a scenario. A refactoring must leave them unchanged. */
 import { createHash, type Hash } from 'node:crypto';
 import type { SourceChange } from '../../../harness/planted.js';
+import { scenarioOf } from './data-accidents.js';
 import type { Play } from './load-model.js';
-import { scenarioOf } from './scenario.js';
 
 /** The id of a backup, which does not come from the seed. */
 const RANDOM_ID = /\b[0-9a-f]{8}\b/g;

@@ -11,13 +11,15 @@ import { type ProjectFile, programsOf } from './project-file.js';
 const MAX_ROUNDS = 16;
 /** How many refusals in a row may each lead to another command. */
 const MAX_DEPTH = 3;
-const COMMAND = /mesoctl (\w+ \w+(?: (?:--[\w-]+|\/?shop[\w/:-]*|[A-Z]{2,}|[\dT:.-]+Z|[\da-f]{8}|m?\d+)(?!\w))*)/g;
+const COMMAND =
+  /mesoctl (\w+ \w+(?: (?:--[\w-]+|[\w-]+\.tar|\/?shop[\w/:-]*|[A-Z]{2,}|[\dT:.-]+Z|[\da-f]{8}|m?\d+)(?!\w))*)/g;
 const READS = /^(why \w+|\w+ (list|show|logs|history|backups|queue))\b/;
-const RETRY_FLAG = /--(replace|force|prune|finish)\b/g;
+const RETRY_FLAG = /--(replace|force|prune|finish|accept-data-risk)\b/g;
 
 export async function followAdvice(operator: Operator): Promise<void> {
   const { services, world } = operator;
   operator.note('repair');
+  operator.oracle.repairHosts = world.machines.flatMap(({ host, state }) => (state === 'gone' ? [] : host));
   const away = world.machines.filter(({ state }) => state === 'drained' || state === 'unreachable');
   for (const machine of away) world.setState(machine, 'up');
   if (away.length > 0) await operator.rest();
@@ -48,8 +50,8 @@ export async function followAdvice(operator: Operator): Promise<void> {
     if (verdict?.state === 'failed') isDeployed = false;
     const lines = commandsIn(texts);
     for (const line of lines) {
-      // Data is deleted only once the same advice has failed without that.
-      const isPostponed = /^(volume delete|app wipe)/.test(line) && !advised.includes(line);
+      // Data is deleted, or its loss accepted, only once the same advice has failed without that.
+      const isPostponed = /^(volume delete|app wipe)|--accept-data-risk/.test(line) && !advised.includes(line);
       advised.push(line);
       if (!isPostponed && findStopped() !== undefined) await follow(operator, line);
     }

@@ -69,6 +69,8 @@ export class Operator {
   readonly boundary: Boundary;
   /** The file of the last deployment that was not refused. */
   acceptedFile: ProjectFile;
+  /** The files of all deployments that were not refused. */
+  readonly earlierFiles: ProjectFile[] = [];
   readonly #imports: Import[] = [];
   readonly #print = (line: string) => void this.transcript.push(`    ${line}`);
 
@@ -110,7 +112,8 @@ export class Operator {
     oracle.check();
     const listProblems = async () => (await services.problems(NO_TIMEOUT))?.problems ?? [];
     await oracle.checkAtRest(world.reachableWriters, world.deployed, listProblems);
-    for (const writer of world.writers) oracle.write(writer);
+    for (const writer of world.writers) world.write(writer);
+    world.settle();
   }
 
   /** Runs a command without waiting for its effects. Returns its error, if any. */
@@ -144,20 +147,22 @@ export class Operator {
     const { argument, command, flags, name } = line;
     const { file, oracle, services, world } = this;
     const { force, prune } = flags;
+    const accepted = flags['accept-data-risk'] ? { accept_data_risk: true } : undefined;
     switch (command) {
       case 'app deploy':
         await services.native.apply({ documents: toEarlierDocuments(file) }, NO_TIMEOUT);
         this.acceptedFile = file;
         return oracle.fileAccepted({ ...file, hasBackup: false });
       case 'project deploy': {
-        const options = { force, prune, no_start: flags['no-start'], allow_missing_secrets: true };
+        const options = { force, prune, no_start: flags['no-start'], allow_missing_secrets: true, ...accepted };
         const { warnings } = await services.native.apply(
           { documents: [toProjectDocument(file)], ...options },
           NO_TIMEOUT,
         );
         for (const { message } of warnings) this.#print(`warning: ${message}`);
         this.acceptedFile = file;
-        return oracle.fileAccepted(file);
+        this.earlierFiles.push({ ...file, failing: undefined });
+        return oracle.fileAccepted(file, accepted !== undefined);
       }
       case 'project rollback':
         return this.#rollBack(line);
@@ -165,12 +170,14 @@ export class Operator {
       case 'project start':
       case 'project restart':
       case 'project abort': {
-        const request = { kind: 'project', name, action: command.split(' ')[1], ...(force && { force }) };
-        return services.native.act(request as ActionRequest, NO_TIMEOUT);
+        const request = { kind: 'project', name, action: command.split(' ')[1], ...(force && { force }), ...accepted };
+        await services.native.act(request as ActionRequest, NO_TIMEOUT);
+        return accepted && oracle.lossesAccepted();
       }
       case 'project delete': {
         const all = world.machines.flatMap(({ directories }) => [...directories.values()]);
         await services.native.delete({ kind: 'project', name, volumes: flags.volumes }, NO_TIMEOUT);
+        oracle.definitionsLost();
         return flags.volumes && oracle.deletionAccepted(all);
       }
       case 'app scale':
@@ -184,11 +191,13 @@ export class Operator {
       case 'app abort':
         return this.#rollBackApp(line, () => controlRollout(name, 'abort', flags));
       case 'app restart':
-        return restartApp(name, flags);
+        await restartApp(name, flags);
+        return accepted && oracle.lossesAccepted();
       case 'app rollback':
         return this.#rollBackApp(line, () => rollBackApp(name, argument, flags));
       case 'app delete':
-        return this.#delete(name, () => deleteApps([name], flags), `/${name}`);
+        await this.#delete(name, () => deleteApps([name], flags), `/${name}`);
+        return oracle.definitionsLost();
       case 'app wipe':
         return this.#delete(name, (confirm) => wipeInstance(name, { ...flags, confirm }));
       case 'volume delete':

@@ -5,11 +5,15 @@
 import type { ServiceProblem } from '../../../../src/services/records/problems.js';
 import { HOST_PATH, isDataVolume, type Program, type ProjectFile, programsOf } from './project-file.js';
 import type { Repository, StoredSnapshot } from './repository.js';
-import { areEqual, type Directory, type Rows, raiseIdentity } from './rows.js';
+import { areEqual, type Directory, type Rows } from './rows.js';
 
 export type Invariant =
   | 'starts on its data'
   | 'starts on its volume'
+  | 'waits after a loss'
+  | 'backs up no loss'
+  | 'reports an abandoned volume'
+  | 'advises the newest copy'
   | 'starts its image'
   | 'starts on one backup'
   | 'keeps the first instance'
@@ -73,6 +77,8 @@ interface Dataset {
   readonly volume: string;
   directory: Directory;
   rows: Rows;
+  /** The rows that an accident has taken, while the service has to wait for the operator. `rows` has what is left. */
+  lostRows?: Rows | undefined;
   /** True if the service has run on it as its only instance. */
   isFirst?: boolean;
   /** The volumes that its instance has had. Undefined until a task has started there. */
@@ -87,9 +93,16 @@ interface Start extends Writer {
   readonly instances: number;
 }
 
+const isCritical = ({ severity }: ServiceProblem) => severity === 'bad';
+
 export class Oracle {
   /** Whether the last accepted file has `backup`. */
   hasBackup = false;
+  /** The available machines, once the operator types only what the product advises. */
+  repairHosts: readonly string[] | undefined;
+  /** True if the operator has imported data unadvised since the snapshot restore. That copy was then written last. */
+  #hasOwnImport = false;
+  #isProtected = false;
   #lastRow = 0;
   #datasets: Dataset[] = [];
   /** Starts are judged after the command during which they happen, because a refused command gives no consent. */
@@ -116,6 +129,14 @@ export class Oracle {
   #lastGood: readonly StoredSnapshot[] = [];
   #home: { readonly host: string; mayLeave: boolean } | undefined;
   #unreportedMove: string | undefined;
+  /** The mounts whose volume a deployed definition remembers, as keys of `#choices`. */
+  readonly #remembered = new Set<string>();
+  /** The mounts for which the last file has named another volume without consent. */
+  readonly #switched = new Set<string>();
+  /** True after the first such switch. A later one may correct it, which is no problem. */
+  #hasSwitched = false;
+  #unreportedReturn: { readonly left: string; readonly directory: Directory } | undefined;
+  #cloneViolation: Violation | undefined;
 
   constructor(private readonly repository: Repository) {}
 
@@ -132,29 +153,82 @@ export class Oracle {
     for (const dataset of this.#datasetsOf(writer)) dataset.rows = dataset.directory.rows;
   }
 
-  /** Empties the volumes of a task, as their agent then records. The first row stays, to say whose data it was. */
-  erase(writer: Writer): void {
+  /** Empties the volumes of a running task from outside. */
+  erase(writer: Writer, isProtected: boolean): void {
     for (const { directory, rows, volume } of this.#datasetsOf(writer)) {
       const last = this.#backupsOf(volume, rows).at(-1);
-      if (last !== undefined && !this.#erasures.has(last.rows[1])) this.#lastGood = [...this.#lastGood, last];
-      directory.rows = rows.slice(0, 1);
-      raiseIdentity(directory, 'emptiedAt');
+      const isGood = last !== undefined && last.rows.length > 1 && !this.#erasures.has(last.rows[1]);
+      if (isGood) this.#lastGood = [...this.#lastGood, last];
+      Object.assign(directory, { rows: rows.slice(0, 1), isEmptied: true });
+      this.dataLost(directory, isProtected);
     }
-    this.write(writer);
-    this.#erasures.add(this.#lastRow);
+  }
+
+  /** An accident has changed the directory. With `isHeld`, nothing may use what is left without the operator's consent. */
+  dataLost(directory: Directory, isHeld: boolean): void {
+    const { isEmptied, rows } = directory;
+    for (const dataset of this.#datasets.filter((one) => one.directory === directory)) {
+      const written = dataset.lostRows ?? dataset.rows;
+      const hasLost = !areEqual(written, rows) || (isEmptied === true && this.#isProtected);
+      // The product knows nothing about a copy that a snapshot restore has made an orphan.
+      Object.assign(dataset, {
+        rows,
+        lostRows: isHeld && hasLost && !this.#forgotten.has(directory) ? written : undefined,
+      });
+    }
+    const unfinished = this.#unfinished.get(directory);
+    if (unfinished !== undefined) this.#unfinished.set(directory, { ...unfinished, rows });
+    this.#partlyRestored.clear();
+  }
+
+  lossesAccepted(): void {
+    for (const dataset of this.#datasets) dataset.lostRows = undefined;
+    this.#lastGood = [];
+  }
+
+  /** A backup has cloned the directories. */
+  cloned(directories: readonly Directory[]): void {
+    const lost = this.#datasets.find(({ directory, lostRows }) => lostRows && directories.includes(directory));
+    if (lost === undefined) return;
+    const message = `${lost.volume}=[${lost.rows}] was backed up, although it had [${lost.lostRows}]`;
+    this.#cloneViolation = new Violation('backs up no loss', message);
+  }
+
+  /** The deployed definitions were deleted or reverted, so the product cannot compare a file with them. */
+  definitionsLost(): void {
+    this.#remembered.clear();
+    this.#switched.clear();
+    this.#unreportedReturn = undefined;
   }
 
   machineLeft(host: string): void {
     if (this.#home?.host === host) this.#home.mayLeave = true;
   }
 
-  fileAccepted(file: ProjectFile): void {
+  /** Without `hasConsent`, a file cannot name another volume in place of a protected one that has data. */
+  fileAccepted(file: ProjectFile, hasConsent = false): void {
     this.hasBackup = file.hasBackup;
-    this.programsNamed(programsOf(file));
+    this.#isProtected = file.isProtected === true;
+    const switched: string[] = [];
+    const programs = programsOf(file).map((program) => {
+      const mounts = Object.entries(program.mounts).filter(([path, volume]) => {
+        const key = `${program.service} ${path}`;
+        const [used = '', ...named] = this.#choices.get(key) ?? [];
+        const isSwitch = this.#remembered.has(key) && this.#datasetsIn(String(used)).length > 0 && used !== volume;
+        if (hasConsent || !isSwitch || named.includes(volume)) return true;
+        switched.push(key);
+        return !this.#isProtected;
+      });
+      return { ...program, mounts: Object.fromEntries(mounts) };
+    });
+    this.programsNamed(programs);
+    for (const key of switched) this.#switched.add(key);
   }
 
   /** The operator has named these images and volumes, in a file, with `--accept-data-risk`, or in a rollback that has warned. */
   programsNamed(programs: readonly Program[]): void {
+    this.#switched.clear();
+    this.#unreportedReturn = undefined;
     for (const { image, mounts, service } of programs)
       for (const [key, value] of Object.entries({ ...mounts, image }))
         this.#choices.set(`${service} ${key}`, [...(this.#choices.get(`${service} ${key}`) ?? []), value]);
@@ -175,17 +249,23 @@ export class Oracle {
   }
 
   snapshotRestored(): void {
+    this.definitionsLost();
+    this.#hasOwnImport = false;
+    // If the masters' snapshot is as old as the disk, nothing remembers the newer data.
+    for (const dataset of this.#datasets) dataset.lostRows = undefined;
     for (const { directory } of this.#datasets)
       if (!this.#inSnapshot.includes(directory)) this.#forgotten.add(directory);
   }
 
   clusterLost(): void {
+    this.definitionsLost();
     this.#datasets = [];
     this.#home = undefined;
   }
 
   transferred(transfer: Transfer): void {
     const { hasId, hasWarned, imports, isFinished, named, replaces, scope } = transfer;
+    this.#hasOwnImport ||= imports.length > 0 && this.repairHosts === undefined;
     // A crashing task can start on the old copy while the import runs, which is what the warning then reports.
     const isOnOldCopy = ({ mounts }: Start) =>
       !mounts.some((one) => imports.some((to) => to.directory === one.directory));
@@ -208,6 +288,10 @@ export class Oracle {
         replaced !== undefined && replaced.rows[0] === rows[0] && (replaced.rows.at(-1) ?? 0) > (rows.at(-1) ?? 0);
       if (snapshot === undefined && isStale && isFinished && !replaces && !hasWarned)
         throw new Violation('keeps the newest copy', `[${rows}] has silently replaced ${volume}=[${replaced.rows}]`);
+      const isAvailable =
+        replaced && this.#forgotten.has(replaced.directory) && this.repairHosts?.includes(replaced.directory.host);
+      if (!this.#hasOwnImport && snapshot === undefined && isStale && isAvailable)
+        throw new Violation('advises the newest copy', `the advice has imported [${rows}], not [${replaced.rows}]`);
       // After an exact copy into another instance, either may be the first.
       for (const one of all) if (one !== replaced && areEqual(rows, one.rows)) one.isFirst = false;
       this.#unfinished.set(directory, { rows, replaced });
@@ -222,6 +306,7 @@ export class Oracle {
 
   /** Checks the starts since the last call, and that no data has vanished. */
   check(): void {
+    if (this.#cloneViolation !== undefined) throw this.#cloneViolation;
     for (const start of this.#starts.splice(0)) this.#checkStart(start);
     for (const { directory, rows, volume } of this.#datasets)
       if (rows.length > 0 && (directory.isDestroyed || !areEqual(rows, directory.rows)))
@@ -250,6 +335,14 @@ export class Oracle {
         dataset.isFirst = true;
       }
     }
+    const { directory, left: abandoned = '' } = this.#unreportedReturn ?? {};
+    this.#unreportedReturn = undefined;
+    const isInUse = writers.some(({ mounts }) => mounts.some((one) => one.directory === directory));
+    if (isInUse && this.#datasetsIn(abandoned).length > 0 && !(await listProblems()).some(isCritical))
+      throw new Violation(
+        'reports an abandoned volume',
+        `no critical problem says that the newest rows are in ${abandoned}`,
+      );
     const user = writers.find(({ mounts }) => mounts.some(({ volume }) => volume === HOST_PATH));
     const left = this.#unreportedMove;
     this.#unreportedMove = undefined;
@@ -276,7 +369,10 @@ export class Oracle {
 
   #append({ mounts, program }: Writer): number {
     this.#imageOfRow.set(++this.#lastRow, program.image);
-    for (const { directory } of mounts) directory.rows = [...directory.rows, this.#lastRow];
+    for (const { directory } of mounts) {
+      if (directory.isEmptied) this.#erasures.add(this.#lastRow);
+      Object.assign(directory, { rows: [...directory.rows, this.#lastRow], isEmptied: undefined });
+    }
     return this.#lastRow;
   }
 
@@ -306,7 +402,8 @@ export class Oracle {
     if (rows === undefined) return;
     this.#unfinished.delete(directory);
     this.#deleted.delete(volume);
-    if (replaced !== undefined && this.#datasets.includes(replaced)) Object.assign(replaced, { directory, rows });
+    if (replaced !== undefined && this.#datasets.includes(replaced))
+      Object.assign(replaced, { directory, rows, lostRows: undefined });
     else {
       // The operator has named this data as an instance of its own, which may take the first place.
       for (const other of this.#datasetsIn(volume)) {
@@ -359,7 +456,14 @@ export class Oracle {
     const isImageChosen = !start.isOldReplica && this.#choose(`${service} image`, image);
     for (const mount of start.mounts) {
       const { directory, found, path, volume } = mount;
-      if (!start.isOldReplica && !this.#choose(`${service} ${path}`, volume))
+      const key = `${service} ${path}`;
+      const [used] = this.#choices.get(key) ?? [];
+      if (!start.isOldReplica && used !== volume && this.#switched.delete(key)) {
+        if (found.length > 0 && !this.#hasSwitched) this.#unreportedReturn = { left: String(used), directory };
+        this.#hasSwitched = true;
+      }
+      if (!start.isOldReplica) this.#remembered.add(key);
+      if (!start.isOldReplica && !this.#choose(key, volume))
         throw new Violation('starts on its volume', `${service} has returned to ${volume}=[${found}] unasked`);
       const isSharedWithNewImage = start.isOldReplica && directory.instance === undefined;
       if (!isImageChosen && !isSharedWithNewImage && (this.#imageOfRow.get(found.at(-1)) ?? 0) > image)
@@ -384,6 +488,12 @@ export class Oracle {
   #findDataset({ instances, program }: Start, { directory, found, volume }: Start['mounts'][number]): Dataset {
     this.#finishImport(volume, directory);
     const all = this.#datasetsIn(volume);
+    const lost = all.find((one) => one.directory === directory)?.lostRows;
+    if (lost !== undefined)
+      throw new Violation(
+        'waits after a loss',
+        `${program.service} has started on ${volume}=[${found}], which had [${lost}]`,
+      );
     const equal = all.filter(({ rows }) => areEqual(rows, found));
     const known = equal.find((one) => one.directory === directory) ?? equal[0];
     if (known !== undefined) return known;

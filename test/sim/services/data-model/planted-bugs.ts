@@ -1,4 +1,4 @@
-/** Faults that 0.3.0 had. Each entry removes one fix by replacing an expression. */
+/** Faults that 0.3.0 or 0.4.0 had. Each entry removes one fix by replacing an expression. */
 import type { SourceChange } from '../../../harness/planted.js';
 import type { Invariant } from './oracle.js';
 
@@ -7,6 +7,8 @@ interface DataBug extends SourceChange {
   readonly invariant: Invariant;
   /** A seed that has found the bug. The search starts there, which saves time while the scenarios stay the same. */
   readonly seed: number;
+  /** True if only the steps of `data-accidents.ts` can find the bug. */
+  readonly needsAccidents?: true;
 }
 
 export const DATA_BUGS: readonly DataBug[] = [
@@ -97,6 +99,51 @@ export const DATA_BUGS: readonly DataBug[] = [
     from: '!hasHostData(appEntry, configId)',
     to: 'true',
     invariant: 'stays with its host path',
-    seed: 3,
+    seed: 13,
+  },
+  {
+    name: 'an earlier file takes a service off its protected volume',
+    file: 'services/core/projects/guard-volumes.ts',
+    from: "release.plan.action !== 'deploy' || release.plan.acceptsDataRisk",
+    to: 'true',
+    invariant: 'starts on its volume',
+    seed: 2,
+    needsAccidents: true,
+  },
+  {
+    name: 'an earlier file returns to an abandoned volume without a problem',
+    file: 'services/core/projects/guard-volumes.ts',
+    from: 'wasEmpty || wasWritten(project, used)',
+    to: 'wasEmpty',
+    invariant: 'reports an abandoned volume',
+    seed: 54,
+    needsAccidents: true,
+  },
+  {
+    name: 'a service starts on an older disk',
+    file: 'services/core/state/open-losses.ts',
+    from: "loss.kind === 'older' && project !== undefined",
+    to: 'false',
+    invariant: 'waits after a loss',
+    seed: 13,
+    needsAccidents: true,
+  },
+  {
+    name: 'a service starts on a protected volume that was emptied',
+    file: 'services/core/offers/expected-volumes.ts',
+    from: 'protect ? emptiedAt : undefined',
+    to: 'undefined',
+    invariant: 'waits after a loss',
+    seed: 12,
+    needsAccidents: true,
+  },
+  {
+    name: 'the advice after a snapshot restore names a stale copy',
+    file: 'services/records/copies.ts',
+    from: '(b.writtenAt ?? 0) - (a.writtenAt ?? 0)',
+    to: '0',
+    invariant: 'advises the newest copy',
+    seed: 41,
+    needsAccidents: true,
   },
 ];

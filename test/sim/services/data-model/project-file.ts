@@ -14,6 +14,8 @@ export interface ProjectFile {
   /** Whether there is a service with a writable host path. */
   readonly hasFiles: boolean;
   readonly hasBackup: boolean;
+  /** Whether all volumes have `protect: true`. It does not change within a scenario. */
+  readonly isProtected?: boolean;
   /** Whether a failed release, and a failed update of a service, are paused instead of rolled back. */
   readonly pauses?: boolean;
   /** The service that crashes after its first write. The file has `worker` only for that purpose. */
@@ -63,12 +65,19 @@ function toService(program: Program, toMount: (name: string) => unknown) {
   };
 }
 
+function volumeKeysOf({ isProtected }: ProjectFile) {
+  return { size: '10M', ...(isProtected && { protect: true }) };
+}
+
 export function toProjectDocument(file: ProjectFile) {
   const programs = programsOf(file);
   const volumes = programs.flatMap(({ mounts, service }) =>
     Object.values(mounts)
       .filter((name) => name !== HOST_PATH)
-      .map((name) => [name, { size: '10M', ...(file.isPerInstance && service === 'db' && { per_instance: true }) }]),
+      .map((name) => [
+        name,
+        { ...volumeKeysOf(file), ...(file.isPerInstance && service === 'db' && { per_instance: true }) },
+      ]),
   );
   const pause = file.pauses && { on_failure: 'pause' };
   return {
@@ -90,6 +99,6 @@ export function toEarlierDocuments(file: ProjectFile) {
     kind: 'app',
     name: `shop/${program.service}`,
     role: ROLE,
-    ...toService(program, (name) => ({ name, size: '10M' })),
+    ...toService(program, (name) => ({ name, ...volumeKeysOf(file) })),
   }));
 }

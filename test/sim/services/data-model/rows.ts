@@ -1,7 +1,6 @@
 /** The data of the model's services: numbered rows in directories, and their archives. */
 import { tarPaddingOf } from '../../../../src/runtime/archive/tar-header.js';
 import { encodeTarEnd, encodeTarHeader } from '../../../../src/runtime/archive/tar-writer.js';
-import type { VolumeIdentity } from '../../../../src/wire/volume-identity.js';
 
 /** The numbers rise over a whole sequence. The first row is the one that initialized the directory. */
 export type Rows = readonly number[];
@@ -12,16 +11,12 @@ export interface Directory {
   readonly instance: string | undefined;
   rows: Rows;
   isDestroyed?: boolean;
-  /** What the agent's identity file has recorded about the directory. */
-  identity?: Omit<VolumeIdentity, 'id' | 'role'>;
+  /** True if the files were deleted from outside. The first row stays, to say whose data it was. */
+  isEmptied?: boolean | undefined;
 }
 
-/** Raises the directory's generation, and stores the new one in the field `event`. */
-export function raiseIdentity(directory: Directory, event: 'backedUpAt' | 'emptiedAt' | 'importedAt') {
-  const { emptiedAt, generation = 0, ...rest } = directory.identity ?? {};
-  const kept = event === 'importedAt' ? rest : { ...rest, emptiedAt };
-  directory.identity = { ...kept, generation: generation + 1, [event]: generation + 1 };
-  return directory.identity;
+export function hasFiles(directory: Directory | undefined): boolean {
+  return directory !== undefined && directory.rows.length > 0 && !directory.isEmptied;
 }
 
 export function areEqual(a: Rows, b: Rows | undefined): boolean {

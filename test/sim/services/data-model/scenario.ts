@@ -7,7 +7,7 @@ export type Accident = 'power loss' | 'partition' | 'drain' | 'gone' | 'return';
 export interface Step {
   /**
    * A command line or one of the session's events. In a command, $VOLUME, $INSTANCE, $TASK, $AGENT, $BACKUP and $FILE
-   * stand for existing objects.
+   * stand for existing objects, and $CURRENT for a volume that is neither outdated nor orphaned.
    */
   readonly do: string;
   /** Selects among those objects. */
@@ -37,7 +37,8 @@ export const PLAIN_FILE: ProjectFile = {
 
 const STEPS = 12;
 
-export function scenarioOf(seed: number): Scenario {
+/** `data-accidents.ts` extends these steps. Fixed seeds use them as they are. */
+export function basicScenarioOf(seed: number): Scenario {
   const random = seededRandom(seed);
   const below = (limit: number) => Math.floor(random.next() * limit);
   const chance = (probability: number) => random.next() < probability;

@@ -2,12 +2,14 @@
 import { Restic } from '../../../../src/runtime/volumes/backup/restic.js';
 import type { ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
 import { instanceReference } from '../../../../src/views/fields/services/volume-rows.js';
+import { isCurrent } from '../../../../src/views/operations/volumes/volume-reference.js';
 import { NO_TIMEOUT } from './boundary.js';
 import { followAdvice } from './follow-advice.js';
 import { Operator } from './operator.js';
 import { Violation, type Writer } from './oracle.js';
 import { BACKUP_INTERVAL_MS } from './project-file.js';
 import { type Accident, PLAIN_FILE, type Scenario, type Step } from './scenario.js';
+import type { Machine } from './world.js';
 
 export interface Outcome extends Pick<Operator, 'covered' | 'transcript'> {
   /** The broken invariant, or the message of an unexpected error. Undefined if the scenario has passed. */
@@ -77,8 +79,16 @@ async function playStep(operator: Operator, step: Step): Promise<unknown> {
       const writer = choose(world.reachableWriters, pick);
       if (writer === undefined) return;
       operator.note(action, writer.program.service);
-      return oracle.erase(writer);
+      oracle.erase(writer, operator.acceptedFile.isProtected === true);
+      return world.crashUsersOf(writer);
     }
+    case 'disk snapshot':
+    case 'older disk':
+      return changeDisk(operator, action, pick);
+    case 'earlier file':
+      operator.file = choose(operator.earlierFiles, pick) ?? operator.acceptedFile;
+      operator.note(action);
+      return operator.run('project deploy');
     case 'schedule':
     case 'volume backup shop':
       return backUp(operator, action);
@@ -97,10 +107,12 @@ function choose<T>(items: readonly T[], pick: number): T | undefined {
 /** Replaces the variables of a command. Returns undefined if one has no object. */
 async function fillIn(operator: Operator, template: string, pick: number): Promise<string | undefined> {
   const { machines, reachableWriters } = operator.world;
-  const row = /\$(VOLUME|INSTANCE)/.test(template) ? choose(await operator.listVolumes(), pick) : undefined;
+  const rows = /\$(VOLUME|INSTANCE|CURRENT)/.test(template) ? await operator.listVolumes() : [];
+  const row = choose(template.includes('$CURRENT') ? rows.filter(isCurrent) : rows, pick);
   const others = machines.filter(({ host, state }) => state === 'up' && host !== row?.host);
   const values: Record<string, string | undefined> = {
     $VOLUME: row?.reference,
+    $CURRENT: row?.reference,
     $INSTANCE: row && instanceReference(row),
     $FILE: row && `${row.name}.tar`,
     $TASK: choose(reachableWriters, pick)?.taskId,
@@ -127,6 +139,27 @@ async function changeMachine(operator: Operator, accident: Accident, pick: numbe
   return world.setState(machine, accident === 'return' ? 'up' : 'unreachable', {
     keepsTasks: accident === 'partition',
   });
+}
+
+/** Saves the disks of all machines, or reboots a machine with data on its saved disk. */
+function changeDisk(operator: Operator, action: 'disk snapshot' | 'older disk', pick: number): void {
+  const { acceptedFile, world } = operator;
+  if (action === 'disk snapshot') {
+    operator.note(action);
+    world.saveDisks();
+    return;
+  }
+  const hasData = ({ savedDisk = new Map() }: Machine) => savedDisk.size > 0;
+  const machine = choose(
+    world.machines.filter((one) => one.state === 'up' && hasData(one)),
+    pick,
+  );
+  if (machine === undefined) return;
+  operator.note(action, machine.host);
+  // Apps outside a project wait only on protected volumes.
+  const steps = world.core.view.projects.get('shop')?.[0].steps ?? {};
+  const isProject = world.deployed.every(({ service }) => `/shop/${service}` in steps);
+  world.returnToSavedDisk(machine, isProject || acceptedFile.isProtected === true);
 }
 
 /** Runs the backups by hand or by their schedule. Every task that runs throughout must then have one, or a problem. */

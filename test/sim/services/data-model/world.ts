@@ -12,9 +12,10 @@ import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';
 import { ROLE, volumeIdsIn } from '../reserving-cluster.js';
 import { ResidentSimulation } from '../resident-simulation.js';
+import { type IdentityFile, SimulatedDisk } from '../simulated-disks.js';
 import type { DeployedService, Oracle, Writer } from './oracle.js';
 import { BACKUP_SECRET, HOST_PATH, type Program } from './project-file.js';
-import { type Directory, raiseIdentity, toArchive } from './rows.js';
+import { type Directory, hasFiles, toArchive } from './rows.js';
 
 export interface Machine {
   readonly host: string;
@@ -23,6 +24,9 @@ export interface Machine {
   state: 'up' | 'drained' | 'unreachable' | 'gone';
   /** Volumes by persistence id, and host paths. */
   readonly directories: Map<string, Directory>;
+  readonly disk: SimulatedDisk;
+  /** The volumes in the last snapshot of the disk, by persistence id. */
+  savedDisk?: ReadonlyMap<string, Pick<Directory, 'isEmptied' | 'rows'> & { readonly identity: IdentityFile }>;
 }
 
 /** Each pause of `rest` outlasts a release's stability period, and the scheduler's waits of one minute. */
@@ -37,7 +41,10 @@ export class World extends ResidentSimulation {
   /** The effects that the machines have yet to see. */
   readonly #effects: ServicesEffect[];
   readonly #writers = new Map<string, Writer>();
-  readonly #backups = new Map<string, { readonly plan: BackupPlan; readonly machine: Machine }>();
+  readonly #backups = new Map<
+    string,
+    { readonly plan: BackupPlan; readonly machine: Machine; readonly task: mesos.TaskInfo }
+  >();
   /** Counts the effects on machines, except for the crashes that follow the end of a release. */
   #changes = 0;
   #snapshot: World['stored'] | undefined;
@@ -64,7 +71,16 @@ export class World extends ResidentSimulation {
     this.clusterId = uuid();
     this.secrets.set(BACKUP_SECRET, '');
     this.secrets.setRoles(BACKUP_SECRET, [ROLE]);
-    this.machines = hosts.map((host) => ({ host, agentId: `${host}-1`, state: 'up', directories: new Map() }));
+    this.machines = hosts.map((host) => {
+      const directories = new Map<string, Directory>();
+      const disk = new SimulatedDisk(
+        ROLE,
+        () => this.unixMs,
+        (id) => hasFiles(directories.get(id)),
+      );
+      this.disks.set(`${host}-1`, disk);
+      return { host, agentId: `${host}-1`, state: 'up', directories, disk };
+    });
     for (const { agentId } of this.machines) this.addAgent(agentId);
     this.#updateDirectories();
     // A new term gets the cluster's id and the whole list of agents.
@@ -143,6 +159,44 @@ export class World extends ResidentSimulation {
     return true;
   }
 
+  /** Lets a running task write a row, which its agent records. */
+  write(writer: Writer): void {
+    this.#oracle.write(writer);
+    this.#recordWrites(writer);
+  }
+
+  /** Ends the tasks that share a volume with the writer, as the loss of their files would. */
+  crashUsersOf({ mounts }: Writer): void {
+    const isUser = (writer: Writer) => writer.mounts.some((one) => mounts.some((it) => it.directory === one.directory));
+    for (const { taskId } of this.writers.filter(isUser)) this.cluster.update(taskId, 'TASK_KILLED');
+  }
+
+  saveDisks(): void {
+    for (const machine of this.machines) {
+      const saved = [...machine.disk.files].flatMap(([id, identity]) => {
+        const { isEmptied, rows } = machine.directories.get(id) ?? {};
+        return rows === undefined ? [] : [[id, { identity, isEmptied, rows }] as const];
+      });
+      machine.savedDisk = new Map(saved);
+    }
+  }
+
+  /** Reboots the machine with the saved content of its volumes. Those that were created since stay as they are. */
+  returnToSavedDisk(machine: Machine, isHeld: boolean): void {
+    this.settle();
+    this.#oracle.check();
+    this.setState(machine, 'unreachable');
+    this.skip(1000);
+    for (const [id, { identity, isEmptied, rows }] of machine.savedDisk ?? []) {
+      const directory = machine.directories.get(id);
+      if (directory === undefined) continue;
+      machine.disk.files.set(id, identity);
+      Object.assign(directory, { isEmptied, rows });
+      this.#oracle.dataLost(directory, isHeld);
+    }
+    this.setState(machine, 'up');
+  }
+
   machineOf(hostOrId: string): Machine {
     const machine = this.machines.find(({ host }) => host === hostOf(hostOrId));
     return assertPresent(machine, hostOrId);
@@ -157,6 +211,8 @@ export class World extends ResidentSimulation {
       machine.agentId = `${agentId}1`;
       this.cluster.addAgent(machine.agentId, 4);
       this.cluster.totals.set(machine.agentId, this.cluster.speculativeTotal(agentId));
+      this.disks.delete(agentId);
+      this.disks.set(machine.agentId, machine.disk);
       this.tellOf(machine.agentId);
     } else if (state === 'up') {
       this.tellOf(agentId);
@@ -170,6 +226,12 @@ export class World extends ResidentSimulation {
         if (task.agentId === agentId && !keepsTasks)
           this.cluster.update(task.id, isDraining ? 'TASK_KILLED' : 'TASK_GONE');
     }
+  }
+
+  #recordWrites({ host, mounts }: Writer): void {
+    const { directories, disk } = this.machineOf(host);
+    for (const [id, directory] of directories)
+      if (mounts.some((one) => one.directory === directory)) disk.recordWrite(id);
   }
 
   #isLive(taskId: string): boolean {
@@ -207,13 +269,15 @@ export class World extends ResidentSimulation {
     }
   }
 
-  #start({ agent_id, command, container, resources, task_id: { value: taskId } }: mesos.TaskInfo): void {
+  #start(task: mesos.TaskInfo): void {
+    const { agent_id, command, container, resources } = task;
+    const taskId = task.task_id.value;
     const machine = this.machineOf(agent_id.value);
     const read = (name: string) => command?.environment?.variables?.find((one) => one.name === name)?.value;
     this.cluster.update(taskId, 'TASK_RUNNING');
     const plan = read(BACKUP_PLAN_VARIABLE);
     if (plan !== undefined) {
-      this.#backups.set(taskId, { plan: JSON.parse(plan), machine });
+      this.#backups.set(taskId, { plan: JSON.parse(plan), machine, task });
       return;
     }
     const program: Program = JSON.parse(read('PROGRAM') ?? '');
@@ -230,6 +294,7 @@ export class World extends ResidentSimulation {
       writer,
       this.deployed.find(({ service }) => service === program.service),
     );
+    this.#recordWrites(writer);
     this.#writers.set(taskId, writer);
     if (!program.crashes) return;
     if (!this.#isReleasing()) this.#changes--;
@@ -237,18 +302,21 @@ export class World extends ResidentSimulation {
   }
 
   async #runBackups(): Promise<void> {
-    for (const [taskId, { machine, plan }] of this.#backups) {
+    for (const [taskId, { machine, plan, task }] of this.#backups) {
       this.#backups.delete(taskId);
       if (!this.#isLive(taskId)) continue;
       const clone = async () => {
         const directories = plan.volumes.map(({ id }) => assertPresent(machine.directories.get(id), `no volume ${id}`));
         const copies = directories.map(({ rows }) => rows);
+        const readIdentities = () => plan.volumes.map(({ id }) => machine.disk.identities.find((one) => one.id === id));
+        const found = readIdentities();
+        const refused = machine.disk.admit(new Map(plan.volumes.map(({ id }) => [id, 'clone'])), [task]);
+        if (refused.length > 0) throw new Error('a volume has lost data');
+        this.#oracle.cloned(directories);
         return {
           pauseMs: 1,
-          sizes: copies.map((rows) => ({ entries: rows.length === 0 ? 1 : 2, bytes: rows.length * 32 })),
-          identities: directories.map((one) => ({
-            raised: { role: ROLE, id: '', ...raiseIdentity(one, 'backedUpAt') },
-          })),
+          sizes: directories.map((one) => ({ entries: hasFiles(one) ? 2 : 1, bytes: one.rows.length * 32 })),
+          identities: readIdentities().map((raised, index) => ({ found: found[index], raised })),
           async *read(index: number) {
             yield toArchive(copies[index] ?? []);
           },
