@@ -22,17 +22,15 @@ export function diagnoseAbandonedVolume(view: ServicesView, { spec: { id } }: Ap
     return state === 'succeeded' && findMountOf(spec, found.left) && !findMountOf(spec, found.used);
   });
   const back = target ? sh`mesoctl project rollback ${name} ${String(target.number)} --accept-data-risk` : undefined;
-  // A driver volume has no copy to dismiss.
-  const keep =
-    found.left.kind === 'driver volume'
-      ? 'mesoctl project deploy --accept-data-risk'
-      : sh`mesoctl volume dismiss ${left}`;
-  const text = `To return to ${left}, ${back ? 'roll back' : 'deploy the file that mounts it'}. The writes since then stay only in ${used}. To keep using ${used}, run the ${back ? 'second ' : ''}command.`;
+  // A driver volume has no copy to dismiss. The deployment is not listed, because it would undo the rollback before it.
+  const dismiss = found.left.kind === 'driver volume' ? undefined : sh`mesoctl volume dismiss ${left}`;
+  const keep = dismiss ? `run the ${back ? 'second ' : ''}command` : 'deploy the current file with --accept-data-risk';
+  const text = `To return to ${left}, ${back ? 'roll back' : 'deploy the file that mounts it'}. The writes since then stay only in ${used}. To keep using ${used}, ${keep}.`;
   return {
     code: 'volume-abandoned',
     summary: `runs without its data in ${left}`,
     cause: `a deployment started it on the ${found.wasEmpty ? 'empty' : 'abandoned'} volume ${used}, in place of the volume that it last wrote`,
     since: found.at,
-    advice: { text, commands: [...(back ? [back] : []), keep] },
+    advice: { text, commands: [back ?? [], dismiss ?? []].flat() },
   } satisfies Partial<ServiceProblem>;
 }
