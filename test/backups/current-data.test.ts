@@ -17,7 +17,7 @@ import { PASSWORD, RowWriter } from './row-writer.js';
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });
 
-const AGENTS = ['a1', 'a2'];
+const AGENTS = ['a1', 'a2', 'a3'];
 const PROJECTS = ['shop', 'blog'] as const;
 type Project = (typeof PROJECTS)[number];
 const PORTS = { shop: 31_432, blog: 31_433 };
@@ -206,6 +206,7 @@ async function addAgent(name: string): Promise<void> {
 step(
   'a replaced copy that returns is a problem, and the advised export has the rows that the backup lacked',
   async () => {
+    await run('mesoctl master snapshot save cluster.snapshot', 'mesoctl security export --out cluster.pem');
     const saved = await backUpBoth();
     await powerOff('a1');
     await addAgent('a2');
@@ -228,3 +229,30 @@ step(
     await expectResolved('writes-left-behind');
   },
 );
+
+step('after two moves and a snapshot restore, the advice selects the newest of three copies', async () => {
+  await addAgent('a3');
+  for (const project of PROJECTS) {
+    await run(
+      `mesoctl project stop ${project}`,
+      `mesoctl volume export ${project}:second ${project}-move.tar`,
+      `mesoctl volume import ${project}:second ${project}-move.tar --agent a3`,
+      `mesoctl project start ${project}`,
+    );
+    expect(await writers[project].missing()).toEqual([]);
+  }
+  await lab.run(`$ kill %1; wait %1; mv /var/lib/mesoctl/master /var/lib/mesoctl/master-old
+$ mesoctl master snapshot restore cluster.snapshot --work-dir /var/lib/mesoctl/master --name m1 --raft-address 10.0.0.1:5060 --confirm m1
+$ mesoctl master start --name m1 --ip 10.0.0.1 --security-file cluster.pem >master.log 2>&1 &
+$ until [ "$(mesoctl agent list | grep -c ACTIVE)" = ${AGENTS.length} ]; do sleep 0.5; done`);
+  for (const project of PROJECTS) await run(`mesoctl project deploy -f ${project}-second.yaml --detach`);
+  for (const project of PROJECTS) {
+    const findAdvice = async () => {
+      const { output } = await attempt(`mesoctl why project ${project}`);
+      return output.includes('The newest copy is') ? output : undefined;
+    };
+    const advice = await until('the advice names the newest copy', findAdvice, POLL);
+    await run(...(advice.match(/(?<=^[\s$]*(Try:)?\s*)mesoctl .*/gm) ?? []));
+    expect(await writers[project].missing()).toEqual([]);
+  }
+});
