@@ -12,7 +12,7 @@ import { savedFiles } from '../contract/images/saved-image.js';
 import { waitForScheduler } from '../e2e/services-fixture.js';
 import { writeFiles } from '../harness/builders.js';
 import { type Cluster, freePorts, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
-import { mesoctlPath, projectRoot } from '../harness/process.mjs';
+import { mesoctlPath, projectRoot, until } from '../harness/process.mjs';
 import { createSteps } from '../harness/steps.js';
 import { busyboxLayer } from '../images/layers.js';
 import { tar } from '../unit/fetcher/archives.js';
@@ -47,6 +47,8 @@ async function run(version: string, script: string, status = 0): Promise<string>
   expect(exitCode, all).toBe(status);
   return all;
 }
+
+const listProblems = () => run('current', 'mesoctl problem list --json || true');
 
 function commandsOf(heading: string): string {
   const section = PAGE.split(/^## /m).find((text) => text.startsWith(heading));
@@ -156,8 +158,10 @@ step('the backup of an emptied volume warns, and 0.3.0 restores the backup befor
   );
   const [, id, restore, accept] =
     /was emptied after backup (\w+).* run "(.*)", or run "(.*)"/.exec(output) ?? expect.unreachable(output);
-  for (const command of ['problem list --json || true', 'volume backups shop --env-file backup.env'])
-    expect(await run('current', `mesoctl ${command}`)).toContain(`was emptied after backup ${id}`);
+  const loss = `was emptied after backup ${id}`;
+  expect(await run('current', 'mesoctl volume backups shop --env-file backup.env')).toContain(loss);
+  await until('the problem names the backup', async () => (await listProblems()).includes(loss));
+  expect(await run('current', 'mesoctl why project shop')).toMatch(/has\s+lost\s+data/);
   await run('current', `${accept}; mesoctl project stop shop`);
   await run('0.3.0', `${restore} --env-file backup.env; mesoctl volume export shop:data | tar -xO | grep -x 50000`);
 });
@@ -177,7 +181,7 @@ step('an agent of 0.4.0 marks a volume that has shrunk, and a current one retain
   await run('0.4.0', `echo '${MAIL}' | mesoctl app deploy -`);
   full = await backUpMail('0.4.0', 'seq 50000 >/spool/queue');
   await backUpMail('0.4.0', 'echo 1 >/spool/queue');
-  expect(await run('current', 'mesoctl problem list --json || true')).toMatch(/backup-after-loss/);
+  await until('the problem is listed', async () => /mail.backup.*backup-after-loss/s.test(await listProblems()));
   await upgrade('current', cluster.agents);
   const newest = await backUpMail('current', 'echo 2 >/spool/queue');
   for (const version of ['0.4.0', 'current']) expect(await listMail(version)).toEqual([newest, full]);
@@ -196,5 +200,5 @@ step('each release restores the backups with and without a generation, and a res
   await run('current', 'mesoctl app scale mail 1');
   const newest = await backUpMail('current', 'true');
   expect(await listMail('current')).toEqual([newest]);
-  expect(await run('current', 'mesoctl problem list --json || true')).not.toContain('backup-after-loss');
+  await until('the problem has ended', async () => !(await listProblems()).includes('backup-after-loss'));
 });
