@@ -130,7 +130,7 @@ step('shows a volume that a task uses, and refuses to export or delete it', asyn
   expect((await run('list')).stdout).toMatch(
     /^APP +INSTANCE +HOST +PATH +SIZE +STATE +ROLE +BACKUP\ndb +\w{8} +\S+ +data +10M +in-use +marathon +-\n$/,
   );
-  expect((await run('show', 'db')).stdout).toMatch(/^USED +\d.*%\)\nIN USE BY +task db\./m);
+  expect((await run('show', 'db')).stdout).toMatch(/^USED +\d.*%\)\nLAST WRITTEN +\d.*\nIN USE BY +task db\./m);
   expect(await run('export', 'db', path('db.tgz'))).toMatchObject(refusal(6, 'mesoctl app scale db 0'));
   expect(await run('delete', 'db', '--confirm', 'db')).toMatchObject(refusal(6, 'is in use'));
   const direct = await fetch(`${agentOf(first).url}/volumes/export?role=marathon&id=${encodeURIComponent(first.id)}`, {
