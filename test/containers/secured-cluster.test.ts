@@ -3,7 +3,7 @@
  * addresses in a private network namespace.
  */
 import { spawn, spawnSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -42,6 +42,7 @@ async function expectWell(args: readonly string[], admin?: string): Promise<stri
 
 async function start(name: string, args: readonly string[]): Promise<Readonly<Record<string, unknown>>> {
   const ready = join(folder, `${name}.json`);
+  rmSync(ready, { force: true });
   const daemon = new StartedProcess({
     name,
     logPath: join(folder, `${name}.log`),
@@ -261,15 +262,20 @@ describe('a cluster on non-loopback addresses', () => {
 
   it('prunes the node of an agent that is gone, and keeps that of a connected agent', async () => {
     await Promise.all([...daemons.keys()].map(stop));
-    const gc = ['--registry-gc-interval', '1secs', '--registry-max-agent-age', '2secs'];
-    await start('p1', ['master', 'start', '--ip', '10.99.0.1', '--name', 'p1', ...gc]);
+    const master = ['master', 'start', '--ip', '10.99.0.1', '--name', 'p1'];
+    await start('p1', master);
     const token = await expectWell(['token', 'create', '--join', 'agent'], 'p1');
     for (const name of ['a3', 'a4'])
       await start(name, ['agent', 'join', '10.99.0.1:5050', '--token', token, '--port', '0', ...ISOLATION]);
-    await until('the agents are registered', async () => (await agents('p1')).length === 2, CLI_POLL);
+    const areActive = async () => (await agents('p1')).filter(({ state }) => state === 'ACTIVE').length === 2;
+    await until('the agents are registered', areActive, CLI_POLL);
     const listed = await agents('p1');
     const [gone = '', stays = ''] = listed.map(({ id }) => id);
     const show = () => expectWell(['security', 'show', '--json'], 'p1');
+    // The short age comes only now, because it would also prune a node that has joined but not yet registered.
+    await stop('p1');
+    await start('p1', [...master, '--registry-gc-interval', '1secs', '--registry-max-agent-age', '2secs']);
+    await until('the agents have reregistered', areActive, CLI_POLL);
     expect(await show()).toContain(gone);
     await expectWell(['agent', 'gone', gone, '--confirm', listed[0]?.hostname ?? ''], 'p1');
     await until('its node is pruned', async () => !(await show()).includes(gone), CLI_POLL);
