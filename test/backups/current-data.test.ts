@@ -2,7 +2,8 @@
  * Two projects run PostgreSQL under writes: `shop` protects its volume, and `blog` does not. Each step harms their
  * data, runs the commands that mesoctl prints, and compares the rows in the database with the acknowledged ones.
  */
-import { mkdirSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, vi } from 'vitest';
@@ -112,10 +113,17 @@ async function expectRows(project: Project, rows: readonly number[]): Promise<nu
 }
 
 const powerOff = (agent: string) => lab.machine(agent).shell.stop();
+const diskOf = (agent: string) => join(lab.machine(agent).shell.home, 'state');
 
 async function boot(agent: string): Promise<void> {
   lab.powerOn(agent);
   await lab.run(`${agent}# mesoctl agent join 10.0.0.1:5050 --hostname ${agent} >>agent.log 2>&1 &`);
+}
+
+/** Deletes the files, and shuts the server down, as it does by itself within a minute of losing its lock file. */
+async function emptyVolume(project: Project): Promise<void> {
+  const script = 'cd $PGDATA; pid=$(head -n 1 postmaster.pid); until rm -r *; do :; done; kill -QUIT $pid';
+  await attempt(`mesoctl app exec ${project}/db -- sh -c '${script}'`);
 }
 
 /** Returns the rows of the database in an exported archive. */
@@ -157,8 +165,44 @@ afterAll(async () => {
 step('after a power cut, both databases start by themselves with every row', async () => {
   await writers.blog.progress();
   await powerOff('a1');
+  execFileSync('cp', ['-a', diskOf('a1'), `${diskOf('a1')}.older`]);
   await boot('a1');
   for (const project of PROJECTS) expect(await writers[project].missing()).toEqual([]);
+});
+
+step('an older disk holds both databases, and the advice restores the newer backups', async () => {
+  const saved = await backUpBoth();
+  await powerOff('a1');
+  renameSync(diskOf('a1'), `${diskOf('a1')}.newer`);
+  renameSync(`${diskOf('a1')}.older`, diskOf('a1'));
+  const before = { shop: writers.shop.acknowledged.length, blog: writers.blog.acknowledged.length };
+  await boot('a1');
+  for (const project of PROJECTS) {
+    const commands = await adviceFor(project, 'data-lost');
+    // The answer to one insert may have been on its way when the power failed.
+    expect(writers[project].acknowledged.length).toBeLessThanOrEqual(before[project] + 1);
+    await run(...commands);
+    await expectRows(project, saved[project]);
+  }
+  await expectResolved('data-lost');
+});
+
+step('an emptied protected volume holds its database, and the advice restores the backup', async () => {
+  const saved = await backUp('shop');
+  await emptyVolume('shop');
+  await run(...(await adviceFor('shop', 'data-lost')));
+  await expectRows('shop', saved);
+  await expectResolved('data-lost');
+});
+
+step('the backup of an emptied unprotected volume is a problem, whose advice restores the earlier one', async () => {
+  const saved = await backUp('blog');
+  await emptyVolume('blog');
+  expect(await writers.blog.missing()).toEqual(expect.arrayContaining(saved));
+  const [restore = ''] = /(?<=")mesoctl volume restore [^"]+/.exec(await run('mesoctl volume backup blog')) ?? [];
+  await adviceFor('blog', 'backup-after-loss');
+  await run('mesoctl project stop blog', restore, 'mesoctl project start blog');
+  await expectRows('blog', saved);
 });
 
 step('an unprotected spool that empties, and an index that alternates between volumes, hold nothing', async () => {
