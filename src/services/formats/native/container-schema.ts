@@ -149,15 +149,8 @@ export const imageCheck = fields({
 
 const download = fields({
   url: nonEmptyText,
-  path: key(
-    nonEmptyText.max(1024),
-    'Sets the path of the downloaded file in the sandbox. The default is the last part of the URL.',
-  ),
-  extract: key(
-    flag,
-    'Unpacks the file if it is an archive. Set `executable: true` to make the file executable instead of unpacking it.',
-    true,
-  ),
+  path: nonEmptyText.max(1024).optional(),
+  extract: flag.optional().meta({ default: true }),
   executable: flag.optional(),
   cache: flag.optional().meta({ default: false }),
 });
@@ -218,7 +211,7 @@ export const containerKeys = {
   ),
   fetch: key(
     z.array(z.union([nonEmptyText, download])),
-    'Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.',
+    'Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache.',
   ),
   grace: key(
     duration,

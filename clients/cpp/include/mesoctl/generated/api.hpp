@@ -130,12 +130,11 @@ struct VolumeSpec {
   static VolumeSpec from_json(const Json& json);
 };
 
-/// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
+/// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache.
 struct FetchSpec {
   std::string url{};
-  /// Sets the path of the downloaded file in the sandbox. The default is the last part of the URL.
   std::optional<std::string> path{};
-  /// Unpacks the file if it is an archive. Set `executable: true` to make the file executable instead of unpacking it. The default is `true`.
+  /// The default is `true`.
   std::optional<bool> extract{};
   std::optional<bool> executable{};
   /// The default is `false`.
@@ -323,7 +322,7 @@ struct AppDocument {
   Box<std::map<std::string, FileSpec>> files{};
   /// Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
+  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
   std::optional<std::string> grace{};
@@ -448,7 +447,7 @@ struct JobDocument {
   Box<std::map<std::string, FileSpec>> files{};
   /// Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
+  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
   std::optional<std::string> grace{};
@@ -537,7 +536,7 @@ struct ContainerSpec {
   Box<std::map<std::string, FileSpec>> files{};
   /// Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`.
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
+  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
   std::optional<std::string> grace{};
@@ -639,7 +638,7 @@ struct ProjectServiceSpec {
   /// Creates files in the container. The value is a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to `{directory: true}`.
   Box<std::map<std::string, FileSpec>> files{};
   Box<std::map<std::string, std::variant<std::string, VolumeSpec>>> volumes{};
-  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache.
+  /// Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache.
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s.
   std::optional<std::string> grace{};

@@ -89,12 +89,11 @@ class VolumeSpec(TypedDict):
     """With `true`, the app starts only on the data that it last wrote in this volume, and never twice. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing."""
 
 class FetchSpec(TypedDict):
-    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
+    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache."""
     url: str
     path: NotRequired[str]
-    """Sets the path of the downloaded file in the sandbox. The default is the last part of the URL."""
     extract: NotRequired[bool]
-    """Unpacks the file if it is an archive. Set `executable: true` to make the file executable instead of unpacking it. The default is `true`."""
+    """The default is `true`."""
     executable: NotRequired[bool]
     cache: NotRequired[bool]
     """The default is `false`."""
@@ -248,7 +247,7 @@ class AppDocument(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
+    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache."""
     grace: NotRequired[str]
     """Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
@@ -365,7 +364,7 @@ class JobDocument(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
+    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache."""
     grace: NotRequired[str]
     """Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s."""
     workdir: NotRequired[str]
@@ -448,7 +447,7 @@ class ContainerSpec(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
+    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache."""
     grace: NotRequired[str]
     """Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
@@ -544,7 +543,7 @@ class ProjectServiceSpec(TypedDict):
     """Creates files in the container. The value is a map from paths to sources. A source is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, and may also set `mode: "0440"`, `uid` and `gid`. A file is read-only unless it has `writable: true`. For binary content, add `encoding: base64`. A file with a relative path is created in the sandbox. To hide the contents of one of the image's directories, map the directory's path to `{directory: true}`."""
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     fetch: NotRequired[list[str | FetchSpec]]
-    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
+    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache."""
     grace: NotRequired[str]
     """Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s."""
     ports: NotRequired[Mapping[str, int | PortSpec] | list[int | PortSpec]]
@@ -1632,7 +1631,7 @@ class RunDocument(TypedDict):
     volumes: NotRequired[Mapping[str, str | VolumeSpec]]
     """Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`."""
     fetch: NotRequired[list[str | FetchSpec]]
-    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. With `cache: true`, the agent keeps the file in its download cache."""
+    """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache."""
     grace: NotRequired[str]
     """Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s."""
     workdir: NotRequired[str]

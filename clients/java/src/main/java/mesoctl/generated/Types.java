@@ -194,19 +194,17 @@ public final class Types {
     public VolumeSpec protect(boolean value) { set("protect", value); return this; }
   }
 
-  /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+  /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
   public static final class FetchSpec extends JsonObject {
     public FetchSpec() { }
     public FetchSpec(ObjectNode json) { super(json); }
     public String url() { return readField("url", STRING); }
     public FetchSpec url(String value) { set("url", value); return this; }
-    /** Sets the path of the downloaded file in the sandbox. The default is the last part of the URL. */
     public String path() { return readField("path", STRING); }
-    /** Sets the path of the downloaded file in the sandbox. The default is the last part of the URL. */
     public FetchSpec path(String value) { set("path", value); return this; }
-    /** Unpacks the file if it is an archive. Set <code>executable: true</code> to make the file executable instead of unpacking it. The default is <code>true</code>. */
+    /** The default is <code>true</code>. */
     public Boolean extract() { return readField("extract", BOOLEAN); }
-    /** Unpacks the file if it is an archive. Set <code>executable: true</code> to make the file executable instead of unpacking it. The default is <code>true</code>. */
+    /** The default is <code>true</code>. */
     public FetchSpec extract(boolean value) { set("extract", value); return this; }
     public Boolean executable() { return readField("executable", BOOLEAN); }
     public FetchSpec executable(boolean value) { set("executable", value); return this; }
@@ -558,13 +556,13 @@ public final class Types {
     public AppDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public AppDocument putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public AppDocument fetch(List<?> value) { set("fetch", value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public AppDocument addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public AppDocument addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
@@ -868,13 +866,13 @@ public final class Types {
     public JobDocument putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public JobDocument putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public JobDocument fetch(List<?> value) { set("fetch", value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public JobDocument addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public JobDocument addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
@@ -1082,13 +1080,13 @@ public final class Types {
     public ContainerSpec putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     /** Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as <code>10G</code>. */
     public ContainerSpec putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ContainerSpec fetch(List<?> value) { set("fetch", value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ContainerSpec addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ContainerSpec addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
@@ -1355,13 +1353,13 @@ public final class Types {
     public ProjectServiceSpec volumes(Map<String, ?> value) { set("volumes", value); return this; }
     public ProjectServiceSpec putVolumes(String key, String value) { setEntry("volumes", key, value); return this; }
     public ProjectServiceSpec putVolumes(String key, VolumeSpec value) { setEntry("volumes", key, value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public List<JsonNode> fetch() { return readField("fetch", listOf(NODE)); }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ProjectServiceSpec fetch(List<?> value) { set("fetch", value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ProjectServiceSpec addFetch(String value) { appendItem("fetch", value); return this; }
-    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. With <code>cache: true</code>, the agent keeps the file in its download cache. */
+    /** Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a <code>url</code>. A path on the agent also works as a URL. <code>path</code> names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set <code>extract: false</code>, or <code>executable: true</code>, which makes the file executable instead. With <code>cache: true</code>, the agent keeps the file in its download cache. */
     public ProjectServiceSpec addFetch(FetchSpec value) { appendItem("fetch", value); return this; }
     /** Sets how long mesoctl waits for the program to exit after the stop signal. After that time, the program is killed with SIGKILL. For an app, the default is 10s with an image and 3s without one. For a pod, the default is 3s. With a persistent volume, the default is 30s. */
     public String grace() { return readField("grace", STRING); }
