@@ -354,7 +354,7 @@ step('starts no task on the old copy after a restore of a snapshot from before a
   );
   expect(restored.status, restored.stderr).toBe(0);
   await master.restart(['--name', 'm1']);
-  const advice = `mesoctl volume export ${moved.name} FILE`;
+  const advice = `mesoctl volume import ${current.name} ${moved.name.slice(-8)}-data.tar --replace`;
   await until('why app names the newer copy', async () => (await cli('why', 'app', 'db')).stdout.includes(advice), {
     ...API_POLL,
     deadlineMs: 90_000,
