@@ -7,8 +7,7 @@ type NamedCopy = Pick<OrphanedCopy, 'host' | 'name' | 'writtenAt'>;
 
 /** Returns a phrase such as `last written at 2027-01-05T11:45:19Z`. `writtenAt` is in Unix ms. */
 export function describeLastWrite(writtenAt: number | undefined): string {
-  const time = writtenAt === undefined ? 'an unknown time' : `${new Date(writtenAt).toISOString().slice(0, 19)}Z`;
-  return `last written at ${time}`;
+  return `last written at ${writtenAt === undefined ? 'an unknown time' : formatUtc(writtenAt)}`;
 }
 
 /** Returns a phrase such as `shop:data/7f3a01b2 on n3 (last written at 2027-01-05T11:45:19Z)`. */
@@ -21,4 +20,8 @@ export function describeNewestCopy({ others = [], ...copy }: Omit<OrphanedCopy, 
   if (others.length === 0) return describeCopy(copy);
   const relation = findNewestCopy([copy, ...others]) ? 'is newer than' : 'may be older or newer than';
   return `${describeCopy(copy)}, which ${relation} ${others.map(describeCopy).join(', ')}`;
+}
+
+export function formatUtc(unixMs: number): string {
+  return `${new Date(unixMs).toISOString().slice(0, 19)}Z`;
 }

@@ -4,6 +4,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { uuidOf } from '../../records/instance-id.js';
 import { type OpenLoss, type ReservationStatus, sharedVolumeIn } from '../../records/reservations.js';
 import type { Advice } from '../../records/verdict.js';
+import { formatUtc } from './copy-messages.js';
 
 /** Returns the loss to explain first: one that holds launches, if there is one. */
 export function firstLossOf({ losses = [] }: Pick<ReservationStatus, 'losses'>): OpenLoss | undefined {
@@ -54,8 +55,4 @@ export function adviseOnLoss(reservation: ReservationStatus, loss: OpenLoss, ins
         ? [...scale(0), ...refill, ...scale(instances)]
         : [sh`mesoctl project stop ${project}`, ...refill, sh`mesoctl project start ${project}`],
   };
-}
-
-function formatUtc(unixMs: number): string {
-  return `${new Date(unixMs).toISOString().slice(0, 19)}Z`;
 }
