@@ -120,7 +120,7 @@ async function boot(agent: string): Promise<void> {
   await lab.run(`${agent}# mesoctl agent join 10.0.0.1:5050 --hostname ${agent} >>agent.log 2>&1 &`);
 }
 
-/** Deletes the files, and shuts the server down, as it does by itself within a minute of losing its lock file. */
+/** Deletes the files, and stops the server. PostgreSQL would stop within a minute of losing its lock file. */
 async function emptyVolume(project: Project): Promise<void> {
   const script = 'cd $PGDATA; pid=$(head -n 1 postmaster.pid); until rm -r *; do :; done; kill -QUIT $pid';
   await attempt(`mesoctl app exec ${project}/db -- sh -c '${script}'`);

@@ -37,7 +37,7 @@ export interface BackupRun extends BackupPlan {
   clone(): Promise<RemoteClone>;
   sleep(ms: number): Promise<void>;
   log(line: string): void;
-  /** Has the agent add the text to the task's final status, from which the scheduler takes it for the problem. */
+  /** Asks the agent to add the text to the task's final status. The scheduler shows it in the problem. */
   reportLoss?(text: string): Promise<void>;
 }
 

@@ -121,7 +121,7 @@ export class VolumeIdentities {
     }
   }
 
-  /** Raises volumes that a task can write to, or could until now. */
+  /** Raises the generations of volumes that have a writer, or whose last writer has just ended. */
   async recordWrites(volumes: readonly Volume[]): Promise<void> {
     const raise = this.#raising({ writtenAt: this.#now() });
     // Concurrent writes to a frozen disk would occupy all of Node's file system threads.

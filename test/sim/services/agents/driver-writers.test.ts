@@ -155,7 +155,7 @@ describe('a protected driver volume', () => {
       const cluster = await WriterCluster.deployed(true);
       const old = cluster.partition();
       await kill(cluster);
-      // A new leader does not know the task, so it sends no update by itself.
+      // A new leader does not know the task, so it sends no unsolicited update.
       cluster.world.cluster.tasks.delete(old.id);
       if (how === 'returns') cluster.restore(old.agent);
       else cluster.remove(old.agent);
