@@ -65,6 +65,8 @@ export interface Instance {
   readonly isReady: boolean;
   /** True once the current task has been ready. Persisted, so it survives a takeover. */
   readonly hasBeenReady?: boolean | undefined;
+  /** True for the one member to which its app's leader name leads. Persisted. */
+  readonly isLeader?: true | undefined;
   /**
    * The IP addresses of the agent and the task while the instance was ready. Persisted, because a new leader knows neither
    * until the agent has re-registered. Set only for an app with routes, a scope or VIPs.

@@ -48,6 +48,8 @@ export interface Reservation {
    * a part, because the tasks and the executor exit separately.
    */
   readonly cpus?: number | undefined;
+  /** For an app with members: the index of the member whose data this is. */
+  readonly memberIndex?: number | undefined;
   /** The version of the volumes' content. Read it with `dataVersionOf`. */
   readonly data?: DataVersion | undefined;
   /** What the agent has reported about each volume. A volume of an agent before 0.5.0 has no entry. */

@@ -118,6 +118,19 @@ export interface AppSpec extends Omit<TaskTemplate, 'borrows' | 'isRun' | 'unint
   readonly requestCheck?: false | undefined;
   /** The `protect` key of each own volume and driver volume that has one, by the volume's name. Never empty. */
   readonly volumeProtection?: Readonly<Record<string, boolean>> | undefined;
+  /** Set by `members: N`, whose number is stored in `instances`. Each instance then has an index and a name (`members.ts`). */
+  readonly hasMembers?: true | undefined;
+  /** The check that chooses the member to which the name `SERVICE-leader` leads. Set only with `hasMembers`. */
+  readonly leader?: LeaderCheck | undefined;
+}
+
+/** An HTTP request that only the leading member answers with success. It affects neither readiness nor health. */
+export interface LeaderCheck {
+  readonly protocol: 'HTTP' | 'HTTPS';
+  readonly path: string;
+  /** The position in `declaredPortsOf` of the port to check. */
+  readonly portIndex: number;
+  readonly intervalSeconds: number;
 }
 
 /** A stored route, which has either `url` or `listen`. `routesOf` in `network/routes.ts` resolves it. */

@@ -57,6 +57,8 @@ export const APP_FIELDS = {
   // This needs no level, because a scheduler that ignores the field does not check requests either.
   requestCheck: { hidden: 'native', inPlace: true },
   volumeProtection: { hidden: 'native', inPlace: true, level: 8, feature: 'protect' },
+  hasMembers: { hidden: 'native', inPlace: true, level: 8, feature: 'members' },
+  leader: { hidden: 'native', inPlace: true, level: 8 },
 } as const satisfies FieldTable<AppSpec>;
 
 /** The fields of a job's `run`. */

@@ -1,0 +1,18 @@
+/** The names and limits of a service with `members`. Pure. */
+import type { AppSpec } from './app-spec.js';
+import { serviceNameOf } from './network/scope.js';
+
+export const MAX_MEMBERS = 25;
+
+/** The text that a member's index replaces in `env`, `args`, `cmd` and `hostname`. */
+export const INDEX_PLACEHOLDER = '{index}';
+
+/** Returns the name of one member in its scope, such as "db-0". */
+export function memberNameOf(spec: Pick<AppSpec, 'id'>, index: number): string {
+  return `${serviceNameOf(spec)}-${index}`;
+}
+
+/** Returns the name that follows the leading member, such as "db-leader". */
+export function leaderNameOf(spec: Pick<AppSpec, 'id'>): string {
+  return `${serviceNameOf(spec)}-leader`;
+}
