@@ -27,7 +27,10 @@ export function findChangedRules({ services }: Project, document: Json): readonl
     const named = (keys.volumes ?? []).filter(({ source, type }) => type === 'volume' && source !== '');
     const rules = [
       kind === 'app' && named.some(({ target }) => isShared(target.replace(/\/+$/, ''))) && 'volume',
-      kind === 'app' && own('restart') !== 'always' && keys[EXTENSION_KEY]?.restart === undefined && 'restart',
+      kind === 'app' &&
+        (own('restart') ?? 'always') !== 'always' &&
+        keys[EXTENSION_KEY]?.restart === undefined &&
+        'restart',
       dependencies.some((other) => own('needs', other.key) === 'started') && 'order',
     ] as const;
     return rules.flatMap((rule) => (rule ? { service: key, rule } : []));

@@ -78,12 +78,18 @@ export function convertPlacement({ report, service }: ServiceContext): Json {
 /** Returns the instance count. For an autoscaled service that is its maximum, so that an update's batch never exceeds `parallelism`. */
 export function instancesOf({ keys: { deploy, scale = 1, [EXTENSION_KEY]: overrides } }: Service): number | 'all' {
   const given =
-    overrides?.instances ?? (deploy?.mode === 'global' || overrides?.allAgents ? 'all' : (deploy?.replicas ?? scale));
+    overrides?.members ??
+    overrides?.instances ??
+    (deploy?.mode === 'global' || overrides?.allAgents ? 'all' : (deploy?.replicas ?? scale));
   return given === 'all' ? given : Number(isJsonObject(given) ? given.max : given) || 0;
 }
 
+export function hasMembers({ keys }: Service): boolean {
+  return (keys[EXTENSION_KEY]?.members ?? undefined) !== undefined;
+}
+
 /**
- * Whether the service is global, or has several instances and a rule that may spread them over agents. Such a service
+ * Whether the service is global, has members, or has several instances and a rule that may spread them over agents. Such a service
  * cannot share a volume.
  */
 export function isSpread(service: Service): boolean {
@@ -91,7 +97,7 @@ export function isSpread(service: Service): boolean {
   const { max_replicas_per_node, preferences } = deploy?.placement ?? {};
   const instances = instancesOf(service);
   const rule = max_replicas_per_node ?? preferences ?? overrides.spread ?? overrides.unique ?? overrides.constraints;
-  return instances === 'all' || (instances > 1 && rule !== undefined);
+  return instances === 'all' || hasMembers(service) || (instances > 1 && rule !== undefined);
 }
 
 /** Returns the instance count, and the restart and update settings of an app. */
@@ -118,14 +124,18 @@ export function convertUpdates({ report, service }: ServiceContext, hasVolume: b
   // The scheduler multiplies these fractions by the count. Rounding the batch up keeps it a whole instance.
   const permille = Math.ceil((1000 * Math.min(parallelism || count, count)) / count);
   const minHealthyMs = Math.max(delay ?? 0, monitor ?? 0);
-  return {
-    instances,
-    restart: Object.hasOwn(RESTART_POLICIES, policy) ? RESTART_POLICIES[policy] : 'on-failure',
-    rollout: withoutEmpty({
-      min_ready: `${startsFirst ? 100 : (1000 - permille) / 10}%`,
-      max_extra: `${startsFirst ? permille / 10 : 0}%`,
-      on_failure: failure_action?.replace('continue', 'none'),
-      min_healthy: minHealthyMs > 0 ? DURATION.format(minHealthyMs / 1000) : undefined,
-    }),
-  };
+  const restart = Object.hasOwn(RESTART_POLICIES, policy) ? RESTART_POLICIES[policy] : 'on-failure';
+  const pacing = withoutEmpty({
+    on_failure: failure_action?.replace('continue', 'none'),
+    min_healthy: minHealthyMs > 0 ? DURATION.format(minHealthyMs / 1000) : undefined,
+  });
+  if (hasMembers(service)) {
+    if (parallelism !== 1) own.at('update_config', 'parallelism').note('ignored: members stop one at a time');
+    // A number of replicas that contradicts `members` is passed on, so that the native rules refuse it.
+    const written = deploy.mode === 'global' ? 'all' : (deploy.replicas ?? service.keys.scale ?? instances);
+    const contradiction = written === instances ? undefined : written;
+    return withoutEmpty({ instances: contradiction, restart: policy === '' ? undefined : restart, rollout: pacing });
+  }
+  const min_ready = `${startsFirst ? 100 : (1000 - permille) / 10}%`;
+  return { instances, restart, rollout: { min_ready, max_extra: `${startsFirst ? permille / 10 : 0}%`, ...pacing } };
 }

@@ -4,17 +4,19 @@ import { getErrorMessage } from '../base/error.js';
 import { groupBy } from '../base/group-by.js';
 import { isJsonObject } from '../base/json-object.js';
 import { mapValues } from '../base/map-values.js';
+import { shellCommand } from '../base/text/shell-word.js';
 import { parseImageReference } from '../runtime/provision/reference.js';
 import { valueAt } from '../services/formats/native/draft-builder.js';
 import { DURATION, SIZE } from '../services/formats/native/units.js';
 import { PORT_VARIABLES_LABEL } from '../services/spec/app-traits.js';
 import { INSTANCE_PLACEHOLDER } from '../services/spec/images/image-options.js';
+import { INDEX_PLACEHOLDER } from '../services/spec/members.js';
 import { COMPOSE_ENTRYPOINT_LABEL, COMPOSE_FILES_LABEL, COMPOSE_PROJECT_LABEL } from '../services/spec/project-spec.js';
 import type { FieldPath } from '../services/spec/spec-errors.js';
 import { withoutEmpty } from '../services/spec/warnings.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
 import { convertBuild } from './convert-build.js';
-import { convertPlacement, convertResources, convertUpdates, instancesOf } from './convert-deploy.js';
+import { convertPlacement, convertResources, convertUpdates, hasMembers, instancesOf } from './convert-deploy.js';
 import { MountConverter, readSecretValue } from './convert-mounts.js';
 import { convertNetwork, isInScope, isTraefikLabel, withPublishedPorts } from './convert-network.js';
 import type { Diagnostics } from './diagnostics.js';
@@ -185,6 +187,7 @@ function convertHostname({ project, report, service }: ServiceContext, volumes: 
   if (!isInScope(service) || project.options.hasEarlierRules) return undefined;
   const hasData = (Object.values(volumes) as Json[]).some(({ read_only, tmpfs }) => !read_only && !tmpfs);
   const name = service.key.slice(0, MAX_HOSTNAME_PREFIX).replace(/[.-]+$/, '');
+  if (hasMembers(service)) return `${name}-${INDEX_PLACEHOLDER}`;
   return hasData && service.kind === 'app' && instancesOf(service) === 1 ? name : `${name}-${INSTANCE_PLACEHOLDER}`;
 }
 
@@ -249,7 +252,8 @@ function appKeys(context: ServiceContext, hasVolume: boolean): Json {
  * Converts `healthcheck` to options of `docker run`, so that omitted settings come from the image's HEALTHCHECK, as in
  * Compose. `project convert` prints them as `image_check`.
  */
-function convertHealth({ project, report, service: { keys } }: ServiceContext): Json {
+function convertHealth({ project, report, service }: ServiceContext): Json {
+  const { keys } = service;
   const { disable, retries, test = [], ...durations } = keys.healthcheck ?? {};
   const [form, ...words] = test;
   const { container, health, healthChecks, image_check } = keys[EXTENSION_KEY] ?? {};
@@ -259,6 +263,11 @@ function convertHealth({ project, report, service: { keys } }: ServiceContext): 
   if (isDisabled && !isOwn) return { health: false };
   if (!isDisabled && form !== undefined && (!['CMD', 'CMD-SHELL'].includes(form) || words.length === 0))
     report.at('healthcheck', 'test').fail('invalid test: write a string, or a list of CMD and a command');
+  // Members need a check of their own, whose failures stop nothing.
+  if (hasMembers(service) && !isOwn && words.length > 0) {
+    const [interval, timeout] = [durations.interval, durations.timeout].map((ms) => ms && DURATION.format(ms / 1000));
+    return { health: withoutEmpty({ cmd: form === 'CMD' ? shellCommand(words) : words[0], interval, timeout }) };
+  }
   const hasStartPeriod = isOwn || project.options.hasEarlierRules;
   const times = Object.entries(durations).filter(([key]) => hasStartPeriod || key !== 'start_period');
   const options = {

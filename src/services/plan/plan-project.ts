@@ -41,6 +41,7 @@ import {
   warnOfUnusedData,
 } from './project-volumes.js';
 import { warnOfProjectProtection } from './protection-warnings.js';
+import { withSimultaneousStops } from './simultaneous-stops.js';
 import { withPins } from './with-pins.js';
 
 export interface ProjectRequest {
@@ -171,6 +172,7 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
     return found.map((why) => ({ at: one.definition.at, why }));
   });
   const strays = separateStrayCopies(changes, state.strayCopies);
+  const spec = toProjectSpec(document, Object.fromEntries(steps.map(({ entry, service }) => [entry.name, service])));
   return {
     objects,
     backup: describeBackupChange(current?.backup, document.backup) || undefined,
@@ -182,8 +184,11 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
       ...prefixWarningPaths(at, warnOfProjectProtection(document, deployed, current)),
       ...uncovered.map((why) => ({ at: [...at, 'backup'], why })),
     ],
-    spec: toProjectSpec(document, Object.fromEntries(steps.map(({ entry, service }) => [entry.name, service]))),
-    services: steps.map(({ entry }) => entry),
+    spec,
+    services: withSimultaneousStops(
+      steps.map(({ entry }) => entry),
+      spec,
+    ),
     images: steps.map(({ images }) => images),
     volumes: changes,
     removed: prune ? others : [],
@@ -216,7 +221,7 @@ export function planRollback({ plan, steps }: Release, state: ProjectState) {
   });
   const stored = new Map(state.volumes.map((one) => [one.name, one]));
   return {
-    services,
+    services: withSimultaneousStops(services, plan.spec),
     volumes: Object.entries(plan.spec.volumes).map(([name, { size }]) => describeVolume(name, size, stored.get(name))),
     removed: [...existing.keys()].filter((id) => steps[id]?.change === 'remove').map(serviceNameOf),
   };

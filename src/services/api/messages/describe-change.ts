@@ -32,7 +32,10 @@ export interface DescribedChange {
 export function describeChange(report: AppReport | undefined, after: AppSpec, digests = ''): DescribedChange {
   if (report === undefined) {
     const where = after.allAgents === true ? ' on each agent' : '';
-    return { text: `new, ${formatCountWithNoun(after.instances, 'instance')}${where}.`, hasChanges: true };
+    return {
+      text: `new, ${formatCountWithNoun(after.instances, after.hasMembers ? 'member' : 'instance')}${where}.`,
+      hasChanges: true,
+    };
   }
   const before = report.spec;
   const wanted = keepServicePorts(after, before);
@@ -121,6 +124,7 @@ function comparedFieldsOf(spec: AppSpec): Readonly<Record<string, unknown>> {
     cmd: undefined,
     args: undefined,
     instances: undefined,
+    members: undefined,
     ...(pod === undefined && { cpus, mem, disk, gpus }),
     ...keys,
     ...(spec.autoscale && { instances: `${formatAutoscale(spec.autoscale)}${spec.instances ? '' : ', stopped'}` }),
@@ -148,6 +152,8 @@ function noRestartText(before: AppSpec, after: AppSpec): string {
 function restartText({ wanted }: AppReport, spec: AppSpec): string {
   if (wanted === 0) return '';
   if (spec.allAgents === true) return `Restarts ${formatCountWithNoun(wanted, 'instance')}, one agent at a time.`;
+  if (spec.hasMembers === true)
+    return `Restarts ${formatCountWithNoun(wanted, 'member')}, one at a time${spec.leader ? ' and the leader last' : ''}.`;
   const order = startsNewFirst(spec) ? 'new ones first' : 'old ones first';
   return `Restarts ${formatCountWithNoun(wanted, 'instance')}, ${order}.`;
 }

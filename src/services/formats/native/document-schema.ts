@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { MAX_REACHED_SCOPES } from '../../../wire/scopes.js';
 import { ID_SEGMENT_PATTERN } from '../../spec/app-id.js';
 import { MAX_PARENTS } from '../../spec/job-spec.js';
+import { MAX_MEMBERS } from '../../spec/members.js';
 import { MAX_PROJECT_VOLUMES, MAX_SERVICES } from '../../spec/project-spec.js';
 import { podMemberName } from '../../spec/schemas/draft-ranges.js';
 import { count, flag, mapSchema, nonEmptyText, port, portName, stringMap, text } from '../../spec/schemas/schema.js';
@@ -90,7 +91,7 @@ const singleContainerKeys = {
   ),
   hostname: key(
     text,
-    "Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.",
+    "Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run, and `{index}` with the index of a member.",
   ),
   host_user: key(
     nonEmptyText,
@@ -99,7 +100,10 @@ const singleContainerKeys = {
 };
 
 const route = fields({
-  url: key(text, 'Sets the URL at which the app is served, such as `https://shop.example.com/api`.'),
+  url: key(
+    text,
+    'Sets the URL at which the app is served, such as `https://shop.example.com/api`. With `strip_path: true` beside it, the ingress removes that path from each request before the request reaches the app.',
+  ),
   listen: key(
     port.min(1),
     'Sets a port on which the ingress accepts plain TCP connections for the app. A route cannot have both `listen` and `url`.',
@@ -108,7 +112,7 @@ const route = fields({
     z.union([port.min(1), portName]),
     "Selects which of the app's ports receives the traffic, by name or number. The default is the first TCP port.",
   ),
-  strip_path: key(flag, "Removes the route's path from each request before the request reaches the app.", false),
+  strip_path: flag.optional(),
   middlewares: key(
     z.array(text),
     'Applies the listed Traefik middlewares to requests. Use the names under which the ingress defines the middlewares.',
@@ -184,7 +188,9 @@ const serviceKeys = {
 };
 
 const schedule = fields({
-  cron: nonEmptyText.describe('Sets when runs start, as a cron expression such as `"0 2 * * *"`.'),
+  cron: nonEmptyText.describe(
+    'Sets when runs start, as a cron expression such as `"0 2 * * *"`. With `enabled: false` beside it, the schedule starts no runs.',
+  ),
   name: nonEmptyText.optional(),
   timezone: key(nonEmptyText, 'Sets the time zone of the cron expression, such as `Europe/Berlin`.', 'UTC'),
   overlap: key(
@@ -197,7 +203,7 @@ const schedule = fields({
     'Limits how late a scheduled run may start. A run can be late after an outage, for example, or when the cluster is full.',
     '15m',
   ),
-  enabled: key(flag, 'Set this key to `false` to stop the schedule from starting runs.', true),
+  enabled: flag.optional(),
 });
 
 const jobKeys = {
@@ -285,6 +291,19 @@ const appShape = {
   ),
   ...imageKeys,
   ...serviceKeys,
+  members: key(
+    count.max(MAX_MEMBERS),
+    `Runs up to ${MAX_MEMBERS} [members](docs/reference/members.md) of a service that replicates its own data, instead of \`instances\`. Each member has an index, a name such as \`db-0\` and its own volume. Updates and drains stop one member at a time.`,
+  ),
+  leader: key(
+    fields({
+      http: nonEmptyText.optional(),
+      https: nonEmptyText.optional(),
+      port: z.union([port.min(1), portName]).optional(),
+      interval: duration.optional(),
+    }),
+    'Adds a name such as `db-leader`, which leads to the one member that passes this [check](docs/reference/members.md#the-leader). The keys are `http` or `https` with a path, `port` (default: the first TCP port) and `interval` (default 1s).',
+  ),
   marathon: foreign('app', 'Marathon'),
 };
 

@@ -9,6 +9,7 @@ export type Json = Readonly<Record<string, unknown>>;
 const NATIVE_KEYS: ReadonlyMap<string | number, string> = new Map(
   Object.entries({
     id: 'name',
+    instances: 'members',
     hostUser: 'host_user',
     docker: 'image',
     pullConfig: 'pull_secret',

@@ -34,6 +34,7 @@ import type {
 import { compact, type DraftBuilder, itemsOf, type Json } from './draft-builder.js';
 import { expandAppHealth, expandPodHealth, IMAGE_CHECK_SETTINGS } from './health.js';
 import { expandImageCheck } from './image-check.js';
+import { companionChecksOf, expandLeader, withMemberDefaults } from './members.js';
 import { expandPlacement } from './placement.js';
 import { defaultNetworkOf, expandAppPorts, expandEndpoints, modeOf } from './ports.js';
 import { amountOf, DURATION, PERCENTAGE, SIZE, wholeAmountOf } from './units.js';
@@ -42,7 +43,9 @@ import { expandPodVolumes, expandProtection, expandSharedVolumes, expandTmpfs, e
 export const DEFAULT_RESOURCES = { cpus: 0.1, mem: 128, disk: 0, gpus: 0 };
 export const DEFAULT_DRAIN_SECONDS = 5;
 
-export function expandApp(app: AppDocument, existing: AppSpec | undefined, builder: DraftBuilder): AppDraft {
+export function expandApp(written: AppDocument, existing: AppSpec | undefined, builder: DraftBuilder): AppDraft {
+  const app = withMemberDefaults(written, builder);
+  const hasMembers = app.members !== undefined || undefined;
   const { aliases, backup, health, image_check, scope } = app;
   const marathon: AppDraft = app.marathon ?? {};
   const foreign = marathon.container;
@@ -90,7 +93,9 @@ export function expandApp(app: AppDocument, existing: AppSpec | undefined, build
     volumeProtection: expandProtection([[app.volumes, []]], 'app', builder),
     constraints: expandConstraints(app, builder, (constraint) => constraint.filter((word) => word !== undefined)),
     fetch: expandFetch(app, [], builder),
-    healthChecks: check === undefined ? [] : [check],
+    healthChecks: check === undefined ? [] : [check, ...(hasMembers ? companionChecksOf(check, ports) : [])],
+    hasMembers,
+    leader: expandLeader(app, ports, builder),
     taskKillGracePeriodSeconds: wholeAmountOf(DURATION, app.grace),
     tty: app.tty || undefined,
   };

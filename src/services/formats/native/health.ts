@@ -12,7 +12,7 @@ import { NO_CHECK_PARAMETER } from './image-check.js';
 import { DURATION, formatUnlessDefault, wholeAmountOf } from './units.js';
 
 /** Health check defaults, the same as for the `--health-*` flags. Durations are in seconds. */
-const DEFAULTS = { interval: 10, timeout: 20, grace: 300, failures: 3 };
+export const DEFAULT_HEALTH = { interval: 10, timeout: 20, grace: 300, failures: 3 };
 
 type NamedPort = Partial<Pick<PodEndpoint, 'containerPort' | 'hostPort'>> & { readonly name?: string | undefined };
 
@@ -24,7 +24,7 @@ export const IMAGE_CHECK_SETTINGS = [
 
 /** Converts `health` to an app's health check. If it is invalid, records an error in `builder` and returns undefined. */
 export function expandAppHealth(health: HealthKeys, ports: readonly NamedPort[], at: FieldPath, builder: DraftBuilder) {
-  const { failures = DEFAULTS.failures, grace, interval, timeout, ...probe } = health;
+  const { failures = DEFAULT_HEALTH.failures, grace, interval, timeout, ...probe } = health;
   const names = ports.map(({ name }) => name);
   const check = expandHealth(probe, names);
   if (typeof check === 'string') return builder.fail(at, check);
@@ -35,9 +35,9 @@ export function expandAppHealth(health: HealthKeys, ports: readonly NamedPort[],
   return builder.from<HealthCheck>(at, {
     ...check,
     gracePeriodSeconds:
-      grace === 'unlimited' ? UNLIMITED_GRACE_SECONDS : (wholeAmountOf(DURATION, grace) ?? DEFAULTS.grace),
-    intervalSeconds: wholeAmountOf(DURATION, interval) ?? DEFAULTS.interval,
-    timeoutSeconds: wholeAmountOf(DURATION, timeout) ?? DEFAULTS.timeout,
+      grace === 'unlimited' ? UNLIMITED_GRACE_SECONDS : (wholeAmountOf(DURATION, grace) ?? DEFAULT_HEALTH.grace),
+    intervalSeconds: wholeAmountOf(DURATION, interval) ?? DEFAULT_HEALTH.interval,
+    timeoutSeconds: wholeAmountOf(DURATION, timeout) ?? DEFAULT_HEALTH.timeout,
     maxConsecutiveFailures: failures,
     ...{ delaySeconds: DEFAULT_CHECK_DELAY_SECONDS, ipProtocol: 'IPv4', ignoreHttp1xx: false },
   });
@@ -73,7 +73,7 @@ export function expandPodHealth(
 
 /** Returns the default timeout of a pod's check in seconds. It must be less than the interval, unless both are 1 s. */
 function defaultPodTimeout(interval: number): number {
-  return Math.max(1, Math.min(DEFAULTS.timeout, interval - 1));
+  return Math.max(1, Math.min(DEFAULT_HEALTH.timeout, interval - 1));
 }
 
 /**
@@ -90,7 +90,7 @@ export function printAppHealth(check: HealthCheck, ports: readonly NamedPort[]):
     tcp: protocol === 'TCP' || undefined,
     cmd: command?.value,
   };
-  return withTimes({ ...probe, port: named }, check, DEFAULTS.timeout);
+  return withTimes({ ...probe, port: named }, check, DEFAULT_HEALTH.timeout);
 }
 
 export function printPodHealth(check: PodHealthCheck, [first]: readonly PodEndpoint[]): HealthKeys | undefined {
@@ -110,12 +110,12 @@ function withTimes(probe: HealthKeys, check: HealthCheck | PodHealthCheck, timeo
   if (check.delaySeconds !== DEFAULT_CHECK_DELAY_SECONDS) return undefined;
   return compact({
     ...probe,
-    interval: formatUnlessDefault(DURATION, check.intervalSeconds, DEFAULTS.interval),
+    interval: formatUnlessDefault(DURATION, check.intervalSeconds, DEFAULT_HEALTH.interval),
     timeout: formatUnlessDefault(DURATION, check.timeoutSeconds, timeout),
-    failures: check.maxConsecutiveFailures === DEFAULTS.failures ? undefined : check.maxConsecutiveFailures,
+    failures: check.maxConsecutiveFailures === DEFAULT_HEALTH.failures ? undefined : check.maxConsecutiveFailures,
     grace:
       check.gracePeriodSeconds === UNLIMITED_GRACE_SECONDS
         ? 'unlimited'
-        : formatUnlessDefault(DURATION, check.gracePeriodSeconds, DEFAULTS.grace),
+        : formatUnlessDefault(DURATION, check.gracePeriodSeconds, DEFAULT_HEALTH.grace),
   });
 }

@@ -26,8 +26,8 @@ export function recordedImagePortsOf(spec: AppSpec | undefined): readonly string
  */
 export function withImagePorts(document: NativeDocument, exposed: readonly string[] | undefined): NativeDocument {
   if (!takesImagePorts(document)) return document;
-  const { health, labels, routes = [] } = document;
-  const used = [health, ...routes].map((one) => valueAt(one, ['port'])).filter(Number.isInteger);
+  const { health, labels, leader, routes = [] } = document;
+  const used = [health, leader, ...routes].map((one) => valueAt(one, ['port'])).filter(Number.isInteger);
   const entries = exposed ?? [...used, 80].map((port) => `${port}/tcp`);
   const ports = new Map(Object.entries(document.ports ?? {}));
   for (const [port, protocol] of entries.map((entry) => entry.split('/')))

@@ -94,7 +94,7 @@ export const POD_REFUSALS: Refusals = {
   'scheduling dependencies executorResources legacySharedCgroups':
     'this setting has no native key: move it below "marathon"',
   backup: 'only apps and projects have this key: make the pod a service of a project',
-  'scope reaches aliases': 'a pod cannot join a scope: deploy its containers as apps',
+  'scope reaches aliases members leader': 'a pod cannot join a scope: deploy its containers as apps',
   'hosts dns sysctls image_check':
     'a pod does not support the options of "docker run": remove this key, or use "kind: app"',
   hostname: 'the host name of a pod cannot be set: remove this key, or use "kind: app"',
@@ -116,7 +116,7 @@ export const JOB_REFUSALS: Refusals = {
   'health image_check': 'a job has no health check: limit its duration with "timeout"',
   backup: 'a job has no volumes of its own: set this key in the project whose volumes it mounts',
   tty: 'a job has no terminal: remove this key',
-  instances: 'a job has no instances: use "array" or "nodes" for several tasks',
+  'instances members leader': 'a job has no instances: use "array" or "nodes" for several tasks',
   rollout: 'a job has no rollout, because each run uses the current definition: remove this key',
   containers: 'a job has one container, whose keys are at the top level',
   run: 'a job has its keys at the top level: move them out of "run"',

@@ -39,6 +39,7 @@ import type { AppDocument, ContainerKeys, JobDocument, NativeDocument, PodDocume
 import { compact, type Json, oneOrList, shorten } from './draft-builder.js';
 import { DEFAULT_DRAIN_SECONDS, DEFAULT_RESOURCES } from './expand-document.js';
 import { IMAGE_CHECK_SETTINGS, printAppHealth, printPodHealth } from './health.js';
+import { printMembers, writtenChecksOf } from './members.js';
 import { printPlacement } from './placement.js';
 import { defaultNetworkOf, printAppPorts, printEndpoints, printNetwork, printRoutes } from './ports.js';
 import { DURATION, formatUnlessDefault, PERCENTAGE, SIZE } from './units.js';
@@ -66,11 +67,12 @@ export function toNativeDocument(stored: AppSpec | JobSpec): NativeDocument {
 }
 
 function printService(spec: AppSpec): NativeDocument {
-  return spec.pod === undefined ? printApp(spec) : printPod(spec, spec.pod);
+  return spec.pod === undefined ? printMembers(printApp(spec), spec) : printPod(spec, spec.pod);
 }
 
 function printApp(spec: AppSpec): AppDocument {
-  const { container, healthChecks, secrets } = spec;
+  const { container, secrets } = spec;
+  const healthChecks = writtenChecksOf(spec);
   const { options, parameters, tmpfs } = printParameters(container);
   const { others: constraints, ...placement } = printPlacement(spec.constraints);
   const { others: foreignVolumes, volumes } = printVolumes(container?.volumes, spec.volumeProtection);

@@ -15,6 +15,7 @@ import {
 } from '../../../wire/container-settings.js';
 import { parseDockerCapability } from '../../../wire/docker-capabilities.js';
 import type { Parameter } from '../../../wire/gen/mesos.js';
+import { INDEX_PLACEHOLDER, MAX_MEMBERS } from '../members.js';
 import type { FieldError } from '../spec-errors.js';
 
 /**
@@ -212,7 +213,8 @@ export function* validateImageOptions(options: ImageOptions, hasImage: boolean):
       why: 'must be at most 4 TB. A number without a unit is MB: write 256M or 1G',
       native: 'must be at most 4T',
     };
-  if (hostname && !isHostname(hostname.replaceAll(INSTANCE_PLACEHOLDER, '0'.repeat(SHORT_ID_LENGTH))))
+  const example = hostname?.replaceAll(INSTANCE_PLACEHOLDER, '0'.repeat(SHORT_ID_LENGTH));
+  if (example && !isHostname(example.replaceAll(INDEX_PLACEHOLDER, String(MAX_MEMBERS))))
     yield { at: ['hostname'], why: `${JSON.stringify(hostname)} is not a host name: use letters, digits, "-" and "."` };
   yield* validateLimits(options);
   yield* validateContainerSettings(options);

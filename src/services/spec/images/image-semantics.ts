@@ -11,8 +11,9 @@ import type { AccountDefaults, CallerDefaults } from '../account-defaults.js';
 import type { AppContainer, AppNetwork, ImageSettings } from '../app-spec.js';
 import { hasDockerSemantics } from '../app-traits.js';
 import type { FileMap } from '../common-spec.js';
+import { INDEX_PLACEHOLDER } from '../members.js';
 import type { FieldError, FieldPath } from '../spec-errors.js';
-import { imageOptionsOfParameters } from './image-options.js';
+import { INSTANCE_PLACEHOLDER, imageOptionsOfParameters } from './image-options.js';
 
 export const ROOT_USER = 'root';
 
@@ -28,6 +29,7 @@ export interface RequestedImageSettings {
 /** The part of an app or job that determines how its image runs. */
 export interface ImageWorkload extends ImageSettings {
   readonly role: string;
+  readonly hasMembers?: true | undefined;
   readonly user?: string | undefined;
   readonly container?: AppContainer | undefined;
   readonly executor?: string | undefined;
@@ -118,7 +120,9 @@ export function* validateImageSettings(
  */
 function* validateSettingsInContext(workload: ImageWorkload, at: FieldPath): Iterable<FieldError> {
   const { container, files = {}, networks = [] } = workload;
-  const { sysctls = {}, tmpfs = {} } = imageOptionsOfParameters(container?.docker?.parameters ?? []);
+  const { hostname, sysctls = {}, tmpfs = {} } = imageOptionsOfParameters(container?.docker?.parameters ?? []);
+  if (container?.type === 'MESOS' && hostname?.includes(INDEX_PLACEHOLDER) && workload.hasMembers !== true)
+    yield { at: [...at, 'hostname'], why: `only an app with "members" has an index: use ${INSTANCE_PLACEHOLDER}` };
   // Reject network sysctls on the host network. Docker containers are left to Docker Engine's own check, because a
   // parameter may select another network.
   if (container?.type === 'MESOS' && networks.every(({ mode }) => mode === 'host'))

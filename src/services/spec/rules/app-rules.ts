@@ -9,6 +9,7 @@ import { maxInstancesOf, validateAutoscale } from './autoscale-rules.js';
 import { validateConstraint } from './constraint-rules.js';
 import { validateContainer } from './container-rules.js';
 import { validateAllAgentsApp } from './instance-count.js';
+import { validateMembers } from './member-rules.js';
 import {
   validateHealthChecks,
   validateNetworks,
@@ -39,6 +40,7 @@ export function validateApp(spec: AppSpec, roles: readonly string[]): readonly F
     ...validatePorts(app),
     ...validateContainer(app),
     ...validateResidentApp(app),
+    ...validateMembers(app),
     ...validateHealthChecks(app),
     ...validateTaskCheck(app),
     ...validateReadinessChecks(app),

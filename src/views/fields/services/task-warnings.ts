@@ -1,5 +1,6 @@
 /** Warns of lost data and missing instances that a successful deployment hides, and of a hidden cause of failures. Pure. */
 
+import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { forcedKillText } from '../../../services/api/messages/failure-remedy.js';
@@ -10,6 +11,7 @@ import {
   DOCKER_STOP_GRACE_SECONDS,
   effectiveKillGraceSeconds,
   isOnHostNetwork,
+  volumeKindOf,
 } from '../../../services/spec/app-traits.js';
 import { ROOT_USER } from '../../../services/spec/images/image-semantics.js';
 import { COMPOSE_PROJECT_LABEL } from '../../../services/spec/project-spec.js';
@@ -23,6 +25,7 @@ interface TaskWarning {
     | 'full-agent'
     | 'no-agent'
     | 'data-left-behind'
+    | 'volumes-on-one-agent'
     | 'stop-unconfirmed';
   readonly message: string;
   readonly remedy: string;
@@ -41,6 +44,7 @@ export function collectTaskWarnings(report: AppReport, since?: number): readonly
     ...volumeWarnings(report),
     privilegedPortWarning(report, since),
     coverageWarning(report),
+    sharedAgentWarning(report),
   ].filter((warning) => warning !== undefined);
 }
 
@@ -68,6 +72,22 @@ function unconfirmedStopWarning({
     message: `The stop is unconfirmed: a task may still run on ${[...hosts].join(', ')}, whose agent is not connected.`,
     remedy: 'Make sure that the machine is off before you start the app on another copy of its data.',
     commands: ['mesoctl agent list'],
+  };
+}
+
+/** Warns if instances have their own volumes on one agent, because the default spread is only a preference. */
+function sharedAgentWarning({ reservations = [], spec }: AppReport): TaskWarning | undefined {
+  const isChosen = spec.hasMembers === true || spec.constraints.some(([field]) => /^@?hostname$/.test(field));
+  if (isChosen || volumeKindOf(spec) !== 'own' || spec.sharedVolumes !== undefined) return undefined;
+  const used = reservations.filter(({ isOutdated, isSpare, state }) => state === 'created' && !isSpare && !isOutdated);
+  const byAgent = [...groupBy(used, ({ place }) => place.agentId).values()];
+  const [[first, ...others] = []] = byAgent.sort((a, b) => b.length - a.length);
+  if (first === undefined || others.length === 0) return undefined;
+  return {
+    code: 'volumes-on-one-agent',
+    message: `${others.length + 1} of ${used.length} instances have their volumes on ${replaceControlChars(first.place.host)}, so they fail together.`,
+    remedy: 'If they are replicas of each other, move a volume to another agent, and then set "unique: hostname".',
+    commands: ['mesoctl volume list'],
   };
 }
 
