@@ -227,13 +227,12 @@ struct InstancesSpec {
 
 /// Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below.
 struct RouteSpec {
-  /// Sets the URL at which the app is served, such as `https://shop.example.com/api`.
+  /// Sets the URL at which the app is served, such as `https://shop.example.com/api`. With `strip_path: true` beside it, the ingress removes that path from each request before the request reaches the app.
   std::optional<std::string> url{};
   /// Sets a port on which the ingress accepts plain TCP connections for the app. A route cannot have both `listen` and `url`.
   std::optional<std::int64_t> listen{};
   /// Selects which of the app's ports receives the traffic, by name or number. The default is the first TCP port.
   Box<std::variant<std::int64_t, std::string>> port{};
-  /// Removes the route's path from each request before the request reaches the app. The default is `false`.
   std::optional<bool> strip_path{};
   /// Applies the listed Traefik middlewares to requests. Use the names under which the ingress defines the middlewares.
   Box<std::vector<std::string>> middlewares{};
@@ -266,6 +265,17 @@ struct RolloutSpec {
   static RolloutSpec from_json(const Json& json);
 };
 
+/// Adds a name such as `db-leader`, which leads to the one member that passes this check. The keys are `http` or `https` with a path, `port` (default: the first TCP port) and `interval` (default 1s).
+struct LeaderSpec {
+  std::optional<std::string> http{};
+  std::optional<std::string> https{};
+  Box<std::variant<std::int64_t, std::string>> port{};
+  std::optional<std::string> interval{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static LeaderSpec from_json(const Json& json);
+};
+
 /// The definition of an app.
 struct AppDocument {
   /// Selects the kind of workload that the document defines. Values: app.
@@ -290,7 +300,7 @@ struct AppDocument {
   std::optional<std::int64_t> priority{};
   /// Puts the workload in the named network scope. An app or job can reach an app by name if the two workloads have the same role and the same `scope`.
   std::optional<std::string> scope{};
-  /// Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.
+  /// Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run, and `{index}` with the index of a member.
   std::optional<std::string> hostname{};
   /// Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as.
   std::optional<std::string> host_user{};
@@ -372,6 +382,10 @@ struct AppDocument {
   Box<std::variant<ImageCheckSpec, bool>> image_check{};
   /// By default, mesoctl watches for failed requests to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to `false` to turn off both checks. The default is `true`.
   std::optional<bool> request_check{};
+  /// Runs up to 25 members of a service that replicates its own data, instead of `instances`. Each member has an index, a name such as `db-0` and its own volume. Updates and drains stop one member at a time.
+  std::optional<std::int64_t> members{};
+  /// Adds a name such as `db-leader`, which leads to the one member that passes this check. The keys are `http` or `https` with a path, `port` (default: the first TCP port) and `interval` (default 1s).
+  Box<LeaderSpec> leader{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static AppDocument from_json(const Json& json);
@@ -379,7 +393,7 @@ struct AppDocument {
 
 /// Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands.
 struct ScheduleSpec {
-  /// Sets when runs start, as a cron expression such as `"0 2 * * *"`.
+  /// Sets when runs start, as a cron expression such as `"0 2 * * *"`. With `enabled: false` beside it, the schedule starts no runs.
   std::string cron{};
   std::optional<std::string> name{};
   /// Sets the time zone of the cron expression, such as `Europe/Berlin`. The default is `UTC`.
@@ -388,7 +402,6 @@ struct ScheduleSpec {
   std::optional<std::string> overlap{};
   /// Limits how late a scheduled run may start. A run can be late after an outage, for example, or when the cluster is full. The default is `15m`.
   std::optional<std::string> catch_up{};
-  /// Set this key to `false` to stop the schedule from starting runs. The default is `true`.
   std::optional<bool> enabled{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
@@ -417,7 +430,7 @@ struct JobDocument {
   std::optional<std::int64_t> priority{};
   /// Puts the workload in the named network scope. An app or job can reach an app by name if the two workloads have the same role and the same `scope`.
   std::optional<std::string> scope{};
-  /// Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.
+  /// Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run, and `{index}` with the index of a member.
   std::optional<std::string> hostname{};
   /// Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as.
   std::optional<std::string> host_user{};
@@ -607,7 +620,7 @@ struct ProjectServiceSpec {
   /// Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is `50`.
   std::optional<std::int64_t> priority{};
   Box<std::variant<std::string, bool>> scope{};
-  /// Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run.
+  /// Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run, and `{index}` with the index of a member.
   std::optional<std::string> hostname{};
   /// Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as.
   std::optional<std::string> host_user{};
@@ -720,6 +733,10 @@ struct ProjectServiceSpec {
   std::optional<bool> request_check{};
   /// Puts a run back in the queue when it reaches its `timeout` limit, up to this many times. Each time, the run gets the full time limit again. The default is `0`.
   std::optional<std::int64_t> requeue{};
+  /// Runs up to 25 members of a service that replicates its own data, instead of `instances`. Each member has an index, a name such as `db-0` and its own volume. Updates and drains stop one member at a time.
+  std::optional<std::int64_t> members{};
+  /// Adds a name such as `db-leader`, which leads to the one member that passes this check. The keys are `http` or `https` with a path, `port` (default: the first TCP port) and `interval` (default 1s).
+  Box<LeaderSpec> leader{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ProjectServiceSpec from_json(const Json& json);

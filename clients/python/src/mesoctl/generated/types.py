@@ -158,13 +158,12 @@ class InstancesSpec(TypedDict):
 class RouteSpec(TypedDict):
     """Lists the addresses at which an ingress serves the app. Each item is a URL, or an object with the keys below."""
     url: NotRequired[str]
-    """Sets the URL at which the app is served, such as `https://shop.example.com/api`."""
+    """Sets the URL at which the app is served, such as `https://shop.example.com/api`. With `strip_path: true` beside it, the ingress removes that path from each request before the request reaches the app."""
     listen: NotRequired[int]
     """Sets a port on which the ingress accepts plain TCP connections for the app. A route cannot have both `listen` and `url`."""
     port: NotRequired[int | str]
     """Selects which of the app's ports receives the traffic, by name or number. The default is the first TCP port."""
     strip_path: NotRequired[bool]
-    """Removes the route's path from each request before the request reaches the app. The default is `false`."""
     middlewares: NotRequired[list[str]]
     """Applies the listed Traefik middlewares to requests. Use the names under which the ingress defines the middlewares."""
 
@@ -187,6 +186,13 @@ class RolloutSpec(TypedDict):
     """Selects what mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop."""
     on_secret_change: NotRequired[Literal["restart", "none"]]
     """Selects what happens when one of the app's secrets gets a new version. With `none`, running instances keep the old value. The default is `restart`."""
+
+class LeaderSpec(TypedDict):
+    """Adds a name such as `db-leader`, which leads to the one member that passes this check. The keys are `http` or `https` with a path, `port` (default: the first TCP port) and `interval` (default 1s)."""
+    http: NotRequired[str]
+    https: NotRequired[str]
+    port: NotRequired[int | str]
+    interval: NotRequired[str]
 
 class AppDocument(TypedDict):
     """The definition of an app."""
@@ -215,7 +221,7 @@ class AppDocument(TypedDict):
     reaches: NotRequired[list[str]]
     """Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload."""
     hostname: NotRequired[str]
-    """Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run."""
+    """Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run, and `{index}` with the index of a member."""
     host_user: NotRequired[str]
     """Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as."""
     aliases: NotRequired[list[str]]
@@ -292,13 +298,17 @@ class AppDocument(TypedDict):
     """Controls whether an instance restarts after its program exits. With `on-failure`, an instance that exits with status 0 does not restart. The default is `always`."""
     rollout: NotRequired[RolloutSpec]
     """Controls how an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and `drain` becomes 5s even for apps that would otherwise skip connection draining."""
+    members: NotRequired[int]
+    """Runs up to 25 members of a service that replicates its own data, instead of `instances`. Each member has an index, a name such as `db-0` and its own volume. Updates and drains stop one member at a time."""
+    leader: NotRequired[LeaderSpec]
+    """Adds a name such as `db-leader`, which leads to the one member that passes this check. The keys are `http` or `https` with a path, `port` (default: the first TCP port) and `interval` (default 1s)."""
     marathon: NotRequired[Any]
     """Holds settings that have no key in the native format. Write them with Marathon's key names."""
 
 class ScheduleSpec(TypedDict):
     """Sets the schedule on which runs start. Write a cron expression, an object with the keys below, or a list of several schedules. Give a schedule a `name` to refer to it in commands."""
     cron: str
-    """Sets when runs start, as a cron expression such as `"0 2 * * *"`."""
+    """Sets when runs start, as a cron expression such as `"0 2 * * *"`. With `enabled: false` beside it, the schedule starts no runs."""
     name: NotRequired[str]
     timezone: NotRequired[str]
     """Sets the time zone of the cron expression, such as `Europe/Berlin`. The default is `UTC`."""
@@ -307,7 +317,6 @@ class ScheduleSpec(TypedDict):
     catch_up: NotRequired[str]
     """Limits how late a scheduled run may start. A run can be late after an outage, for example, or when the cluster is full. The default is `15m`."""
     enabled: NotRequired[bool]
-    """Set this key to `false` to stop the schedule from starting runs. The default is `true`."""
 
 class JobDocument(TypedDict):
     """The definition of a job."""
@@ -334,7 +343,7 @@ class JobDocument(TypedDict):
     reaches: NotRequired[list[str]]
     """Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload."""
     hostname: NotRequired[str]
-    """Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run."""
+    """Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run, and `{index}` with the index of a member."""
     host_user: NotRequired[str]
     """Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as."""
     image: NotRequired[str | ImageSpec]
@@ -512,7 +521,7 @@ class ProjectServiceSpec(TypedDict):
     reaches: NotRequired[list[str]]
     """Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload."""
     hostname: NotRequired[str]
-    """Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run."""
+    """Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run, and `{index}` with the index of a member."""
     host_user: NotRequired[str]
     """Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as."""
     aliases: NotRequired[list[str]]
@@ -588,6 +597,10 @@ class ProjectServiceSpec(TypedDict):
     """Controls whether an instance restarts after its program exits. With `on-failure`, an instance that exits with status 0 does not restart. The default is `always`."""
     rollout: NotRequired[RolloutSpec]
     """Controls how an update replaces the instances. Setting any `rollout` key, except `min_ready` or `max_extra`, also changes two defaults. `min_healthy` becomes 10s for an app without a health check, and `drain` becomes 5s even for apps that would otherwise skip connection draining."""
+    members: NotRequired[int]
+    """Runs up to 25 members of a service that replicates its own data, instead of `instances`. Each member has an index, a name such as `db-0` and its own volume. Updates and drains stop one member at a time."""
+    leader: NotRequired[LeaderSpec]
+    """Adds a name such as `db-leader`, which leads to the one member that passes this check. The keys are `http` or `https` with a path, `port` (default: the first TCP port) and `interval` (default 1s)."""
     marathon: NotRequired[Any]
     """Holds settings that have no key in the native format. Write them with Marathon's key names."""
     needs: NotRequired[Mapping[str, Literal["started", "ready", "succeeded"]]]
@@ -1601,7 +1614,7 @@ class RunDocument(TypedDict):
     reaches: NotRequired[list[str]]
     """Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload."""
     hostname: NotRequired[str]
-    """Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run."""
+    """Sets the container's host name. This key applies to containers that have an image. mesoctl replaces `{instance}` in the name with the short ID of the instance or run, and `{index}` with the index of a member."""
     host_user: NotRequired[str]
     """Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as."""
     image: NotRequired[str | ImageSpec]

@@ -338,9 +338,9 @@ public final class Types {
   public static final class RouteSpec extends JsonObject {
     public RouteSpec() { }
     public RouteSpec(ObjectNode json) { super(json); }
-    /** Sets the URL at which the app is served, such as <code>https://shop.example.com/api</code>. */
+    /** Sets the URL at which the app is served, such as <code>https://shop.example.com/api</code>. With <code>strip_path: true</code> beside it, the ingress removes that path from each request before the request reaches the app. */
     public String url() { return readField("url", STRING); }
-    /** Sets the URL at which the app is served, such as <code>https://shop.example.com/api</code>. */
+    /** Sets the URL at which the app is served, such as <code>https://shop.example.com/api</code>. With <code>strip_path: true</code> beside it, the ingress removes that path from each request before the request reaches the app. */
     public RouteSpec url(String value) { set("url", value); return this; }
     /** Sets a port on which the ingress accepts plain TCP connections for the app. A route cannot have both <code>listen</code> and <code>url</code>. */
     public Long listen() { return readField("listen", LONG); }
@@ -352,9 +352,7 @@ public final class Types {
     public RouteSpec port(long value) { set("port", value); return this; }
     /** Selects which of the app's ports receives the traffic, by name or number. The default is the first TCP port. */
     public RouteSpec port(String value) { set("port", value); return this; }
-    /** Removes the route's path from each request before the request reaches the app. The default is <code>false</code>. */
     public Boolean stripPath() { return readField("strip_path", BOOLEAN); }
-    /** Removes the route's path from each request before the request reaches the app. The default is <code>false</code>. */
     public RouteSpec stripPath(boolean value) { set("strip_path", value); return this; }
     /** Applies the listed Traefik middlewares to requests. Use the names under which the ingress defines the middlewares. */
     public List<String> middlewares() { return readField("middlewares", listOf(STRING)); }
@@ -402,6 +400,21 @@ public final class Types {
     public String onSecretChange() { return readField("on_secret_change", STRING); }
     /** Selects what happens when one of the app's secrets gets a new version. With <code>none</code>, running instances keep the old value. The default is <code>restart</code>. Values: <code>restart</code>, <code>none</code>. */
     public RolloutSpec onSecretChange(String value) { set("on_secret_change", value); return this; }
+  }
+
+  /** Adds a name such as <code>db-leader</code>, which leads to the one member that passes this check. The keys are <code>http</code> or <code>https</code> with a path, <code>port</code> (default: the first TCP port) and <code>interval</code> (default 1s). */
+  public static final class LeaderSpec extends JsonObject {
+    public LeaderSpec() { }
+    public LeaderSpec(ObjectNode json) { super(json); }
+    public String http() { return readField("http", STRING); }
+    public LeaderSpec http(String value) { set("http", value); return this; }
+    public String https() { return readField("https", STRING); }
+    public LeaderSpec https(String value) { set("https", value); return this; }
+    public JsonNode port() { return readField("port", NODE); }
+    public LeaderSpec port(long value) { set("port", value); return this; }
+    public LeaderSpec port(String value) { set("port", value); return this; }
+    public String interval() { return readField("interval", STRING); }
+    public LeaderSpec interval(String value) { set("interval", value); return this; }
   }
 
   /** The definition of an app. */
@@ -476,9 +489,9 @@ public final class Types {
     public AppDocument reaches(List<String> value) { set("reaches", value); return this; }
     /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public AppDocument addReaches(String value) { appendItem("reaches", value); return this; }
-    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run, and <code>{index}</code> with the index of a member. */
     public String hostname() { return readField("hostname", STRING); }
-    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run, and <code>{index}</code> with the index of a member. */
     public AppDocument hostname(String value) { set("hostname", value); return this; }
     /** Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as. */
     public String hostUser() { return readField("host_user", STRING); }
@@ -690,6 +703,14 @@ public final class Types {
     public RolloutSpec rollout() { return readField("rollout", objectOf(RolloutSpec::new)); }
     /** Controls how an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and <code>drain</code> becomes 5s even for apps that would otherwise skip connection draining. */
     public AppDocument rollout(RolloutSpec value) { set("rollout", value); return this; }
+    /** Runs up to 25 members of a service that replicates its own data, instead of <code>instances</code>. Each member has an index, a name such as <code>db-0</code> and its own volume. Updates and drains stop one member at a time. */
+    public Long members() { return readField("members", LONG); }
+    /** Runs up to 25 members of a service that replicates its own data, instead of <code>instances</code>. Each member has an index, a name such as <code>db-0</code> and its own volume. Updates and drains stop one member at a time. */
+    public AppDocument members(long value) { set("members", value); return this; }
+    /** Adds a name such as <code>db-leader</code>, which leads to the one member that passes this check. The keys are <code>http</code> or <code>https</code> with a path, <code>port</code> (default: the first TCP port) and <code>interval</code> (default 1s). */
+    public LeaderSpec leader() { return readField("leader", objectOf(LeaderSpec::new)); }
+    /** Adds a name such as <code>db-leader</code>, which leads to the one member that passes this check. The keys are <code>http</code> or <code>https</code> with a path, <code>port</code> (default: the first TCP port) and <code>interval</code> (default 1s). */
+    public AppDocument leader(LeaderSpec value) { set("leader", value); return this; }
     /** Holds settings that have no key in the native format. Write them with Marathon's key names. */
     public JsonNode marathon() { return readField("marathon", NODE); }
     /** Holds settings that have no key in the native format. Write them with Marathon's key names. */
@@ -700,9 +721,9 @@ public final class Types {
   public static final class ScheduleSpec extends JsonObject {
     public ScheduleSpec() { }
     public ScheduleSpec(ObjectNode json) { super(json); }
-    /** Sets when runs start, as a cron expression such as <code>"0 2 * * *"</code>. */
+    /** Sets when runs start, as a cron expression such as <code>"0 2 * * *"</code>. With <code>enabled: false</code> beside it, the schedule starts no runs. */
     public String cron() { return readField("cron", STRING); }
-    /** Sets when runs start, as a cron expression such as <code>"0 2 * * *"</code>. */
+    /** Sets when runs start, as a cron expression such as <code>"0 2 * * *"</code>. With <code>enabled: false</code> beside it, the schedule starts no runs. */
     public ScheduleSpec cron(String value) { set("cron", value); return this; }
     public String name() { return readField("name", STRING); }
     public ScheduleSpec name(String value) { set("name", value); return this; }
@@ -718,9 +739,7 @@ public final class Types {
     public String catchUp() { return readField("catch_up", STRING); }
     /** Limits how late a scheduled run may start. A run can be late after an outage, for example, or when the cluster is full. The default is <code>15m</code>. */
     public ScheduleSpec catchUp(String value) { set("catch_up", value); return this; }
-    /** Set this key to <code>false</code> to stop the schedule from starting runs. The default is <code>true</code>. */
     public Boolean enabled() { return readField("enabled", BOOLEAN); }
-    /** Set this key to <code>false</code> to stop the schedule from starting runs. The default is <code>true</code>. */
     public ScheduleSpec enabled(boolean value) { set("enabled", value); return this; }
   }
 
@@ -792,9 +811,9 @@ public final class Types {
     public JobDocument reaches(List<String> value) { set("reaches", value); return this; }
     /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public JobDocument addReaches(String value) { appendItem("reaches", value); return this; }
-    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run, and <code>{index}</code> with the index of a member. */
     public String hostname() { return readField("hostname", STRING); }
-    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run, and <code>{index}</code> with the index of a member. */
     public JobDocument hostname(String value) { set("hostname", value); return this; }
     /** Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as. */
     public String hostUser() { return readField("host_user", STRING); }
@@ -1277,9 +1296,9 @@ public final class Types {
     public ProjectServiceSpec reaches(List<String> value) { set("reaches", value); return this; }
     /** Lets this workload reach apps by name in the listed projects or network scopes. Those apps must have the same role as this workload. */
     public ProjectServiceSpec addReaches(String value) { appendItem("reaches", value); return this; }
-    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run, and <code>{index}</code> with the index of a member. */
     public String hostname() { return readField("hostname", STRING); }
-    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run. */
+    /** Sets the container's host name. This key applies to containers that have an image. mesoctl replaces <code>{instance}</code> in the name with the short ID of the instance or run, and <code>{index}</code> with the index of a member. */
     public ProjectServiceSpec hostname(String value) { set("hostname", value); return this; }
     /** Selects which user on the agent's machine owns the container. This key applies to containers that have an image. If you omit this key, an existing workload keeps its host user. For a new workload, the default is the first of the users that your account is allowed to run tasks as. */
     public String hostUser() { return readField("host_user", STRING); }
@@ -1487,6 +1506,14 @@ public final class Types {
     public RolloutSpec rollout() { return readField("rollout", objectOf(RolloutSpec::new)); }
     /** Controls how an update replaces the instances. Setting any <code>rollout</code> key, except <code>min_ready</code> or <code>max_extra</code>, also changes two defaults. <code>min_healthy</code> becomes 10s for an app without a health check, and <code>drain</code> becomes 5s even for apps that would otherwise skip connection draining. */
     public ProjectServiceSpec rollout(RolloutSpec value) { set("rollout", value); return this; }
+    /** Runs up to 25 members of a service that replicates its own data, instead of <code>instances</code>. Each member has an index, a name such as <code>db-0</code> and its own volume. Updates and drains stop one member at a time. */
+    public Long members() { return readField("members", LONG); }
+    /** Runs up to 25 members of a service that replicates its own data, instead of <code>instances</code>. Each member has an index, a name such as <code>db-0</code> and its own volume. Updates and drains stop one member at a time. */
+    public ProjectServiceSpec members(long value) { set("members", value); return this; }
+    /** Adds a name such as <code>db-leader</code>, which leads to the one member that passes this check. The keys are <code>http</code> or <code>https</code> with a path, <code>port</code> (default: the first TCP port) and <code>interval</code> (default 1s). */
+    public LeaderSpec leader() { return readField("leader", objectOf(LeaderSpec::new)); }
+    /** Adds a name such as <code>db-leader</code>, which leads to the one member that passes this check. The keys are <code>http</code> or <code>https</code> with a path, <code>port</code> (default: the first TCP port) and <code>interval</code> (default 1s). */
+    public ProjectServiceSpec leader(LeaderSpec value) { set("leader", value); return this; }
     /** Holds settings that have no key in the native format. Write them with Marathon's key names. */
     public JsonNode marathon() { return readField("marathon", NODE); }
     /** Holds settings that have no key in the native format. Write them with Marathon's key names. */
