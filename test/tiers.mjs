@@ -67,6 +67,18 @@ export const SYSTEM_TIERS = [
     hasPrivateNetwork: true,
   },
   {
+    name: 'replicas',
+    summary: 'the examples of databases that replicate themselves survive power cuts, partitions, releases and drains',
+    needs: [
+      ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'buildah', 'mmdebstrap'],
+      ...['micromamba', 'restic'],
+    ],
+    conda: { 'minio-server': 2025 },
+    installers: ['replicas/install-postgres.ts'],
+    hasLongForm: true,
+    hasPrivateNetwork: true,
+  },
+  {
     name: 'frameworks',
     summary: 'Singularity, Toil, task_processing and libmesos, as published, through failovers and restarts',
     needs: [...DOCKER, 'micromamba', 'maven', 'zookeeper', 'libsvn1', 'libsasl2-modules', 'openssl', 'curl'],
@@ -387,6 +399,7 @@ export const JOBS = {
       'languages',
     ],
     ...['engines', 'guides', 'journey', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
+    'replicas',
   ],
 };
 

@@ -18,6 +18,7 @@ export const CLIENTS = 'clients';
 export class Network {
   readonly #prefix: string;
   readonly #nodes: string[] = [];
+  readonly #nodeOfAlias = new Map<string, string>();
   readonly #addressOf: AddressPlan;
 
   private constructor(name: string, addressOf: AddressPlan) {
@@ -60,6 +61,15 @@ export class Network {
     this.#connect(name);
   }
 
+  /** Gives `node` a second name, for a daemon that runs on the same machine as another. */
+  addAlias(alias: string, node: string): void {
+    this.#nodeOfAlias.set(alias, node);
+  }
+
+  #nodeOf(name: string): string {
+    return this.#nodeOfAlias.get(name) ?? name;
+  }
+
   #connect(name: string): void {
     this.#nodes.push(name);
     const namespace = this.namespaceOf(name);
@@ -88,7 +98,7 @@ export class Network {
   }
 
   ipOf(name: string): string {
-    return this.#addressOf(name, this.#nodes.indexOf(name));
+    return this.#addressOf(this.#nodeOf(name), this.#nodes.indexOf(this.#nodeOf(name)));
   }
 
   /** Adds or removes a node's IP address. Removing it also removes its routes. */
@@ -132,7 +142,7 @@ export class Network {
   /** Outgoing packets are dropped at the node's end of the veth pair, and incoming ones at the switch's end. */
   #setLoss(action: 'add' | 'del', name: string, cut: Cut): void {
     const loss = action === 'add' ? ['root', 'blackhole'] : ['root'];
-    const port = `p${this.#nodes.indexOf(name) + 1}`;
+    const port = `p${this.#nodes.indexOf(this.#nodeOf(name)) + 1}`;
     if (cut !== 'in') run('tc', '-n', this.namespaceOf(name), 'qdisc', action, 'dev', 'eth0', ...loss);
     if (cut !== 'out') run('tc', '-n', this.#switch, 'qdisc', action, 'dev', port, ...loss);
   }
@@ -143,7 +153,7 @@ export class Network {
 
   /** Returns the name of the node's network namespace, as `ip` takes it. */
   namespaceOf(name: string): string {
-    return `${this.#prefix}-${name}`;
+    return `${this.#prefix}-${this.#nodeOf(name)}`;
   }
 
   #in(namespace: string, ...args: readonly string[]): void {

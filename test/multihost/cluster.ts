@@ -45,6 +45,8 @@ interface MultihostOptions {
   readonly masters: 1 | 3;
   /** The names of the agents. The default is AGENTS. */
   readonly agents?: readonly string[];
+  /** Each agent runs on the machine of the master with the same position in its list. */
+  readonly isColocated?: boolean;
   /** With this file, the daemons follow `site.setClock`. */
   readonly clockFile?: string;
   /** The build of the daemons and commands. The default is this checkout. */
@@ -61,10 +63,11 @@ export class MultihostCluster {
   readonly #commands: CommandHost;
   readonly #tokens = new Map<User, string>();
 
-  constructor({ agents = AGENTS, clockFile, masters, release }: MultihostOptions) {
+  constructor({ agents = AGENTS, clockFile, isColocated = false, masters, release }: MultihostOptions) {
     this.masters = MASTERS.slice(0, masters);
     this.agents = agents;
-    this.network = Network.createAroundTest([...this.masters, ...agents]);
+    this.network = Network.createAroundTest([...this.masters, ...(isColocated ? [] : agents)]);
+    if (isColocated) for (const [index, name] of agents.entries()) this.network.addAlias(name, MASTERS[index] ?? name);
     this.site = new NamespacedCluster(this.network, clockFile);
     this.site.binPath = release?.binPath;
     this.#commands = new CommandHost(release && { root: release.dir });

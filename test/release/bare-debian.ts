@@ -7,7 +7,7 @@ import { execa } from 'execa';
 /** The cache directory that test/vm/guest.sh also uses. */
 export const GUEST_CACHE = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'mesoctl-vm');
 /** The release of this machine. Its mirror also serves the others. */
-const SUITE = 'bookworm';
+export const SUITE = 'bookworm';
 
 /**
  * Resolves with the root directory of a minimal Debian plus `packages`. Do not modify it. Requires root and mmdebstrap.
@@ -15,15 +15,7 @@ const SUITE = 'bookworm';
 export async function bareDebian(packages: readonly string[] = [], suite = SUITE): Promise<string> {
   const directory = join(GUEST_CACHE, [suite, ...packages].join('+'));
   if (existsSync(directory)) return directory;
-  const targets = await execa('apt-get', [
-    'indextargets',
-    '--format',
-    '$(REPO_URI)',
-    `Codename: ${SUITE}`,
-    'Origin: Debian',
-  ]);
-  const [mirror] = targets.stdout.split('\n');
-  if (!mirror) throw new Error(`apt has no mirror for Debian ${SUITE}. Run apt-get update`);
+  const mirror = await findDebianMirror();
   mkdirSync(GUEST_CACHE, { recursive: true });
   const fresh = mkdtempSync(`${directory}.`);
   chmodSync(fresh, 0o755);
@@ -40,4 +32,18 @@ export async function bareDebian(packages: readonly string[] = [], suite = SUITE
     rmSync(fresh, { recursive: true, force: true });
   }
   return directory;
+}
+
+/** Resolves with the URL from which this machine's apt installs Debian's packages. */
+export async function findDebianMirror(): Promise<string> {
+  const targets = await execa('apt-get', [
+    'indextargets',
+    '--format',
+    '$(REPO_URI)',
+    `Codename: ${SUITE}`,
+    'Origin: Debian',
+  ]);
+  const [mirror] = targets.stdout.split('\n');
+  if (!mirror) throw new Error(`apt has no mirror for Debian ${SUITE}. Run apt-get update`);
+  return mirror;
 }
