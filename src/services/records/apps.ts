@@ -114,6 +114,8 @@ export type AppEventType =
   /** A task was killed because of a failure, such as a failed health check, or by a party other than the scheduler. */
   | 'killed'
   | 'exited'
+  /** The leader name of an app with members moved, or leads to no member. */
+  | 'leader'
   | 'unreachable';
 
 export interface AppEvent {

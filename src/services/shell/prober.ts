@@ -84,7 +84,7 @@ export class Prober {
   }
 
   #open(target: ProbeTarget, check: Check): Watch {
-    const dueMs = this.#nowMs + (check.check === 'readiness' ? 0 : Math.min(intervalMsOf(check), FIRST_AFTER_MS));
+    const dueMs = this.#nowMs + (typeof check.check === 'number' ? Math.min(intervalMsOf(check), FIRST_AFTER_MS) : 0);
     const watch: Watch = { target, check, dueMs, timer: undefined, isOver: false };
     watch.timer = this.#due.arm(dueMs, watch);
     return watch;
@@ -161,7 +161,13 @@ export class Prober {
         if (!this.#shutdown.signal.aborted) this.#options.post(found);
       });
     const { incarnation, instanceId } = target;
-    this.#found.push({ instanceId, incarnation, check: check.check, ...result });
+    this.#found.push({
+      instanceId,
+      incarnation,
+      check: check.check,
+      ...result,
+      ...(check.check === 'leader' && { target }),
+    });
   }
 
   #warnOfOverload(lateMs: number): void {

@@ -143,12 +143,10 @@ export async function runSchedulingTerm(
   const images = new ImageCalls(operator);
   const pull = async (effect: PullEffect) =>
     post({ kind: 'image-pulled', id: effect.id, failure: await images.pull(effect, signal) });
-  const prober = new Prober({
-    clock,
-    logger,
-    ipOf: (id) => agents.ipOf(id),
-    post: (results) => post({ kind: 'probed', results }),
-  });
+  const createProber = () =>
+    new Prober({ clock, logger, ipOf: (id) => agents.ipOf(id), post: (results) => post({ kind: 'probed', results }) });
+  // Leader checks have their own prober, so that a failover does not wait behind overdue health checks.
+  const probers = { probe: createProber(), 'probe-leader': createProber() };
   const gate = new FeatureGate({
     machine,
     listMasters: async (deadline) => (await operator.members({ signal: deadline })).members.members ?? [],
@@ -180,7 +178,7 @@ export async function runSchedulingTerm(
     writer,
     answer: (effect) => dispatcher.answer(effect),
     perform: (effect) =>
-      performOne(effect, { changes, claim, dispatcher, framework, logger, prober, pull, scopes, startSecretWatch }),
+      performOne(effect, { changes, claim, dispatcher, framework, logger, probers, pull, scopes, startSecretWatch }),
     onFatal: fail,
   });
   try {
@@ -230,7 +228,7 @@ export async function runSchedulingTerm(
     onReady(undefined);
     loop.stop();
     over.abort(new MesoError('NOT_LEADER', 'this process is no longer the active scheduler'));
-    prober.close();
+    for (const prober of Object.values(probers)) prober.close();
     dispatcher.close();
     operator.close();
   }
@@ -248,7 +246,7 @@ interface Parts {
   readonly dispatcher: RequestDispatcher;
   readonly framework: FrameworkConnection;
   readonly logger: Logger;
-  readonly prober: Prober;
+  readonly probers: Readonly<Record<'probe' | 'probe-leader', Prober>>;
   readonly pull: (effect: PullEffect) => Promise<void>;
   readonly scopes: ScopePublisher;
   readonly startSecretWatch: () => void;
@@ -256,7 +254,7 @@ interface Parts {
 
 function performOne(
   effect: ShellEffect,
-  { changes, claim, dispatcher, framework, logger, prober, pull, scopes, startSecretWatch }: Parts,
+  { changes, claim, dispatcher, framework, logger, probers, pull, scopes, startSecretWatch }: Parts,
 ): void {
   switch (effect.kind) {
     case 'publish':
@@ -272,7 +270,8 @@ function performOne(
       void pull(effect);
       return;
     case 'probe':
-      prober.watch(effect.target);
+    case 'probe-leader':
+      probers[effect.kind].watch(effect.target);
       return;
     case 'watch-secrets':
       startSecretWatch();

@@ -8,6 +8,7 @@ import type { JobSchedulerHooks } from '../../../src/services/core/protocol/job-
 import type { JobChange, JobChangeResult } from '../../../src/services/core/protocol/job-protocol.js';
 import type {
   AppChangeResult,
+  ProbeTarget,
   ServicesChange,
   ServicesEffect,
   ServicesEvent,
@@ -15,7 +16,7 @@ import type {
 } from '../../../src/services/core/protocol/protocol.js';
 import { storedRecordIdOf } from '../../../src/services/core/protocol/record-name.js';
 import { ServicesCore, type ServicesCoreOptions } from '../../../src/services/core/services-core.js';
-import type { Instance } from '../../../src/services/records/instances.js';
+import { type Instance, taskIdOf } from '../../../src/services/records/instances.js';
 import { FakeCluster } from './cluster.js';
 import { FakeSecrets } from './fake-secrets.js';
 import { measureNothing, simpleMatch } from './simple-match.js';
@@ -53,6 +54,9 @@ export interface ServicesSimulationOptions {
   readonly crashes?: (effect: ServicesEffect) => boolean;
 }
 
+/** How a member responds to its leader check: with status 200, with status 503, or not at all. */
+export type LeaderResponse = 'passes' | 'fails' | 'silent';
+
 class Crash extends Error {}
 
 export class ServicesSimulation {
@@ -63,6 +67,8 @@ export class ServicesSimulation {
   readonly stored = new Map<string, StoredRecord>();
   readonly answers = new Map<number, AppChangeResult>();
   readonly jobAnswers = new Map<number, JobChangeResult>();
+  /** The leader checks that the current process runs, by instance id. */
+  readonly leaderProbes = new Map<string, ProbeTarget>();
   core: ServicesCore;
   elapsedMs = 0;
   /** The offset of the wall clock from virtual time, in ms. */
@@ -90,6 +96,7 @@ export class ServicesSimulation {
   /** Starts a new scheduler process from the stored records. */
   restart(): void {
     this.crashCount++;
+    this.leaderProbes.clear();
     this.#events = [];
     this.cluster.disconnect();
     this.secrets.watch(undefined);
@@ -99,6 +106,21 @@ export class ServicesSimulation {
 
   post(...events: readonly ServicesEvent[]): void {
     this.#events.push(...events);
+  }
+
+  /**
+   * Posts one result for each running leader check, except where `respond` returns undefined. The name may need two
+   * rounds to move, because the new leader must pass after its predecessor has stopped passing.
+   */
+  answerLeaderChecks(respond: (member: { instanceId: string; taskId: string }) => LeaderResponse | undefined): void {
+    const results = [...this.leaderProbes.values()].flatMap((target) => {
+      const { instanceId, incarnation } = target;
+      const response = respond({ instanceId, taskId: taskIdOf({ id: instanceId, incarnation }) });
+      if (response === undefined) return [];
+      const status = { passes: 200, fails: 503, silent: undefined }[response];
+      return { instanceId, incarnation, check: 'leader' as const, target, isGood: response === 'passes', status };
+    });
+    this.post({ kind: 'probed', results });
   }
 
   ask(change: ServicesChange, by: { readonly principal?: string } = {}): number {
@@ -254,6 +276,10 @@ export class ServicesSimulation {
         break;
       case 'free-resources':
         cluster.freeResources(effect.agentId, effect.operations);
+        break;
+      case 'probe-leader':
+        if (effect.target.checks.length === 0) this.leaderProbes.delete(effect.target.instanceId);
+        else this.leaderProbes.set(effect.target.instanceId, effect.target);
         break;
       case 'roles':
         cluster.setRoles(effect.roles);

@@ -23,6 +23,7 @@ import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
 import { publishesBackends, withLastAddresses } from '../decisions/backends.js';
 import { drainSecondsOf } from '../decisions/draining.js';
 import { marathonConditionOf } from '../events/condition.js';
+import { recordLeaderEvent } from '../events/leader-events.js';
 import { publishEvent, publishInstanceChange, publishStatusUpdate } from '../events/publish.js';
 import { recordInstanceEvent } from '../events/record-events.js';
 import { launchedSecretVersions } from '../model/pinned-versions.js';
@@ -38,7 +39,7 @@ const NO_RESULTS: Instance['health'] = [];
 
 /** Replaces an instance record, publishes the resulting events, and marks the app for reconciliation if needed. */
 export function put(context: ServicesContext, appEntry: AppEntry, given: Instance): Instance {
-  const isBackend = given.isReady && publishesBackends(appEntry.app.spec);
+  const isBackend = (given.isReady || given.isLeader === true) && publishesBackends(appEntry.app.spec);
   const instance = isBackend ? withLastAddresses(context.state, appEntry.appOf(given.configId)?.spec, given) : given;
   if (instance !== given) context.outbox.put({ kind: 'instance', instance });
   const before = appEntry.instances.get(instance.id);
@@ -55,6 +56,14 @@ export function put(context: ServicesContext, appEntry: AppEntry, given: Instanc
     (instanceStatusOf(instance) === 'leaving' &&
       (before.isReady !== instance.isReady || before.task !== instance.task)) ||
     (appEntry.slots?.dirty.size ?? 0) > 0
+  )
+    context.changed.add(instance.appId);
+  // The reconciler starts and stops leader checks, and stops the leader last.
+  const isLeaderChanged = before?.isLeader !== instance.isLeader;
+  if (isLeaderChanged) context.outbox.put({ kind: 'instance', instance });
+  if (
+    appEntry.app.spec.leader &&
+    (isLeaderChanged || before?.phase !== instance.phase || before.task !== instance.task)
   )
     context.changed.add(instance.appId);
   if (before === undefined || marathonConditionOf(before) !== marathonConditionOf(instance))
@@ -340,6 +349,7 @@ function cleanUpTask(context: ServicesContext, instance: Instance): void {
   if (instance.place !== undefined)
     context.portCooldown.add(instance.place.agentId, instance.place.ports, context.now.monotonicMs);
   endProbes(context, instance);
+  if (instance.isLeader) recordLeaderEvent(context, instance.appId, { cause: 'ended', members: [instance.id] });
 }
 
 function wasStored({ place, incarnation }: Instance): boolean {

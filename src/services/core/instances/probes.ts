@@ -40,13 +40,15 @@ function checksOf(appEntry: AppEntry, instance: Instance): readonly Check[] {
   const agentCheck = agentCheckIndexOf(spec, instance.place);
   const health = spec.healthChecks.flatMap((definition, check): Check[] => {
     const address =
-      isSchedulerCheck(definition) && check !== agentCheck ? addressOf(spec, instance, definition) : undefined;
+      isSchedulerCheck(definition) && check !== agentCheck ? probeAddressOf(spec, instance, definition) : undefined;
     return address === undefined ? [] : [{ check, ...address, definition }];
   });
   const [readiness] = spec.readinessChecks;
   if (readiness === undefined || instance.readiness?.isReady !== false) return health;
   const ports = declaredPortsOf(spec);
-  const address = addressOf(spec, instance, { portIndex: ports.findIndex(({ name }) => name === readiness.portName) });
+  const address = probeAddressOf(spec, instance, {
+    portIndex: ports.findIndex(({ name }) => name === readiness.portName),
+  });
   return address === undefined ? health : [...health, { check: 'readiness', ...address, definition: readiness }];
 }
 
@@ -54,7 +56,7 @@ function checksOf(appEntry: AppEntry, instance: Instance): readonly Check[] {
  * Returns the address to probe. A check that was not delegated falls back to an agent-local address, which the prober
  * uses only on the task's own machine.
  */
-function addressOf(
+export function probeAddressOf(
   spec: AppSpec,
   { place, task }: Instance,
   check: Pick<HealthCheck, 'port' | 'portIndex'>,

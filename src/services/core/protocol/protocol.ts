@@ -24,7 +24,7 @@ import type { Reservation } from '../../records/reservations.js';
 import type { KnownIngress } from '../../records/routes.js';
 import type { TrafficReport } from '../../records/traffic.js';
 import type { UnreachableWriter } from '../../records/unreachable-writers.js';
-import type { AppSpec, HealthCheck, ReadinessCheck } from '../../spec/app-spec.js';
+import type { AppSpec, HealthCheck, LeaderCheck, ReadinessCheck } from '../../spec/app-spec.js';
 import type { ImageDigests } from '../../spec/image-digests.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import type { FieldPath, SpecErrors } from '../../spec/spec-errors.js';
@@ -179,8 +179,10 @@ export type ClaimResult =
 export interface ProbeResult {
   readonly instanceId: string;
   readonly incarnation: number;
-  /** Index into `healthChecks`, or 'readiness'. */
-  readonly check: number | 'readiness';
+  /** Index into `healthChecks`, or the kind of another check. */
+  readonly check: number | 'readiness' | 'leader';
+  /** Set for a leader check: the target of the `probe-leader` effect that the result belongs to. */
+  readonly target?: ProbeTarget | undefined;
   readonly isGood: boolean;
   /** True if the host did not respond at all. A refused connection or any HTTP status counts as a response. */
   readonly isSilent?: true | undefined;
@@ -428,6 +430,8 @@ export type ServicesEffect =
     }
   /** Replaces all probes of an instance. An empty list of checks stops probing. */
   | { readonly type: 'now'; readonly kind: 'probe'; readonly target: ProbeTarget }
+  /** Like `probe`, for the leader check of a member. Neither effect replaces the probes of the other. */
+  | { readonly type: 'now'; readonly kind: 'probe-leader'; readonly target: ProbeTarget }
   | {
       readonly type: 'now';
       readonly kind: 'log';
@@ -452,12 +456,12 @@ export interface ProbeTarget {
   readonly incarnation: number;
   readonly agentId?: string | undefined;
   readonly checks: readonly {
-    readonly check: number | 'readiness';
+    readonly check: ProbeResult['check'];
     readonly host: string;
     readonly port: number;
     /** Set if `host` identifies the task only on its agent's machine. */
     readonly isAgentLocal?: true | undefined;
-    readonly definition: HealthCheck | ReadinessCheck;
+    readonly definition: HealthCheck | ReadinessCheck | (LeaderCheck & { readonly timeoutSeconds: number });
   }[];
 }
 

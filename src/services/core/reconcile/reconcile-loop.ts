@@ -20,6 +20,7 @@ import { withoutHeldStops } from '../rollouts/ingress-holds.js';
 import { advanceRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { updateReadiness } from '../status/health.js';
+import { syncLeaderProbes } from '../status/leader-check.js';
 import { startUnreachableTimers } from '../status/status-updates.js';
 import type { ServicesContext } from '../step/context.js';
 import { keepOldestHomes, withRoomAtHome } from '../volumes/host-paths.js';
@@ -98,6 +99,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
     if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
     else stopInstance(context, appEntry, { ...instance, isRetired: true }, drainMsOf(appEntry));
   }
+  syncLeaderProbes(context, appEntry);
   const allowed = holdSecondWriters(context, appEntry, launch);
   // Apps whose instances are bound to agents have no per-pass queue limit, so that one agent's instances cannot block
   // another's.

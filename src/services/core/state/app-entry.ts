@@ -11,7 +11,7 @@ import { MAX_RECENT_AGENTS, type RecentAgent } from '../../records/instances.js'
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AgentUpdate, ReconcileDecision } from '../model/records.js';
 import type { ScopeAddresses } from '../model/scope-index.js';
-import type { StoredRecord } from '../protocol/protocol.js';
+import type { ProbeTarget, StoredRecord } from '../protocol/protocol.js';
 import type { AgentSlots } from './agent-slots.js';
 import { InstanceIndex } from './instance-index.js';
 import { KillUsage } from './kill-usage.js';
@@ -51,6 +51,13 @@ interface HomeWait {
   readonly expired: readonly string[];
 }
 
+/** The running leader check of one member. It is not stored. */
+interface LeaderProbe {
+  readonly target: ProbeTarget;
+  /** Whether the latest probe passed. Undefined before the first result. */
+  hasPassed?: boolean;
+}
+
 /** Receives each change of an instance. `before` is undefined for an addition, `after` for a removal. */
 export type InstanceListener = (appEntry: AppEntry, before: Instance | undefined, after: Instance | undefined) => void;
 
@@ -69,6 +76,10 @@ export class AppEntry {
   readonly runningSinceMs = new Map<string, number>();
   /** Instances that were stored as unreachable and have not been reported alive since the takeover. They are loaded as running. */
   readonly storedAsUnreachable = new Set<string>();
+  /** The leader checks that the shell runs, by instance id. */
+  readonly leaderProbes = new Map<string, LeaderProbe>();
+  /** True from when several members pass the leader check until one passes alone. */
+  isLeaderContested = false;
   /** Instances that were killed for a failure, and whose replacements are not queued yet. */
   killedForFailure: Instance[] = [];
   app: App;

@@ -23,8 +23,9 @@ export class BackendChanges {
   }
 
   /** Ignores the most frequent change: a ready instance passes another check. */
-  instanceChanged(before: Instance | undefined, { appId, isReady, phase, task }: Instance): void {
-    if (!isReady || before?.isReady !== true || before.phase !== phase || before.task !== task) this.appChanged(appId);
+  instanceChanged(before: Instance | undefined, { appId, isLeader, isReady, phase, task }: Instance): void {
+    const isSame = before?.phase === phase && before.task === task && before.isLeader === isLeader;
+    if (!isReady || !isSame || !before.isReady) this.appChanged(appId);
   }
 
   agentChanged(agentId: string): void {

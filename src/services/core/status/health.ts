@@ -30,11 +30,16 @@ import type { AppEntry } from '../state/app-entry.js';
 import type { ProbeOutcome } from '../state/probed-tasks.js';
 import type { ServicesContext } from '../step/context.js';
 import { mayBePaused } from '../volumes/backups.js';
+import { handleLeaderResult } from './leader-check.js';
 
 const NO_RESULT: HealthResult = { isAlive: false, consecutiveFailures: 0 };
 const MAX_COMMAND_LENGTH = 100;
 
 export function handleProbeResult(context: ServicesContext, result: ProbeResult): void {
+  if (result.check === 'leader') {
+    handleLeaderResult(context, result);
+    return;
+  }
   const instance = context.state.instance(result.instanceId);
   if (instance === undefined || instance.incarnation !== result.incarnation || instance.phase !== 'running') return;
   const appEntry = context.state.appEntry(instance.appId);

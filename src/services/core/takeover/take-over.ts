@@ -178,6 +178,7 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
     isHealthy: isReady || undefined,
     hasBeenReady,
     isReady,
+    isLeader: stored.isLeader,
   });
   context.changed.add(appId);
   if (phase === 'stopping') killAfterDrain(context, appEntry, stored, drainMsOf(appEntry));
