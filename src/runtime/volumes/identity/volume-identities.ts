@@ -41,6 +41,8 @@ interface Changes extends Pick<StoredIdentity, 'emptiedAt' | 'hadFiles' | 'writt
   readonly marks?: 'backedUpAt' | 'emptiedAt' | 'importedAt';
 }
 
+const EMPTIED: Changes = { marks: 'emptiedAt', hadFiles: false };
+
 interface Entry {
   readonly volume: Volume;
   readonly file: IdentityFile;
@@ -121,12 +123,23 @@ export class VolumeIdentities {
     }
   }
 
-  /** Raises the generations of volumes that have a writer, or whose last writer has just ended. */
+  /** Raises the generations of volumes that have a writer. */
   async recordWrites(volumes: readonly Volume[]): Promise<void> {
     const raise = this.#raising({ writtenAt: this.#now() });
     // Concurrent writes to a frozen disk would occupy all of Node's file system threads.
     for (const volume of volumes)
       await this.#update(volume, async (entry, stored) => entry.hasFallen || raise(entry, stored));
+    this.#report();
+  }
+
+  /** Raises a volume whose last writer has just ended. It also records an emptying, because no launch may follow. */
+  async recordLastWrite(volume: Volume): Promise<void> {
+    const writtenAt = this.#now();
+    await this.#update(volume, async (entry, stored) => {
+      if (entry.hasFallen) return;
+      if (await this.#isEmptied(volume, stored)) await this.#write(entry, stored, { ...EMPTIED, writtenAt });
+      else await this.#raising({ writtenAt })(entry, stored);
+    });
     this.#report();
   }
 
@@ -174,15 +187,18 @@ export class VolumeIdentities {
     };
   }
 
+  async #isEmptied(volume: Volume, { hadFiles }: StoredIdentity): Promise<boolean> {
+    if (hadFiles !== true || (await this.#options.hasFiles(volume, false)) !== false) return false;
+    // An import cannot finish during an operation, so one that has interfered with the search is still visible.
+    return !(await this.#options.isPartlyReplaced(volume));
+  }
+
   /** Returns the identity. If the loss cannot be written, the result has it at the generation that is on disk. */
   async #recordIfEmptied(volume: Volume): Promise<VolumeIdentity | undefined> {
     let isEmptied = false;
     const identity = await this.#update(volume, async (entry, stored) => {
-      if (stored.hadFiles !== true || (await this.#options.hasFiles(volume, false)) !== false) return;
-      // An import cannot finish during this operation, so one that has interfered with the search is still visible.
-      if (await this.#options.isPartlyReplaced(volume)) return;
-      isEmptied = true;
-      await this.#write(entry, stored, { marks: 'emptiedAt', hadFiles: false });
+      isEmptied = await this.#isEmptied(volume, stored);
+      if (isEmptied) await this.#write(entry, stored, EMPTIED);
     });
     return identity && isEmptied ? { ...identity, emptiedAt: identity.generation } : identity;
   }

@@ -22,7 +22,7 @@ export class VolumeWriters {
   #raisedAtMs = 0;
 
   constructor(
-    private readonly identities: Pick<VolumeIdentities, 'flush' | 'recordFirstFiles' | 'recordWrites'>,
+    private readonly identities: Pick<VolumeIdentities, 'flush' | 'recordFirstFiles' | 'recordLastWrite' | 'recordWrites'>,
     private readonly clock: Clock,
   ) {}
 
@@ -38,7 +38,7 @@ export class VolumeWriters {
     if (before === undefined) return;
     const written = this.#listWritten();
     // Each raise is queued at once, so that it precedes the volume's next launch, import or deletion.
-    for (const volume of before) if (!written.has(volumeKey(volume))) void this.identities.recordWrites([volume]);
+    for (const volume of before) if (!written.has(volumeKey(volume))) void this.identities.recordLastWrite(volume);
   }
 
   poll(): Promise<void> {
