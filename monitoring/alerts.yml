@@ -155,6 +155,13 @@ groups:
         annotations:
           summary: "Two tasks of {{ $labels.app }} can write to its driver volume: `mesoctl why app {{ $labels.app }}` gives the next step."
 
+      - alert: MesoctlDataLost
+        expr: max by (job, app, role) (mesoctl_services_app_problem{problem=~"data-lost|volume-abandoned"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "The volume of {{ $labels.app }} lacks data that it last wrote: `mesoctl why app {{ $labels.app }}` names the newer data."
+
       - alert: MesoctlIngressLost
         expr: max by (job, ingress) (mesoctl_services_ingress_lost) == 1
         for: 1m

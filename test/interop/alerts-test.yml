@@ -273,6 +273,10 @@ tests:
         values: "1x30"
       - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/orders", role="*", problem="second-writer"}'
         values: "1x30"
+      - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/shop/db", role="*", problem="data-lost"}'
+        values: "1x30"
+      - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/blog/db", role="*", problem="volume-abandoned"}'
+        values: "1x30"
       - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/api", role="*", problem="secret-unavailable"}'
         values: "1x30"
       - series: 'mesoctl_services_job_problem{job="s", instance="a", job_id="report", role="*", problem="secret-unavailable"}'
@@ -283,6 +287,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="MesoctlBackupAfterLoss"}', value: 1 }
           - { labels: '{alertname="MesoctlBackupStale"}', value: 1 }
+          - { labels: '{alertname="MesoctlDataLost"}', value: 2 }
           - { labels: '{alertname="MesoctlDeploymentIncomplete"}', value: 1 }
           - { labels: '{alertname="MesoctlJobBlocked"}', value: 1 }
           - { labels: '{alertname="MesoctlSecondWriter"}', value: 1 }

@@ -19,7 +19,7 @@ export default class AppRun extends BaseCommand {
     'mesoctl app run shop --port http --health-http / --route https://shop.example.com -- /opt/serve',
     'mesoctl app run cache --image redis:7 --publish 6379 --health-tcp 6379 --mem 1G',
     'mesoctl app run worker --min-healthy 10s -- /opt/worker',
-    'mesoctl app run db --image postgres:16 --secret POSTGRES_PASSWORD=db --health-cmd pg_isready -v pgdata:/var/lib/postgresql/data',
+    'mesoctl app run thumbnails --image registry.example.com/thumbnails:2 --secret S3_KEY=s3 -v cache:/var/cache/thumbnails',
   ];
   static override usage = 'NAME [flags] -- COMMAND [ARG...]';
   static override helpExtras = {

@@ -19,7 +19,7 @@ services:
     secrets: [password]
     volumes: ["data:/data"]
 secrets: {password: {file: secrets/password}}
-volumes: {data: {}}
+volumes: {data: {x-mesoctl: {protect: true}}}
 x-mesoctl: {backup: {secret: shop/backup}, release: {stable_for: 1s}}
 `,
 };

@@ -267,6 +267,22 @@ describe('writers', () => {
     expect(agent.find()?.generation).toBe(3_000);
   });
 
+  it.each([true, false])('record at their end whether the volume was emptied: %s', async (isEmptied) => {
+    const { agent, pollAt, writers } = await createWriters();
+    const file = agent.write('file');
+    await pollAt(6_000);
+    if (isEmptied) rmSync(file);
+    await pollAt(61_000);
+    expect(agent.find()?.emptiedAt).toBeUndefined();
+    agent.time.ms = 70_000;
+    writers.set('one', []);
+    await agent.directories.identities.flush();
+    expect(agent.reports.at(-1)).toMatchObject([
+      { generation: 70_000, writtenAt: 70_000, emptiedAt: isEmptied ? 70_000 : undefined },
+      { emptiedAt: undefined },
+    ]);
+  });
+
   it('do not raise an older copy that appears while they run', async () => {
     const { agent, pollAt } = await createWriters();
     const copy = join(agent.scratch, 'copy');

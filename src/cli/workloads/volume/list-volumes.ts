@@ -13,6 +13,7 @@ import { sharedVolumeIn } from '../../../services/records/reservations.js';
 import { detailFields } from '../../../views/fields/details/details.js';
 import {
   formatReservationOwner,
+  formatVolumeState,
   sortVolumes,
   VOLUME_COLUMNS,
   type VolumeRow,
@@ -139,5 +140,5 @@ function formatVolume(row: VolumeRow, { directory, error, size_bytes, used_by, u
     ['Role', row.role],
     ['ID', row.id],
   ]);
-  return formatDetails({ name: row.reference, status: row.state, fields, sections: [] }, now);
+  return formatDetails({ name: row.reference, status: formatVolumeState(row), fields, sections: [] }, now);
 }

@@ -162,7 +162,7 @@ function describeField(key: string, before: unknown, after: unknown): string {
   if (MAPS.has(key)) return `${key} ${namesOf(before ?? {}, after ?? {})}`;
   if (key === 'backup') return describeBackupChange(before, after);
   if (key === 'image') return `image ${imageText(before)} -> ${imageText(after)}`;
-  const absent = key.startsWith('marathon.') ? 'default' : undefined;
+  const absent = key.startsWith('marathon.') ? 'default' : key === 'restart' ? 'always' : undefined;
   return isPlain(before) && isPlain(after) ? `${key} ${plain(before ?? absent)} -> ${plain(after ?? absent)}` : key;
 }
 

@@ -1,4 +1,5 @@
 /** Finds the warning of a backup job that has saved a volume after a loss. Pure. */
+import { sh } from '../../../base/text/shell-word.js';
 import { BACKUP_AFTER_LOSS_STATUS } from '../../../wire/backup-task.js';
 import type { Run } from '../../records/jobs.js';
 import type { JobSpec } from '../../spec/job-spec.js';
@@ -15,6 +16,13 @@ export function diagnoseBackupAfterLoss(spec: JobSpec, runs: readonly Run[]) {
     cause: `${run.message}. See "mesoctl job logs ${run.jobId}"`,
     since: run.endedAt ?? 0,
   } as const;
+}
+
+export function adviseOnBackupAfterLoss({ id }: JobSpec) {
+  return {
+    text: 'Its log names the backup from before the loss, and the commands that restore it or accept the loss. After a restore, the next backup ends this warning.',
+    commands: [sh`mesoctl job logs ${id}`],
+  };
 }
 
 /** Whether all volumes are now caches, or the operator has accepted their losses after the run was created. */

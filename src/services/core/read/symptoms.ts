@@ -19,6 +19,7 @@ import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import { listProjects } from '../state/projects.js';
 import { assessmentOf } from './app-facts.js';
+import { adviseOnBackupAfterLoss } from './backup-loss.js';
 import { listLossProblems } from './data-losses.js';
 import { isAppSteady } from './instance-summary.js';
 import { toLeftBehindProblem } from './left-behind-problem.js';
@@ -119,11 +120,11 @@ function findJobSymptom(view: ServicesView, jobs: JobsView, job: Job, now: numbe
     role: job.spec.run.role,
     user: hostUserOf(job.spec.run),
   };
+  if (problem.code === 'backup-after-loss') return { ...symptom, advice: adviseOnBackupAfterLoss(job.spec) };
   const allRuns = jobs.runsOf(job.spec.id);
   const runs = allRuns.filter(usesJobCommand);
   const run = runs.find((one) => {
-    if (['run-failed', 'backup-stale', 'backup-after-loss'].includes(problem.code))
-      return isRunFinished(one) && one.state !== 'skipped';
+    if (['run-failed', 'backup-stale'].includes(problem.code)) return isRunFinished(one) && one.state !== 'skipped';
     const queued = problem.code === 'unplaced' ? jobs.queue.find(one.id) : undefined;
     return queued !== undefined && canNeverStart(queued);
   });

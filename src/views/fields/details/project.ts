@@ -3,7 +3,7 @@ import { formatMegabytes, shortImageName, withJobName } from '../../../base/text
 import type { ProjectSummary, ReleaseResource } from '../../../services/api/projects.js';
 import type { VolumeReport } from '../../../services/api/reports.js';
 import { describeReleaseAction, describeStep, releaseRow, severityOfVerdict } from '../services/project-rows.js';
-import { toVolumeRows } from '../services/volume-rows.js';
+import { formatVolumeState, toVolumeRows } from '../services/volume-rows.js';
 import {
   codeSpan,
   type DetailSection,
@@ -67,9 +67,9 @@ export function projectDetails({ name, release, role, rollback_to, services, ver
 /** Builds the table of a project's shared and per-instance volumes. */
 export function projectVolumeSection({ name, services }: ProjectSummary, all: readonly VolumeReport[]): DetailSection {
   const own = all.filter(({ appId }) => appId.startsWith(`/${name}:`) || services.some(({ id }) => appId === `/${id}`));
-  const rows = toVolumeRows(own).map(({ agentId, host, reference, severity, size, state }) => [
+  const rows = toVolumeRows(own).map(({ agentId, host, reference, severity, size, ...volume }) => [
     linkSpan('volumes', reference),
-    { text: state, severity },
+    { text: formatVolumeState(volume), severity },
     size === undefined ? '' : formatMegabytes(size),
     linkSpan('agents', agentId, host),
   ]);

@@ -1,5 +1,6 @@
 /** Values that the descriptions of several entities share. Pure. */
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { EXPECTED_VOLUMES_LABEL } from '../../../wire/volume-identity.js';
 import { type DetailSpan, linkSpan, timeSpan } from './details.js';
 
 /** Returns a state with its age and cause: `DRAINING for 12m: maintenance`. Omits a cause that repeats the state. */
@@ -21,7 +22,8 @@ export function formatStateLabel(state: string): string {
 }
 
 export function labelsText(labels: mesos.Labels | undefined): string | undefined {
-  return labels?.labels?.map(({ key, value }) => (value === undefined ? key : `${key}=${value}`)).join(', ');
+  const shown = labels?.labels?.filter(({ key }) => key !== EXPECTED_VOLUMES_LABEL);
+  return shown?.map(({ key, value }) => (value === undefined ? key : `${key}=${value}`)).join(', ');
 }
 
 /** Lists enum values, which the web UI shows as words so that they wrap. */

@@ -40,7 +40,7 @@ export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
   textColumn('host', 2, ({ host }) => host),
   textColumn('path', 3, ({ mount, path }) => (mount?.path ?? path) || '-'),
   textColumn('size', 2, ({ size }) => (size === undefined ? '-' : formatMegabytes(size)), { align: 'right' }),
-  textColumn('state', 1, ({ openLoss, state }) => (openLoss?.isHeld ? 'held' : state)),
+  textColumn('state', 1, formatVolumeState),
   textColumn('role', 4, ({ role }) => role),
   textColumn('backup', 3, ({ backup }, { now }) =>
     backup?.lastAt ? formatAgeSince(backup.lastAt / 1000, now) : backup ? 'never' : '-',
@@ -53,6 +53,11 @@ export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
     writtenAt === undefined ? 'unknown' : formatAgeSince(writtenAt / 1000, now),
   ),
 ];
+
+/** Returns the state for people. The JSON field `state` keeps its released values. */
+export function formatVolumeState({ openLoss, state }: Pick<VolumeRow, 'openLoss' | 'state'>): string {
+  return openLoss?.isHeld ? 'held' : state;
+}
 
 export function formatReservationOwner({ id, name }: ReservationOwner): string {
   return name ? `${name} (${id})` : id;

@@ -5,10 +5,11 @@ import { Age } from '../../live/age.js';
 import type { VolumeListRow } from '../../volumes-protocol.js';
 import { AppLink } from '../apps/app-links.js';
 
-export function VolumeState({ volume: { reason, severity, state } }: { readonly volume: VolumeListRow }) {
+export function VolumeState({ volume }: { readonly volume: VolumeListRow }) {
+  const { openLoss, reason, severity, state } = volume;
   return (
     <StatusLabel severity={severity}>
-      {capitalize(state.replace('-', ' '))}
+      {openLoss?.isHeld ? 'Held' : capitalize(state.replace('-', ' '))}
       {reason && `: ${reason}`}
     </StatusLabel>
   );
