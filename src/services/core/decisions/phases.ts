@@ -23,6 +23,8 @@ export type Phase = {
   readonly lacksSecret: boolean;
   /** True if an instance of the current configuration is in a crash loop. */
   readonly isInCrashLoop: boolean;
+  /** True if old instances that have never been ready make way at once, because the current configuration needs their volumes. */
+  readonly replacesUnproven?: boolean | undefined;
 } & (
   | { readonly name: 'moving' | 'ended' }
   /** Keeps up to `canaries` instances of the new configuration, and launches missing ones only if `startsCanaries`. */
@@ -75,7 +77,8 @@ export function phaseOf(
     missing === undefined
       ? !isResidentApp(spec)
       : missing.reason !== 'unknown' && previousSpec !== undefined && !secrets.findUnavailable(previousSpec);
-  return { ...common, maxRestored: state === 'rolling' && restores ? common.maxRestored : 0 };
+  const replacesUnproven = isResidentApp(spec) && missing === undefined && !isInCrashLoop;
+  return { ...common, maxRestored: state === 'rolling' && restores ? common.maxRestored : 0, replacesUnproven };
 }
 
 /** Whether the rollout is in its canary phase, in which a few new instances run in addition to all old ones. */
@@ -94,10 +97,11 @@ export function canaryCountOf({ instances, rollout }: AppSpec): number {
 
 /**
  * Returns the minimum number of ready instances during a rollout. With persistent volumes, one instance may always
- * stop, because its replacement needs its volumes.
+ * stop, because its replacement needs its volumes. Of an app with members, only one may.
  */
 export function minReadyInstances(spec: AppSpec): number {
   if (neverRunsTwice(spec)) return 0;
+  if (spec.hasMembers === true) return Math.max(0, spec.instances - 1);
   const minReady = Math.ceil(roundFloatError(spec.instances * spec.upgradeStrategy.minimumHealthCapacity));
   return isResidentApp(spec) ? Math.min(minReady, Math.max(0, spec.instances - 1)) : minReady;
 }

@@ -54,7 +54,7 @@ export function reconcileApp(input: ReconcileInput, limit = Number.POSITIVE_INFI
  */
 export function targetsOf(phase: Phase, index: InstanceIndex): ByConfiguration<Target> {
   const ids = [...index.configIds()];
-  const counted = ids.map((id) => [id, countsOf(index.of(id), id !== phase.current)] as const);
+  const counted = ids.map((id) => [id, countsOf(phase, index.of(id), id !== phase.current)] as const);
   const targetsIf = (assume: (id: string) => keyof PossibleCounts) =>
     targets(phase, new Map(counted.map(([id, counts]) => [id, counts[assume(id)]])));
   const isCertain = ids.every((id) => index.of(id).unconfirmed.size === 0);
@@ -77,10 +77,12 @@ export function targetsOf(phase: Phase, index: InstanceIndex): ByConfiguration<T
 type PossibleCounts = Readonly<Record<'ready' | 'unready' | 'lost', InstanceCounts>>;
 
 /** Counts a configuration's instances. Only old configurations need `proven`, which requires a scan. */
-function countsOf(instances: InstancesByStatus, isOld: boolean): PossibleCounts {
+function countsOf(phase: Phase, instances: InstancesByStatus, isOld: boolean): PossibleCounts {
   const { ready, starting, unconfirmed, unreachable, unready, waiting } = instances;
   let proven = 0;
   if (isOld) for (const { hasBeenReady } of unready.values()) if (hasBeenReady === true) proven++;
+  // An unreachable task may still be serving, and its volumes are of no use to a replacement meanwhile.
+  if (phase.replacesUnproven === true) proven += unreachable.size;
   const notReady = waiting.size + starting.size + unready.size + unreachable.size + countRestarting(instances);
   const lost = { ready: ready.size, proven, unproven: notReady - proven };
   return {

@@ -93,7 +93,7 @@ function keptWhileHeld(phase: Phase, current: InstanceCounts): number {
  * becomes launches of the previous configuration, if allowed.
  */
 function divideOldShare(
-  { maxRestored, previous }: Phase,
+  { maxRestored, previous, replacesUnproven }: Phase,
   old: ByConfiguration<InstanceCounts>,
   share: number,
   restoreUpTo: number,
@@ -113,7 +113,7 @@ function divideOldShare(
   if (previous !== undefined && maxRestored > 0) {
     give(previous, old.get(previous)?.unproven ?? 0);
     give(previous, restoreUpTo - sum([...result.values()]));
-  } else for (const id of ids) give(id, old.get(id)?.unproven ?? 0);
+  } else if (replacesUnproven !== true) for (const id of ids) give(id, old.get(id)?.unproven ?? 0);
   return result;
 }
 

@@ -10,16 +10,25 @@ import type { ReconcileDecision } from '../model/records.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 import { awaitsResize } from '../volumes/resize-rollout.js';
+import { limitMemberStops } from './member-stops.js';
+
+type Reconcile = (heldIds?: ReadonlySet<string>) => ReconcileDecision;
+
+/** Calls `reconcile`, and returns its decision without the stops that must wait. */
+export function withHeldInstances(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  reconcile: Reconcile,
+): ReconcileDecision {
+  const { end, launch } = keepIrreplaceable(context, appEntry, reconcile);
+  return { launch, end: limitMemberStops(context, appEntry, end, (one) => isIrreplaceable(context, appEntry, one)) };
+}
 
 /**
  * Calls `reconcile`. If its decision would stop an instance whose replacement could not start, calls it again with the
  * ids of the instances that must keep running.
  */
-export function withHeldInstances(
-  context: ServicesContext,
-  appEntry: AppEntry,
-  reconcile: (heldIds?: ReadonlySet<string>) => ReconcileDecision,
-): ReconcileDecision {
+function keepIrreplaceable(context: ServicesContext, appEntry: AppEntry, reconcile: Reconcile): ReconcileDecision {
   const decision = reconcile();
   if (!decision.end.some((stop) => needsReplacement(stop) && isIrreplaceable(context, appEntry, stop.instance)))
     return decision;

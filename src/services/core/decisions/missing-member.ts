@@ -1,0 +1,53 @@
+/** Decides whether an app with members can spare one of them. Updates, drains and their reports share it. Pure. */
+
+import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
+import type { App } from '../../records/apps.js';
+import type { Instance } from '../../records/instances.js';
+import { memberNameOf } from '../../spec/members.js';
+import type { ServicesView } from '../model/view.js';
+import { agentBlockingReason } from '../state/reservation-index.js';
+import { isReservationRetained, reservationUseOf } from '../state/reservation-states.js';
+
+/** Whether the member may stop at any time, because its current task has never been ready. */
+export function isExemptMember({ hasBeenReady, phase }: Instance): boolean {
+  // An unreachable task may have become ready unnoticed.
+  return hasBeenReady !== true && phase !== 'unreachable';
+}
+
+/**
+ * Describes a member that keeps the members `leaving` from stopping, such as "db-2 on node-3". Returns undefined if all
+ * other members are ready, or if all of `leaving` are exempt. `now` is in Unix ms.
+ */
+export function findMissingMember(
+  view: ServicesView,
+  { spec }: App,
+  leaving: readonly Instance[],
+  now: number,
+): string | undefined {
+  if (leaving.every(isExemptMember)) return undefined;
+  const instances = view.instancesOf(spec.id);
+  const members = view
+    .reservationsOf(spec.id)
+    .filter((one) => isReservationRetained(one) && reservationUseOf(one) === 'active');
+  const missing = members.find(
+    ({ instanceId }) =>
+      !leaving.some(({ id }) => id === instanceId) && !isKnownReady(view, instances.get(instanceId), now),
+  );
+  if (missing === undefined) return members.length < spec.instances ? 'a member without an agent' : undefined;
+  const { memberIndex, place } = missing;
+  return `${memberIndex === undefined ? 'the member' : memberNameOf(spec, memberIndex)} on ${place.host}`;
+}
+
+/** Stored readiness does not count before a status update has confirmed the task, or while its agent is silent. */
+function isKnownReady(view: ServicesView, instance: Instance | undefined, now: number): boolean {
+  if (instance?.phase !== 'running' || !instance.isReady || instance.task?.state !== 'TASK_RUNNING') return false;
+  const obstacle = agentBlockingReason(view.agents.get(instance.place?.agentId ?? ''), now);
+  return obstacle !== 'absent' && obstacle !== 'away' && !isInCrashLoop(instance, now);
+}
+
+/** Returns the members that run an old configuration, and are not stopping yet. */
+export function listOutdatedMembers(view: ServicesView, { lastConfigChangeAt, spec }: App): readonly Instance[] {
+  return [...view.instancesOf(spec.id).values()].filter(
+    ({ configId, phase }) => configId !== lastConfigChangeAt && phase !== 'stopping',
+  );
+}

@@ -1,0 +1,49 @@
+/**
+ * Enforces that the reconciler stops a member only while all the others are ready, and the leader last. Every update,
+ * restart and rollback is a stop of the reconciler, so the rule needs no knowledge of rollouts.
+ */
+
+import type { Instance } from '../../records/instances.js';
+import { findMissingMember, isExemptMember, listOutdatedMembers } from '../decisions/missing-member.js';
+import type { ReconcileDecision } from '../model/records.js';
+import type { AppEntry } from '../state/app-entry.js';
+import type { ServicesContext } from '../step/context.js';
+
+type Stops = ReconcileDecision['end'];
+
+/** How often a waiting app checks whether a member has ended its crash loop, which no event reports. */
+const RECOVERY_CHECK_MS = 1_000;
+
+/** Returns the stops that may proceed. `isHeld` says whether an instance's replacement could not start. */
+export function limitMemberStops(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  stops: Stops,
+  isHeld: (instance: Instance) => boolean,
+): Stops {
+  const { now, state } = context;
+  const { app, instances } = appEntry;
+  const [first] = stops;
+  if (app.spec.hasMembers !== true || app.isDeleting || first === undefined) return stops;
+  let surplus = [...instances.values()].filter(({ phase }) => phase !== 'stopping').length - app.spec.instances;
+  const unrestricted = stops.filter(
+    ({ instance, why }) => (why === 'surplus' && surplus-- > 0) || isExemptMember(instance),
+  );
+  // Each stop causes another reconciliation, which decides on the rest.
+  if (unrestricted.length > 0) return unrestricted;
+  // The reconciler chooses within one configuration, but the leader must also wait for those of other configurations.
+  const outdated = first.why === 'rollout' ? listOutdatedMembers(state, app) : [];
+  const next = [first.instance, ...outdated].find(
+    (one) =>
+      one.phase === 'running' &&
+      one.task !== undefined &&
+      !(one.isLeader && one.isReady && outdated.length > 1) &&
+      !isHeld(one) &&
+      findMissingMember(state, app, [one], now.unixMs) === undefined,
+  );
+  if (next !== undefined) return [{ instance: next, why: first.why }];
+  context.awaitingAgents.add(app.spec.id);
+  if ([...instances.values()].some(({ failures, isReady }) => isReady && failures !== undefined))
+    context.reconcileLater(appEntry, RECOVERY_CHECK_MS);
+  return [];
+}
