@@ -20,6 +20,8 @@ export interface VolumeListRow extends ListRow {
   readonly reason: string | undefined;
   /** When the volume was last written, in Unix ms. Undefined if its agent does not report that. */
   readonly writtenAt?: number | undefined;
+  /** True while no task may start on the volume, because it has lost data. */
+  readonly isHeld?: boolean | undefined;
   /** True while the volume is a problem because it has the only record of some writes. */
   readonly isLeftBehind?: true | undefined;
   /** The confirmation prompt, which lists all volumes that are deleted together with this one. */

@@ -51,6 +51,7 @@ export function subscribeToVolumes(
         backup,
         deletion,
         host,
+        isHeld: row.openLoss?.isHeld,
         isLeftBehind,
         mounts,
         path,

@@ -6,10 +6,10 @@ import type { VolumeListRow } from '../../volumes-protocol.js';
 import { AppLink } from '../apps/app-links.js';
 
 export function VolumeState({ volume }: { readonly volume: VolumeListRow }) {
-  const { openLoss, reason, severity, state } = volume;
+  const { isHeld, reason, severity, state } = volume;
   return (
     <StatusLabel severity={severity}>
-      {openLoss?.isHeld ? 'Held' : capitalize(state.replace('-', ' '))}
+      {isHeld ? 'Held' : capitalize(state.replace('-', ' '))}
       {reason && `: ${reason}`}
     </StatusLabel>
   );
