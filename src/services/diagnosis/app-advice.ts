@@ -30,6 +30,7 @@ import {
 import type { JobSpec } from '../spec/job-spec.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 import { adviseOnCopies, hasCompetingCopy } from './copy-advice.js';
+import { adviseOnLostMember, describeReplicaRecovery } from './replica-advice.js';
 
 /** The advice for a code if the facts suggest nothing more specific. */
 export const GENERAL_ADVICE: Readonly<Partial<Record<VerdictCode, string>>> = {
@@ -50,6 +51,8 @@ const MOVE_DATA = 'with volume export and volume import';
 export interface VolumeUsers {
   readonly services: readonly (AppSpec | JobSpec)[];
   readonly backup: BackupSettings | undefined;
+  /** The number of ready instances, if `services` is one app. */
+  readonly ready?: number | undefined;
 }
 
 /** How to refill lost volumes on another agent. */
@@ -166,6 +169,14 @@ export function adviseOnFailure(app: FailedApp): Advice {
   return { text, commands: [`${sh`mesoctl app set ${name}`} --${key} ${2 * spec[key]}${force}`] };
 }
 
+/** Advises on a task that may have lost its machine, before the master has detected that. */
+export function adviseOnSilentHost(host: string, condition: string): Advice {
+  return {
+    text: `${condition}, check that machine, its network and its agent.`,
+    commands: [sh`mesoctl agent show ${host}`],
+  };
+}
+
 export function adviseOnCheck({ autoscale, healthChecks, id }: AppSpec): Advice {
   const text = healthChecks.some(({ protocol }) => protocol === 'COMMAND')
     ? 'Check its logs for the cause.'
@@ -247,6 +258,10 @@ export function adviseOnOrphan({ host, isAbsent, name, paths }: OrphanedCopy): A
 /** Advises on a reservation whose instance cannot start. */
 export function adviseOnReservation(reservation: ReservationStatus, users?: VolumeUsers): Advice {
   const { appId, full, place, restoreHold } = reservation;
+  const ready = sharedVolumeIn(reservation) ? 0 : (users?.ready ?? 0);
+  const hasMembers = users?.services.some((spec) => 'hasMembers' in spec && spec.hasMembers);
+  const ofMember = hasMembers && adviseOnLostMember(reservation, ready);
+  if (ofMember) return ofMember;
   const hold = dataHoldOf(reservation);
   const obstacle = hold === 'lost' ? 'absent' : reservation.obstacle;
   const name = appId.slice(1);
@@ -306,6 +321,8 @@ export function adviseOnReservation(reservation: ReservationStatus, users?: Volu
   // Suggest replacing the data only if the agent is gone or disconnected. On a connected agent, or one in maintenance,
   // it is intact.
   if (obstacle !== 'absent' && obstacle !== 'away') return { text, commands };
+  if (ready > 0)
+    return { text: `${text} ${describeReplicaRecovery(reservation, { ...recovery, ready, target: own })}`, commands };
   return {
     text: `${text} The instance is not replaced automatically. If its disks are lost, scale the app to 0, ${recovery.action} on another agent, and scale it up. ${recovery.alternatives}`,
     commands: [

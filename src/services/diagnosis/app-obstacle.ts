@@ -11,6 +11,7 @@ import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import { describeResize, describeRestartBlocker, describeVolumeWait } from '../api/messages/reservation-messages.js';
 import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import type { AppReport } from '../api/reports.js';
+import { isRolloutActive } from '../records/apps.js';
 import { lastWriteOf } from '../records/copies.js';
 import { GRACE_MS } from '../records/grace-periods.js';
 import { effectiveHealthChecks, type Instance, isCompleted, isQueued, taskIdOf } from '../records/instances.js';
@@ -30,6 +31,7 @@ import {
   adviseOnPlacement,
   adviseOnReservation,
   adviseOnResize,
+  adviseOnSilentHost,
   type VolumeUsers,
 } from './app-advice.js';
 import { currentStreakOf } from './failure-streak.js';
@@ -80,6 +82,8 @@ export interface AppFacts
    * configuration.
    */
   readonly instances: readonly InstanceFacts[];
+  /** The stopping instances, while the app lacks instances because their tasks have not exited. */
+  readonly stopping?: readonly InstanceFacts[] | undefined;
 }
 
 export interface Obstacle {
@@ -147,6 +151,7 @@ export function findObstacle(app: AppFacts, now: number): Obstacle | undefined {
     findQueueObstacle(app, now) ??
     findCheckObstacle(app) ??
     findProgress(app) ??
+    findStoppingTask(app) ??
     findRecentFailure(app, now) ??
     findUnreadyTask(app)
   );
@@ -164,13 +169,23 @@ function findRestoreObstacle({ isHeldByRestore, wait }: AppFacts): Obstacle | un
   };
 }
 
-function volumeUsersOf({ spec, backup = spec.backup }: AppFacts): VolumeUsers {
-  return { backup, services: [spec] };
+/** Returns the instances that the app needs, and that are not ready. */
+export function listMissingInstances({ instances, stopping = [] }: AppFacts): readonly InstanceFacts[] {
+  return [...instances.filter((instance) => !isReadyInstance(instance)), ...stopping];
+}
+
+/** Returns the idle instances, and those whose stop cannot finish because their agent is disconnected. */
+function listIdleInstances({ instances, stopping = [] }: AppFacts): readonly InstanceFacts[] {
+  return [...instances.filter(isIdle), ...stopping.filter(({ isAgentAway }) => isAgentAway)];
+}
+
+function volumeUsersOf({ ready, spec, backup = spec.backup }: AppFacts): VolumeUsers {
+  return { backup, ready, services: [spec] };
 }
 
 function findSharedVolumeObstacle(app: AppFacts): Obstacle | undefined {
-  const { instances, reservations = [], sharedVolumes = [] } = app;
-  const idle = sharedVolumes.length === 0 ? [] : instances.filter(isIdle);
+  const { reservations = [], sharedVolumes = [] } = app;
+  const idle = sharedVolumes.length === 0 ? [] : listIdleInstances(app);
   // Moving an unfinished import or an outdated copy would not help. `findVolumeObstacle` explains those.
   const own = reservations
     .filter(({ isImporting, isOutdated, place }) => place.volumes?.length && !isImporting && !isOutdated)
@@ -183,9 +198,9 @@ function isIdle({ finished, isAgentAway, isReady, phase }: InstanceFacts): boole
 }
 
 function findVolumeObstacle(app: AppFacts): Obstacle | undefined {
-  const { instances, lastFailure, orphanedCopy, reservations = [], rollout, wait } = app;
+  const { lastFailure, orphanedCopy, reservations = [], rollout, wait } = app;
   const code = 'volume-unavailable';
-  const idle = new Set(reservations.length === 0 ? [] : instances.filter(isIdle).map(({ id }) => id));
+  const idle = new Set(reservations.length === 0 ? [] : listIdleInstances(app).map(({ id }) => id));
   // After a snapshot restore, an orphan most likely succeeds the instance whose own copy is the oldest.
   const rank = (one: (typeof reservations)[number]) => (one.restoreHold && lastWriteOf(one)) ?? 0;
   for (const reservation of reservations.filter((one) => idle.has(one.instanceId)).sort((a, b) => rank(a) - rank(b))) {
@@ -221,7 +236,8 @@ function findVolumeObstacle(app: AppFacts): Obstacle | undefined {
   );
 }
 
-function findAgentObstacle({ awaitedWriter, heldInstance, instances, spec }: AppFacts): Obstacle | undefined {
+function findAgentObstacle(app: AppFacts): Obstacle | undefined {
+  const { awaitedWriter, heldInstance, instances, spec } = app;
   const code = 'agent-unreachable';
   if (awaitedWriter !== undefined)
     return {
@@ -232,7 +248,7 @@ function findAgentObstacle({ awaitedWriter, heldInstance, instances, spec }: App
   const unreachable = instances.find(({ phase }) => phase === 'unreachable')?.place;
   if (unreachable !== undefined)
     return { code, cause: `${unreachable.host} is unreachable`, advice: adviseOnLostAgent(spec, unreachable.host) };
-  const away = instances.find(({ isAgentAway, isReady, phase }) => isAgentAway && !isReady && phase !== 'replaced');
+  const away = listMissingInstances(app).find(({ isAgentAway, phase }) => isAgentAway && phase !== 'replaced');
   if (away?.place !== undefined)
     return {
       code,
@@ -288,11 +304,27 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
   const own = reservations.find(
     ({ instanceId, state }) => state === 'created' && waiting.some(({ id }) => id === instanceId),
   );
-  if (own === undefined) return { code: 'unplaced', cause, advice: adviseOnPlacement(app) };
+  if (own === undefined) return withUniqueRule(app, cause, adviseOnPlacement(app));
   return {
     code: 'volume-unavailable',
     cause: `its volumes are on ${own.place.host}, which has not offered them yet`,
     advice: adviseOnReservation(own, volumeUsersOf(app)),
+  };
+}
+
+/** Explains an instance that fits no offer. `members` implies a constraint that its definition may not mention. */
+function withUniqueRule({ instances, spec }: AppFacts, cause: string, advice: Advice): Obstacle {
+  const [field] = spec.constraints.find(([, operator]) => operator === 'UNIQUE') ?? [];
+  const code = 'unplaced';
+  if (!spec.hasMembers || field === undefined || instances.every(isQueued)) return { code, cause, advice };
+  const name = field.replace(/^@/, '');
+  return {
+    code,
+    cause: `"unique: ${name}" keeps a member off the agents of the others, and ${cause}`,
+    advice: {
+      ...advice,
+      text: `Each of its ${spec.instances} members needs an agent with another ${name}. ${advice.text}`,
+    },
   };
 }
 
@@ -318,11 +350,16 @@ function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec 
     if (failed === undefined) continue;
     const code = instance.hasBeenReady === true && !isChanging ? 'unhealthy' : 'starting';
     const held = heldInstance?.instanceId === id ? heldInstance : undefined;
+    const isCutOff = instance.hasBeenReady && instance.health.some(({ isAlive, isSilent }) => !isAlive && isSilent);
+    const advice =
+      isCutOff && place
+        ? adviseOnSilentHost(place.host, `Since ${place.host} does not answer at all`)
+        : adviseOnCheck(spec);
     return {
       code,
       cause: `${describeFailedCheck(failed)}${held ? `. It is not killed, because ${describeRestartBlocker(held)}` : ''}`,
       taskId: taskIdOf(instance),
-      advice: held ? adviseOnBlocker(held) : adviseOnCheck(spec),
+      advice: held ? adviseOnBlocker(held) : advice,
     };
   }
   return undefined;
@@ -339,6 +376,20 @@ function findProgress({ instances }: AppFacts): Obstacle | undefined {
     if (message !== undefined) return { code: 'starting', cause: `on ${place?.host}: ${message}`, advice };
   }
   return undefined;
+}
+
+/** Finds a task whose exit its replacement awaits. During a rollout, that is ordinary progress. */
+function findStoppingTask({ rollout, stopping = [] }: AppFacts): Obstacle | undefined {
+  const host = isRolloutActive(rollout) ? undefined : stopping[0]?.place?.host;
+  if (host === undefined) return undefined;
+  return {
+    code: 'starting',
+    cause: `its task on ${host} is being stopped, and has not exited yet`,
+    advice: adviseOnSilentHost(
+      host,
+      'The instance is replaced once it has. If that takes longer than its grace period',
+    ),
+  };
 }
 
 function findUnreadyTask({ instances, spec }: AppFacts): Obstacle | undefined {

@@ -6,9 +6,10 @@ import { toSymptom } from '../api/messages/symptom.js';
 import { isRolloutActive } from '../records/apps.js';
 import { GRACE_MS } from '../records/grace-periods.js';
 import type { ServiceProblem } from '../records/problems.js';
+import { sharedVolumeIn } from '../records/reservations.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 import { adviseOnBlocker, adviseOnFailure } from './app-advice.js';
-import { isReadyInstance } from './app-obstacle.js';
+import { listMissingInstances } from './app-obstacle.js';
 import { describeRestored } from './app-verdict.js';
 import type { AppAssessment } from './assess-app.js';
 
@@ -69,7 +70,10 @@ function isExpected(app: AppAssessment, problem: ServiceProblem): boolean {
   if (streak || verdict.state === 'failed') return false;
   if (problem.code === 'restarted') return !hasRecentFailure(app) || lastFailure?.cause === 'launch';
   if (!SHORTAGES.includes(problem.code) || hasRecentFailure(app)) return false;
-  const ageMs = now - (rollout !== undefined && isRolloutActive(rollout) ? rollout.progressAt : problem.since);
+  // Each phase has its own grace period, so that an app that starts after a long drain does not raise an alarm.
+  const phaseSince = listMissingInstances(app).reduce((first, one) => Math.min(first, one.phaseSince), now);
+  const since = listMissingInstances(app).length === 0 ? problem.since : Math.max(problem.since, phaseSince);
+  const ageMs = now - (rollout !== undefined && isRolloutActive(rollout) ? rollout.progressAt : since);
   if (obstacle?.code === 'awaiting-dependency') return ageMs < GRACE_MS.stalled;
   if (obstacle !== undefined && obstacle.code !== 'starting') return false;
   const isLaunching = instances.some(({ task }) => task?.state === 'TASK_STARTING');
@@ -82,32 +86,43 @@ function hasRecentFailure({ lastFailure, now }: AppAssessment): boolean {
   return ['TASK_FAILED', 'TASK_ERROR', 'TASK_KILLED', 'TASK_FINISHED'].includes(lastFailure.state);
 }
 
-function listBlockedVolumes({ instances, reservations = [], sharedVolumes = [] }: AppAssessment) {
-  const missing = new Set(instances.filter((instance) => !isReadyInstance(instance)).map(({ id }) => id));
+/** Returns the own and the shared volumes of the missing instances. */
+function listAwaitedVolumes(app: AppAssessment) {
+  const { reservations = [], sharedVolumes = [] } = app;
+  const missing = new Set(listMissingInstances(app).map(({ id }) => id));
   const shared = missing.size === 0 ? [] : sharedVolumes.flatMap(({ current }) => current ?? []);
-  return [...reservations.filter(({ instanceId }) => missing.has(instanceId)), ...shared].flatMap(
-    ({ full, obstacle, place: { agentId, host } }) => (obstacle === undefined ? [] : { agentId, full, host, obstacle }),
+  return [...reservations.filter(({ instanceId }) => missing.has(instanceId)), ...shared];
+}
+
+function listBlockedVolumes(app: AppAssessment) {
+  return listAwaitedVolumes(app).flatMap(({ appId, full, obstacle, place: { agentId, host } }) =>
+    obstacle === undefined ? [] : { agentId, appId, full, host, obstacle },
   );
 }
 
-/** Whether all missing instances wait for volumes on agents that an operator has taken out of service. */
+/**
+ * Whether all missing instances wait for volumes on agents that an operator has taken out of service. An instance that
+ * fails elsewhere, as after the loss of a quorum, ends the exemption.
+ */
 function isInPlannedDowntime(app: AppAssessment): boolean {
   const planned = listBlockedVolumes(app).filter(
     ({ full, obstacle }) => obstacle === 'maintenance' || (obstacle === 'draining' && full === undefined),
   );
-  return planned.length > 0 && (app.ready === 0 || planned.length >= app.wanted - app.ready);
+  return planned.length > 0 && (planned.some(sharedVolumeIn) || planned.length >= app.wanted - app.ready);
 }
 
 function findPlacementEvidence(app: AppAssessment): Partial<Symptom> {
-  const { instances, lastFailure, obstacle, spec, wait } = app;
+  const { lastFailure, obstacle, spec, wait } = app;
   const isUnplaced = obstacle?.code === 'unplaced';
   // Count a lost instance that was replaced as missing only while its replacement cannot be placed.
-  const missing = instances.filter((one) => !isReadyInstance(one) && (one.phase !== 'replaced' || isUnplaced));
+  const missing = listMissingInstances(app).filter(({ phase }) => phase !== 'replaced' || isUnplaced);
   const places = [
     ...listBlockedVolumes(app),
     ...missing
       .sort((a, b) => Number(b.isAgentAway ?? false) - Number(a.isAgentAway ?? false))
       .map(({ place }) => place),
+    // The master exempts a symptom whose agents are all drained, so name the agent of a waiting instance too.
+    ...listAwaitedVolumes(app).map(({ place }) => place),
     isUnplaced ? lastFailure : undefined,
   ];
   const { cpus, disk, gpus, mem } = spec;
@@ -138,7 +153,7 @@ function findFailureEvidence(app: AppAssessment, problem: ServiceProblem, origin
   };
 }
 
-/** Returns the verdict's advice, without the alternatives that replace data or do not address the cause. */
+/** Returns the verdict's advice, without the commands that replace data or do not address the cause. */
 function adviseOnApp(app: AppAssessment, problem: ServiceProblem): Symptom['advice'] {
   const { isUnproven, obstacle, rollout, spec, streak, verdict } = app;
   const name = spec.id.slice(1);
@@ -148,8 +163,10 @@ function adviseOnApp(app: AppAssessment, problem: ServiceProblem): Symptom['advi
     commands: [...new Set([why, ...commands])],
   });
   const [blocked] = listBlockedVolumes(app);
-  if (blocked !== undefined) return advise(adviseOnBlocker(blocked));
-  if (obstacle?.code === 'volume-unavailable') return advise({ text: obstacle.advice?.text });
+  const ofVolume = obstacle?.code === 'volume-unavailable' ? obstacle.advice : undefined;
+  // An agent that has left the cluster may never return, so the text must name the other ways out.
+  if (blocked !== undefined && (blocked.obstacle !== 'absent' || !ofVolume)) return advise(adviseOnBlocker(blocked));
+  if (obstacle?.code === 'volume-unavailable') return advise({ text: ofVolume?.text });
   if (problem.code === 'rolled-back')
     return advise({ text: `${describeRestored(verdict)} Deploy a corrected definition.` });
   if (verdict.state === 'failed' && rollout?.state === 'paused')

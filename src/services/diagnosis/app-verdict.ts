@@ -39,7 +39,11 @@ const WHY = 'why app';
 export function judgeApp(app: ExaminedApp): Verdict {
   const finding = app.isDeleting
     ? ({ code: 'stopping', text: ' is being deleted.' } as const)
-    : (judgeHaltedRollout(app) ?? judgeLoop(app) ?? judgeRequests(app) ?? judgeCanaries(app) ?? judgeProgress(app));
+    : (withLostMachine(app, judgeHaltedRollout(app)) ??
+      judgeLoop(app) ??
+      judgeRequests(app) ??
+      judgeCanaries(app) ??
+      judgeProgress(app));
   const name = app.spec.id.slice(1);
   const verdict = toVerdict(name, finding);
   const { projectUndo } = app;
@@ -158,6 +162,20 @@ function judgeHaltedRollout(app: AppFacts): Finding | undefined {
   if (state !== 'failed' || !isIncomplete) return undefined;
   const advice = app.lastFailure?.cause && app.lastFailure.version === rollout.to ? adviseOnFailure(app) : undefined;
   return { ...describeFailure(failure, '', remediesOf(app)), ...(advice && { advice }) };
+}
+
+/**
+ * Adds a missing volume or agent to the finding of a halted rollout, because no deployment can finish without it. Its
+ * advice replaces that for an exceeded deadline, which is no evidence against the definition.
+ */
+function withLostMachine({ obstacle, ready, wanted }: ExaminedApp, finding: Finding | undefined): Finding | undefined {
+  const isOfMachine = obstacle?.code === 'volume-unavailable' || obstacle?.code === 'agent-unreachable';
+  if (finding === undefined || !isOfMachine || ready >= wanted) return finding;
+  const text = `${finding.text} It has ${ready} of ${formatCountWithNoun(wanted, 'instance')} ready${because(obstacle.cause)}`;
+  if (finding.code !== 'deadline-exceeded' || obstacle.advice === undefined) return { ...finding, text };
+  // A paused rollout stays paused after the machine has returned, so keep the commands that end the pause.
+  const commands = finding.commands?.[0] === WHY ? [WHY] : finding.commands;
+  return { ...finding, text, advice: obstacle.advice, ...(commands && { commands }) };
 }
 
 function judgeLoop(app: ExaminedApp): Finding | undefined {

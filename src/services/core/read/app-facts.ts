@@ -36,6 +36,8 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
   const isCatchingUp = spec.allAgents === true && (rollout === undefined || rollout.state === 'returned');
   const isOutdated = ({ phase, configId }: Instance) => phase !== 'replaced' && configId !== lastConfigChangeAt;
   const lastFailure = view.lastFailureOf(spec.id);
+  const wanted = desiredInstancesOf(view, spec);
+  const stopping = instances.length + omittedReady < wanted ? listed.filter(({ phase }) => phase === 'stopping') : [];
   return {
     spec,
     isDeleting,
@@ -51,7 +53,8 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     projectUndo: projectUndoOf(view, app),
     deployments: deploymentsOf(view, spec.id),
     instances,
-    wanted: desiredInstancesOf(view, spec),
+    stopping: stopping.map((instance) => asReported(view, instance, now)),
+    wanted,
     ready: instances.filter(isReadyInstance).length + omittedReady,
     outdated: isRolloutActive(rollout) || isCatchingUp ? 0 : instances.filter(isOutdated).length + omittedOutdated,
     rollout,

@@ -1,6 +1,8 @@
 /** The problems of volumes that lack data which they had before. Pure. */
 
 import { adviseOnLoss, describeLoss, firstLossOf } from '../../api/messages/loss-messages.js';
+import { isReadyInstance } from '../../diagnosis/app-obstacle.js';
+import { adviseOnLostMember } from '../../diagnosis/replica-advice.js';
 import type { App } from '../../records/apps.js';
 import { uuidOf } from '../../records/instance-id.js';
 import { SEVERITIES, type ServiceProblem } from '../../records/problems.js';
@@ -44,11 +46,15 @@ function selectAffected(view: ServicesView, copies: readonly ReservationStatus[]
 }
 
 function toProblem(
-  { apps }: ServicesView,
+  view: ServicesView,
   { copy, loss }: AffectedCopy,
   subject: Pick<ServiceProblem, 'id' | 'kind' | 'summary'>,
 ): ServiceProblem {
-  const advice = adviseOnLoss(copy, loss, apps.get(copy.appId)?.spec.instances);
+  const spec = view.apps.get(copy.appId)?.spec;
+  const isReplaceable = spec?.hasMembers && loss.isHeld;
+  const ready = isReplaceable ? [...view.instancesOf(copy.appId).values()].filter(isReadyInstance).length : 0;
+  const ofMember = adviseOnLostMember(copy, ready);
+  const advice = ofMember ? { text: ofMember.text } : adviseOnLoss(copy, loss, spec?.instances);
   const code = 'data-lost';
   return { ...subject, code, severity: SEVERITIES[code], cause: describeLoss(copy, loss), since: loss.at, advice };
 }

@@ -10,7 +10,7 @@ import { describeLastWrite } from '../../api/messages/copy-messages.js';
 import { canNeverStart, describeWaitReason } from '../../api/messages/queue-messages.js';
 import { describeVolumeWait } from '../../api/messages/reservation-messages.js';
 import { describeSecretUpdate, describeUnavailableSecret } from '../../api/messages/secret-messages.js';
-import { isLiveInstance, isReadyInstance } from '../../diagnosis/app-obstacle.js';
+import { isLiveInstance, isReadyInstance, listMissingInstances } from '../../diagnosis/app-obstacle.js';
 import type { AppAssessment } from '../../diagnosis/assess-app.js';
 import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
 import { type App, isRolloutActive } from '../../records/apps.js';
@@ -128,11 +128,12 @@ function stateOf(assessed: AppAssessment): AppState {
 }
 
 function diagnoseCapacity(view: ServicesView, app: App, assessed: AppAssessment): Diagnosis | undefined {
-  const { instances, isShortageExpected, obstacle, ready, wanted } = assessed;
+  const { isShortageExpected, obstacle, ready, wanted } = assessed;
   if (!isFailing(assessed) && (ready >= wanted || isShortageExpected)) return undefined;
-  const since = instances
-    .filter((instance) => !isReadyInstance(instance))
-    .reduce((first, instance) => Math.min(first, missingSince(view, instance)), Number.POSITIVE_INFINITY);
+  const since = listMissingInstances(assessed).reduce(
+    (first, instance) => Math.min(first, missingSince(view, instance)),
+    Number.POSITIVE_INFINITY,
+  );
   const count = `${ready} of ${formatCountWithNoun(wanted, 'instance')} ready`;
   const details = { cause: obstacle?.cause, since: Number.isFinite(since) ? since : Date.parse(app.version) };
   if (ready === 0) return { code: 'down', summary: `is down: ${count}`, ...details };

@@ -115,6 +115,11 @@ describe('the obstacle of an instance', () => {
       /fails: exit 1 \(1 of 3\)/,
       sick({ health: [{ lastFailureCause: 'Health check failed (1 of 3): exit 1' }] }),
     ],
+    [
+      'whose machine has stopped answering',
+      /timeout Since a1 does not answer at all, check that machine.* agent show a1$/,
+      sick({ health: [{ lastFailureCause: 'timeout', isSilent: true }] }),
+    ],
     ['that has never passed', /^starting a health/, sick({ hasBeenReady: false })],
     ['that fails while unproven', /^starting a health/, sick(), { isUnproven: true }],
     ['that fails during an update', /^starting a health/, sick(), ROLLING],
