@@ -162,8 +162,14 @@ export interface EvacuationReport {
 }
 
 /** `id` is that of the app or job. It is undefined if the caller may not see it. */
-export type EvacuatedTask = { readonly id?: string | undefined } & (
-  | { readonly state: 'movable' | 'job' }
+export type EvacuatedTask = {
+  readonly id?: string | undefined;
+  /** Set if the drain leaves an app of several instances with fewer ready ones than an update would. */
+  readonly shortfall?: { readonly ready: number; readonly wanted: number } | undefined;
+} & (
+  | { readonly state: 'job' }
+  /** The action `move` stops a member instead of replacing it, but no member of the agent while one has a `missingMember`. */
+  | { readonly state: 'movable'; readonly isMember?: true | undefined; readonly missingMember?: string | undefined }
   /** `cause` explains why no replacement is ready yet. */
   | { readonly state: 'moving'; readonly cause?: string | undefined }
   /** The instance has left service discovery. `killInMs` is negative once its KILL is due. */
@@ -331,7 +337,7 @@ export type StayReason =
 
 /**
  * The steps that precede draining a deactivated agent. `move` replaces its movable instances with new ones on other
- * agents. `withdraw` gracefully stops the remaining ready instances of apps that have a drain time, if an instance on
+ * agents, and stops all its members or none. `withdraw` gracefully stops the remaining ready instances of apps that have a drain time, if an instance on
  * another agent can take their traffic.
  */
 export type EvacuationAction = 'move' | 'withdraw';

@@ -91,6 +91,45 @@ it('prints the plan and changes nothing in a dry run, or if the master would ref
   expect(calls()).toBe('. .');
 });
 
+const MEMBER = { id: '/shop/db', state: 'movable', isMember: true } as const;
+const BLOCKED_MEMBER: EvacuatedTask = { ...MEMBER, missingMember: 'db-2 on node-3' };
+
+it('asks until the scheduler has stopped the members, and then drains', async () => {
+  const { calls, console, run } = setUp([BLOCKED_MEMBER], [MEMBER], [stopping(-1)], []);
+  expect(await run()).toBe(0);
+  expect(calls()).toBe('. DEACTIVATE_AGENT move . move . . . DRAIN_AGENT');
+  expect(console.stderr).toContain(
+    'The drain waits up to 10m for 1 instance to stop.\nshop/db cannot stop a member while db-2 on node-3 is not ready\n',
+  );
+});
+
+it.each([
+  ['a member is missing', [BLOCKED_MEMBER]],
+  ['the scheduler fails', new MesoError('NO_LEADER', 'no scheduler')],
+])('fails at the deadline without killing a member if %s', async (_, later) => {
+  const { calls, run } = setUp([BLOCKED_MEMBER], later);
+  await expect(run({}, { deadlineMs: 20_000 })).rejects.toMatchObject({
+    code: 'REFUSED',
+    message: expect.stringContaining('not drained within 20s: shop/db cannot stop a member while db-2 on node-3'),
+  });
+  expect(calls()).toBe('. DEACTIVATE_AGENT move . move .');
+});
+
+it('kills no member for a user who may not deactivate agents', async () => {
+  const { cluster, run } = setUp([MEMBER]);
+  cluster.call = async ({ type }) => {
+    if (type === 'DEACTIVATE_AGENT') throw new MesoError('NOT_ALLOWED', 'not allowed');
+    return {};
+  };
+  await expect(run()).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
+});
+
+it.each([true, false])('warns of an app that is left below its minimum, with dryRun: %s', async (dryRun) => {
+  const { console, run } = setUp([{ ...DATABASE, shortfall: { ready: 1, wanted: 3 } }]);
+  expect(await run({ dryRun })).toBe(0);
+  expect(console.stderr).toContain('warning: the drain would leave db with 1 of 3 instances ready');
+});
+
 it('does not drain an agent that was reactivated', async () => {
   const { calls, run } = setUp([MOVABLE], 'reactivate');
   await expect(run()).rejects.toMatchObject({ code: 'REFUSED', message: expect.stringContaining('reactivated') });

@@ -7,7 +7,8 @@
  * the maintenance.
  *
  * An evacuation moves the instances of a deactivated agent in the same way, on request. It forces no stop, because the
- * drain that follows does. Reactivating the agent cancels it.
+ * drain that follows does. Reactivating the agent cancels it. Members cannot move, so the evacuation stops them, if
+ * their apps can spare them.
  */
 
 import { findMissingForPrivatePorts, lacksFeature, listFeatures } from '../../../wire/agent-features.js';
@@ -19,6 +20,7 @@ import type { Instance } from '../../records/instances.js';
 import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
 import { RECONNECT_GRACE_MS } from '../decisions/absent-agents.js';
 import { appsOnAgent, findStayReason } from '../decisions/evacuation-plan.js';
+import { findMissingMember, isStoppable } from '../decisions/missing-member.js';
 import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, put, routeDrainMsOf, stopInstance } from '../instances/instances.js';
 import { MAINTENANCE_LEAD_MS } from '../model/records.js';
@@ -175,14 +177,37 @@ export function evacuateAgent(context: ServicesContext, agentId: string, action:
   if (agent === undefined || isActive(agent))
     return { type: 'refused', status: 409, message: `cannot evacuate ${agentId}: it is not a deactivated agent` };
   context.evacuatingAgents.add(agentId);
+  if (action === 'move') stopMembers(context, agentId);
   for (const found of appsOnAgent(state, agentId)) {
     const appEntry = state.appEntry(found.app.spec.id);
-    if (appEntry === undefined) continue;
+    if (appEntry === undefined || found.app.spec.hasMembers === true) continue;
     if (action === 'withdraw') withdraw(context, appEntry, found.instances, agentId);
     else if (findStayReason(state, found, agentId, state.unixMs) === undefined)
       for (const instance of found.instances) setEvacuating(context, appEntry, instance, true);
   }
   return { type: 'done' };
+}
+
+/**
+ * Stops all members on the agent, or none. Otherwise two drains could each stop a member of a different app, and block
+ * each other. The instances are queued again, and wait for their agent.
+ */
+function stopMembers(context: ServicesContext, agentId: string): void {
+  const { now, state } = context;
+  const apps = [...state.apps.values()].filter(({ spec }) => spec.hasMembers === true);
+  const found = appsOnAgent(state, agentId, apps).map(({ app, instances }) => ({
+    app,
+    members: instances.filter(isStoppable),
+  }));
+  if (found.some(({ app, members }) => findMissingMember(state, app, members, now.unixMs) !== undefined)) return;
+  for (const { app, members } of found) {
+    const appEntry = state.appEntry(app.spec.id);
+    if (appEntry === undefined) continue;
+    for (const member of members) {
+      recordInstanceEvent(context, member, 'stopped', 'its agent is being drained');
+      stopInstance(context, appEntry, member, drainMsOf(appEntry));
+    }
+  }
 }
 
 function cancelEvacuation(context: ServicesContext, agentId: string): void {

@@ -1,6 +1,6 @@
 /** Decides which instances can be replaced before their agent is drained. The core and the progress report share it. Pure. */
 
-import type { StayReason } from '../../api/reports.js';
+import type { EvacuatedTask, StayReason } from '../../api/reports.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { isAgentLeaving } from '../../placement/open-offer.js';
@@ -10,7 +10,8 @@ import type { Instance } from '../../records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isResidentApp } from '../../spec/app-traits.js';
 import type { ServicesView } from '../model/view.js';
-import { maxRunningInstances } from './phases.js';
+import { isKnownReady } from './missing-member.js';
+import { maxRunningInstances, minReadyInstances } from './phases.js';
 
 interface AppOnAgent {
   readonly app: App;
@@ -52,6 +53,18 @@ export function findStayReason(
     .versionsOf(spec.id)
     .filter(({ lastConfigChangeAt }) => configurations.delete(lastConfigChangeAt));
   return versions.some((version) => hasOtherAgent(view, version, agentId, now)) ? withOtherAgent : 'no-other-agent';
+}
+
+/** Returns what is left of the app if its ready instances on the agent stop, provided that an update would keep more. */
+export function findShortfall(
+  view: ServicesView,
+  { app: { spec }, instances }: AppOnAgent,
+  now: number,
+): EvacuatedTask['shortfall'] {
+  if (spec.instances < 2 || !instances.some(({ isReady }) => isReady)) return undefined;
+  const others = [...view.instancesOf(spec.id).values()].filter((one) => !instances.includes(one));
+  const ready = others.filter((one) => isKnownReady(view, one, now)).length;
+  return ready < minReadyInstances(spec) ? { ready, wanted: spec.instances } : undefined;
 }
 
 /**

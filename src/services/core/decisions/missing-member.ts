@@ -8,6 +8,11 @@ import type { ServicesView } from '../model/view.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isReservationRetained, reservationUseOf } from '../state/reservation-states.js';
 
+/** Whether the member has a task that is reachable and not stopping yet. */
+export function isStoppable({ phase }: Instance): boolean {
+  return phase === 'placed' || phase === 'starting' || phase === 'running';
+}
+
 /** Whether the member may stop at any time, because its current task has never been ready. */
 export function isExemptMember({ hasBeenReady, phase }: Instance): boolean {
   // An unreachable task may have become ready unnoticed.
@@ -39,7 +44,7 @@ export function findMissingMember(
 }
 
 /** Stored readiness does not count before a status update has confirmed the task, or while its agent is silent. */
-function isKnownReady(view: ServicesView, instance: Instance | undefined, now: number): boolean {
+export function isKnownReady(view: ServicesView, instance: Instance | undefined, now: number): boolean {
   if (instance?.phase !== 'running' || !instance.isReady || instance.task?.state !== 'TASK_RUNNING') return false;
   const obstacle = agentBlockingReason(view.agents.get(instance.place?.agentId ?? ''), now);
   return obstacle !== 'absent' && obstacle !== 'away' && !isInCrashLoop(instance, now);

@@ -4,7 +4,8 @@ import { describeIngressHold } from '../../api/messages/ingress-loss.js';
 import type { EvacuatedTask, EvacuationReport } from '../../api/reports.js';
 import type { Permissions } from '../../auth/permissions.js';
 import { drainSecondsOf } from '../../core/decisions/draining.js';
-import { appsOnAgent, findStayReason } from '../../core/decisions/evacuation-plan.js';
+import { appsOnAgent, findShortfall, findStayReason } from '../../core/decisions/evacuation-plan.js';
+import { findMissingMember, isStoppable } from '../../core/decisions/missing-member.js';
 import type { ServicesView } from '../../core/model/view.js';
 import type { JobsView } from '../../core/protocol/job-protocol.js';
 import { describeMissingInstances } from '../../core/read/problems.js';
@@ -42,10 +43,16 @@ function* appTasksOn(view: ServicesView, permissions: Permissions, agentId: stri
     const id = permissions.maySee(app.spec) ? app.spec.id : undefined;
     const reason = findStayReason(view, { app, instances }, agentId, now);
     const cause = id === undefined || reason !== undefined ? undefined : describeDelay(view, app, now);
+    const shortfall =
+      id === undefined || reason === undefined ? undefined : findShortfall(view, { app, instances }, now);
+    const missing = app.spec.hasMembers && findMissingMember(view, app, instances.filter(isStoppable), now);
+    const missingMember = missing && (id === undefined ? 'another member' : missing);
     for (const instance of instances) {
       if (instance.phase === 'unreachable' || instance.phase === 'replaced') continue;
       if (instance.phase === 'stopping') yield { id, state: 'stopping', killInMs: killTimeOf(app, instance) - now };
-      else if (reason !== undefined) yield { id, state: 'staying', reason };
+      else if (app.spec.hasMembers === true)
+        yield { id, state: 'movable', isMember: true, ...(missingMember ? { missingMember } : { shortfall }) };
+      else if (reason !== undefined) yield { id, state: 'staying', reason, shortfall };
       else yield instance.isEvacuating === true ? { id, state: 'moving', cause } : { id, state: 'movable' };
     }
   }

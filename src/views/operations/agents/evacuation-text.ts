@@ -29,6 +29,21 @@ export function describeOutages(tasks: readonly EvacuatedTask[]): readonly strin
   return [...new Set(outages)];
 }
 
+/** Returns one clause for each app that the drain leaves with fewer ready instances than an update would. */
+export function describeShortfalls(tasks: readonly EvacuatedTask[]): readonly string[] {
+  const lines = tasks.flatMap(({ id = '', shortfall }) =>
+    shortfall === undefined
+      ? []
+      : `the drain would leave ${workloadName(id)} with ${shortfall.ready} of ${shortfall.wanted} instances ready, fewer than an update keeps`,
+  );
+  return [...new Set(lines)];
+}
+
+/** Whether the task is a member that the scheduler has not stopped yet. The drain must not kill it. */
+export function isRunningMember(task: EvacuatedTask): boolean {
+  return task.state === 'movable' && task.isMember === true;
+}
+
 /** Returns one line for each app or job whose task is not going to move, or is delayed. */
 export function describeObstacles(tasks: readonly EvacuatedTask[]): readonly string[] {
   return [...new Set(tasks.flatMap((task) => obstacleOf(task) ?? []))];
@@ -38,6 +53,8 @@ function obstacleOf(task: EvacuatedTask): string | undefined {
   if (task.state === 'job') return `job ${task.id ?? '(hidden)'} has a run that has not finished`;
   const name = task.id === undefined ? 'a hidden app' : workloadName(task.id);
   if (task.state === 'staying') return `${name} ${STAY_TEXTS[task.reason]}`;
+  if (task.state === 'movable' && task.missingMember !== undefined)
+    return `${name} cannot stop a member while ${task.missingMember} is not ready`;
   if (task.state !== 'moving') return undefined;
   return `${name} has no ready replacement${task.cause === undefined ? '' : `: ${task.cause}`}`;
 }
@@ -45,7 +62,7 @@ function obstacleOf(task: EvacuatedTask): string | undefined {
 /** Counts the tasks that a drain waits for, such as "2 instances to move and 1 job run to finish". '' if there are none. */
 export function describeAwaited(tasks: readonly EvacuatedTask[]): string {
   const part = (noun: string, verb: string, ...states: readonly EvacuatedTask['state'][]) => {
-    const { length } = tasks.filter(({ state }) => states.includes(state));
+    const { length } = tasks.filter((task) => states.includes(isRunningMember(task) ? 'stopping' : task.state));
     return length === 0 ? [] : [`${formatCountWithNoun(length, noun)} to ${verb}`];
   };
   return [
@@ -58,5 +75,5 @@ export function describeAwaited(tasks: readonly EvacuatedTask[]): string {
 export function describePlan(tasks: readonly EvacuatedTask[], deadlineMs: number): readonly string[] {
   const awaited = describeAwaited(tasks);
   const wait = awaited === '' ? [] : [`The drain waits up to ${formatElapsedMs(deadlineMs)} for ${awaited}.`];
-  return [...wait, ...describeObstacles(tasks.filter(({ state }) => state === 'staying'))];
+  return [...wait, ...describeObstacles(tasks.filter(({ state }) => state === 'staying' || state === 'movable'))];
 }

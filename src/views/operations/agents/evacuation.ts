@@ -12,7 +12,13 @@ import type { ServicesClient } from '../../../services/api/services-client.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
 import { sendChange } from '../send-change.js';
 import { type AgentSession, fetchAgent, type Notice, type NoticeListener, note, warning } from './agent-session.js';
-import { describeObstacles, describeOutages, describePlan } from './evacuation-text.js';
+import {
+  describeObstacles,
+  describeOutages,
+  describePlan,
+  describeShortfalls,
+  isRunningMember,
+} from './evacuation-text.js';
 
 type Scheduler = Pick<ServicesClient, 'evacuate' | 'evacuation'>;
 
@@ -75,6 +81,7 @@ export async function planEvacuation(
       const { tasks = [] } = (await scheduler?.evacuation(agent.agent_id.value, signal)) ?? {};
       if (scheduler === undefined || tasks.length === 0) return undefined;
       for (const line of describePlan(tasks, options.deadlineMs)) onNotice(note(line));
+      for (const line of describeShortfalls(tasks)) onNotice(warning(line));
       return new Evacuation(agent, tasks, scheduler, options, session);
     });
   } catch (error) {
@@ -101,20 +108,24 @@ export class Evacuation {
   ) {}
 
   get movesApps(): boolean {
-    return this.tasks.some(({ state }) => state === 'movable' || state === 'moving');
+    return this.tasks.some((task) => (task.state === 'movable' && !isRunningMember(task)) || task.state === 'moving');
   }
 
   get outages(): readonly string[] {
     return describeOutages(this.tasks);
   }
 
-  /** Resolves when the agent can be drained. Rejects with `DrainCancelledError` if it is reactivated meanwhile. */
+  /**
+   * Resolves when the agent can be drained. Rejects with `DrainCancelledError` if it is reactivated meanwhile, and with
+   * `REFUSED` if its members still run at the deadline.
+   */
   async run(monitor: EvacuationMonitor): Promise<EvacuationOutcome> {
     this.#monitor = monitor;
     if (!(await this.#deactivate())) return { agent: this.agent, isDeadlineExpired: false };
     const signal = monitor.onWait(this.options.deadlineMs);
     try {
       const hasMoved = await this.#move(signal);
+      if (!hasMoved && this.tasks.some(isRunningMember)) throw this.#membersRemainError();
       if (!hasMoved)
         this.#report([
           warning(`--deadline ${formatElapsedMs(this.options.deadlineMs)} has expired; draining anyway`),
@@ -146,14 +157,24 @@ export class Evacuation {
     );
   }
 
-  /** Returns false if the ACLs allow the user to drain agents, but not to deactivate them. */
+  #membersRemainError(): MesoError {
+    const causes = describeObstacles(this.tasks.filter(isRunningMember));
+    const cause = causes.join(', and ') || 'the scheduler has not stopped its members';
+    return new MesoError(
+      'REFUSED',
+      `${this.#name} was not drained within ${formatElapsedMs(this.options.deadlineMs)}: ${cause}. It stays deactivated. Drain it again once all members are ready, kill its tasks with --now, or cancel with: ${sh`mesoctl agent reactivate ${this.#name}`}`,
+    );
+  }
+
+  /** Returns false if the ACLs allow the user to drain agents, but not to deactivate them, and no member is at stake. */
   async #deactivate(): Promise<boolean> {
     const call = { type: 'DEACTIVATE_AGENT', deactivate_agent: { agent_id: this.agent.agent_id } } as const;
     try {
       await sendChange(call, { dryRun: false, verifyCommand: sh`mesoctl agent show ${this.#id}` }, this.session);
       return true;
     } catch (error) {
-      if (!(error instanceof MesoError) || error.code !== 'NOT_ALLOWED') throw error;
+      if (!(error instanceof MesoError) || error.code !== 'NOT_ALLOWED' || this.tasks.some(isRunningMember))
+        throw error;
       this.#report([notMovedWarning(error)]);
       return false;
     }

@@ -65,7 +65,7 @@ async function fetchDrainProgress(
     agentId,
     drain: drain === undefined ? null : toServedDrain(drain, context),
     isMoving: tasks.some(({ state }) => state === 'moving'),
-    obstacles: describeObstacles(tasks.filter(({ state }) => state !== 'movable')),
+    obstacles: describeObstacles(tasks),
   };
 }
 
