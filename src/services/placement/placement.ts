@@ -112,6 +112,8 @@ export interface WaitingTask {
   readonly extraEnv?: Readonly<Record<string, string>> | undefined;
   /** Labels of this task in addition to those of the spec. */
   readonly extraLabels?: readonly mesos.Label[] | undefined;
+  /** The index that replaces `{index}`. Set only if the definition has members. */
+  readonly memberIndex?: number | undefined;
 }
 
 export interface WaitingResidentTask extends WaitingTask {
@@ -173,6 +175,8 @@ export interface PlacedTask {
    * configuration may have taken the same instance id during the pass.
    */
   readonly configId?: string | undefined;
+  /** The index with which a member's first task was built. Another may have become free during the pass. */
+  readonly memberIndex?: number | undefined;
   /** Pods only: the task group, whose first task is `task`. */
   readonly group?: mesos.Offer_Operation_LaunchGroup | undefined;
 }

@@ -6,6 +6,7 @@
 import type { AppSpec } from './app-spec.js';
 import { APP_FIELDS, fieldsWith } from './fields.js';
 import type { ImageDigests } from './image-digests.js';
+import { withMemberIndex } from './index-placeholder.js';
 
 const IN_PLACE: ReadonlySet<string> = new Set(fieldsWith(APP_FIELDS, 'inPlace').map(({ name }) => name));
 
@@ -21,7 +22,9 @@ export function haveSameTasks(a: PinnedSpec, b: PinnedSpec): boolean {
 }
 
 function partOfTasks(spec: AppSpec): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(spec).filter(([key]) => !IN_PLACE.has(key)));
+  // `hasMembers` changes in place, unless it decides whether a placeholder is replaced.
+  const usesIndex = spec.hasMembers && !isDeepEqual(withMemberIndex(spec, 0), spec) ? true : undefined;
+  return { ...Object.fromEntries(Object.entries(spec).filter(([key]) => !IN_PLACE.has(key))), usesIndex };
 }
 
 /** Deep equality that treats undefined properties as absent. */

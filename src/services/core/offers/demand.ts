@@ -20,6 +20,7 @@ import { isHeldByRestore } from '../restore/restored-projects.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { type InstanceStatus, type InstancesByStatus, PLACED_STATUSES } from '../state/instance-index.js';
 import { launchKeyOf } from '../state/launch-failures.js';
+import { memberIndexOf } from '../state/member-indexes.js';
 import type { ServicesState } from '../state/services-state.js';
 import { listAwaitedHomes } from '../volumes/host-paths.js';
 import { reservationPlacementsOf } from '../volumes/residents.js';
@@ -56,7 +57,7 @@ export function buildAppPlacementDemands(
     const { configId, homeIds, imageDigests, secretVersions, spec } = wanted;
     const byStatus = appEntry.instanceIndex.of(configId);
     const isPinned = appEntry.slots !== undefined;
-    const resident = isResidentApp(spec) ? residentDemandOf(state, appEntry, byStatus.waiting) : undefined;
+    const resident = isResidentApp(spec) ? residentDemandOf(state, appEntry, spec, byStatus.waiting) : undefined;
     const isCounted = !isPinned && hasCountedConstraints(spec.constraints);
     return {
       id: spec.id,
@@ -210,9 +211,14 @@ function withOneVolumeCreator(demands: readonly PlacementDemand[]): readonly Pla
 function residentDemandOf(
   state: ServicesState,
   appEntry: AppEntry,
+  { hasMembers }: AppSpec,
   instances: ReadonlyMap<string, Instance>,
 ): Partial<PlacementDemand> {
-  const tasks = waitingOf(instances, instances.size);
+  const tasks = waitingOf(instances, instances.size).flatMap((task) => {
+    if (!hasMembers) return task;
+    const memberIndex = memberIndexOf(state, task.instanceId);
+    return memberIndex === undefined ? [] : { ...task, memberIndex };
+  });
   const added = tasks.filter(({ instanceId }) => state.reservations.get(instanceId) === undefined);
   return {
     waiting: added.length > 0 && state.orphanedCopyOf(appEntry.app.spec) ? [] : added,

@@ -8,6 +8,7 @@ import { taskIdOf } from '../../records/instances.js';
 import { markInstancePlaced } from '../instances/instances.js';
 import type { AcceptEffect } from '../protocol/protocol.js';
 import { recordLaunch, recordSharedWrites } from '../reservations/transitions.js';
+import { memberIndexOf } from '../state/member-indexes.js';
 import type { ServicesContext } from '../step/context.js';
 import { listAwaitedHomes } from '../volumes/host-paths.js';
 
@@ -86,11 +87,12 @@ function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
 
 function isStillWanted(
   { state, options }: ServicesContext,
-  { instanceId, place, task, taskId, configId }: PlacedTask,
+  { instanceId, memberIndex, place, task, taskId, configId }: PlacedTask,
 ): boolean {
   // A volume may have been moved, deleted or marked for a restore during the pass.
   const own = place.volumes && state.reservations.get(instanceId);
   if (own !== undefined && !state.mayLaunchOn(own)) return false;
+  if (memberIndex !== undefined && memberIndex !== memberIndexOf(state, instanceId)) return false;
   if (task.resources?.some(({ disk, shared }) => shared && !state.mountableVolumes.has(disk?.persistence?.id ?? '')))
     return false;
   if (parseTaskId(taskId) === undefined) return options.jobs?.isWaiting(taskId) === true;

@@ -50,6 +50,7 @@ import { stopInstance } from '../instances/instances.js';
 import type { OrphanedReservation } from '../model/view.js';
 import type { ReservationRestoreFields } from '../restore/record/restore-record.js';
 import { lineageOf } from '../state/backup-jobs.js';
+import { findMemberCopy, memberIndexOf } from '../state/member-indexes.js';
 import { volumeNamesOf } from '../state/open-losses.js';
 import { isProjectService } from '../state/projects.js';
 import {
@@ -123,7 +124,8 @@ export function recordLaunch(
     assertState(known, { presence: ['creating', 'created'], content: ['current', 'unrestored'] });
   const first = { instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs } as const;
   const verified = context.state.restoreRecord.toVerifiedFields();
-  const placed = { ...(known ?? first), cpus: pod && cpus, incarnation, place, ...verified };
+  const memberIndex = known === undefined ? memberIndexOf(context.state, id) : known.memberIndex;
+  const placed = { ...(known ?? first), memberIndex, cpus: pod && cpus, incarnation, place, ...verified };
   const data = holdsData(placed) ? nextVersionOf(context, placed) : undefined;
   const former = [
     ...(known?.formerVolumes ?? []),
@@ -159,15 +161,16 @@ export function markFailed(context: ServicesContext, reservation: Reservation, r
 }
 
 /**
- * Records that the agent is gone, and stops the instance. The current data of a project becomes awaited. The replacement
- * of any other instance gets new volumes.
+ * Records that the agent is gone, and stops the instance. The current data of a project or a member becomes awaited.
+ * The replacement of any other instance gets new volumes.
  */
 export function markLost(context: ServicesContext, reservation: Reservation): void {
   assertState(reservation, { presence: ['creating', 'created'] });
   const { jobs, state } = context;
   const hasData = presenceOf(reservation) === 'created' && holdsData(reservation) && hasCurrentData(reservation);
-  const isAwaited =
-    hasData && (reservationUseOf(reservation) === 'kept' || isProjectService(state, jobs, reservation.appId));
+  const { appId } = reservation;
+  const waitsForData = state.apps.get(appId)?.spec.hasMembers === true || isProjectService(state, jobs, appId);
+  const isAwaited = hasData && (reservationUseOf(reservation) === 'kept' || waitsForData);
   putAndStop(context, { ...reservation, state: 'lost', isAwaited: isAwaited || undefined });
 }
 
@@ -175,8 +178,13 @@ export function markLost(context: ServicesContext, reservation: Reservation): vo
 export function recover(context: ServicesContext, reservation: Reservation, place: InstancePlacement): void {
   assertState(reservation, { presence: ['failed', 'lost', 'awaited'] });
   const { isAwaited, reason: _, until: __, ...rest } = reservation;
-  // A copy of a shared volume is outdated if another copy has become the current one in the meantime.
-  const current = context.state.reservations.currentCopyOf(sharedVolumeIn(rest) ?? '') ?? reservation;
+  const { apps, reservations } = context.state;
+  const index = apps.get(rest.appId)?.spec.hasMembers ? rest.memberIndex : undefined;
+  // A copy of a shared volume, or of a member's data, is outdated if another has become the current one in the meantime.
+  const current =
+    (index === undefined
+      ? reservations.currentCopyOf(sharedVolumeIn(rest) ?? '')
+      : findMemberCopy(reservations.of(rest.appId).filter(hasCurrentData), index)) ?? reservation;
   const isOutdated = current === reservation ? rest.isOutdated : true;
   const rank = isAwaited ? undefined : { isSpare: true, joinedAt: context.now.unixMs };
   // The instance that ran on a lost reservation was replaced, and has continued without its data.
@@ -378,6 +386,7 @@ export function completeImport(
     insteadOf: undefined,
     importedVolumes: undefined,
     lineage,
+    memberIndex: replaced?.memberIndex ?? reservation.memberIndex,
     joinedAt: isSeparate ? now.unixMs : ((replaced ?? reservation).joinedAt ?? replaced?.createdAt),
     ...state.restoreRecord.toVerifiedFields(),
     usedUntil,
@@ -427,6 +436,7 @@ export type ReservationDetails = Partial<
     | 'hostUsers'
     | 'lastBackup'
     | 'mayBeSplit'
+    | 'memberIndex'
     | 'place'
     | 'reason'
     | 'releasedVolumes'

@@ -27,6 +27,7 @@ import {
 } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
+import { numberReservations, queueMembers, scaleMembers } from './member-reservations.js';
 import { reassignWaitingInstances } from './resize-rollout.js';
 
 /** Brings an app's instances in line with its reservations. Runs before the reconciler. */
@@ -40,7 +41,14 @@ export function syncResidentInstances(context: ServicesContext, appEntry: AppEnt
       stopInstance(context, appEntry, instance, 0);
     if (instance?.phase === 'unreachable') context.volumes.invalidateDemand();
   }
-  // Prefer existing volumes to new ones.
+  numberReservations(context, appEntry);
+  if (!appEntry.app.spec.hasMembers) preferUsableVolumes(context, appEntry);
+  reassignWaitingInstances(context, appEntry);
+}
+
+/** Withdraws the instances that wait for new volumes, or on outdated ones, while usable volumes are vacant. */
+function preferUsableVolumes(context: ServicesContext, appEntry: AppEntry): void {
+  const { state } = context;
   const vacant = retainedReservationsOf(state, appEntry).filter(
     ({ instanceId }) => !appEntry.instances.has(instanceId),
   );
@@ -51,7 +59,6 @@ export function syncResidentInstances(context: ServicesContext, appEntry: AppEnt
     appEntry,
     vacant.filter((one) => reservationUseOf(one) === 'spare' && hasCurrentData(one)).length,
   );
-  reassignWaitingInstances(context, appEntry);
 }
 
 /** Withdraws up to `limit` instances that wait on an outdated copy, so that they are queued again on a usable spare. */
@@ -75,6 +82,8 @@ export function queueResidentInstances(
   launch: ReconcileDecision['launch'],
 ): number {
   const { state } = context;
+  const configIds = launch.flatMap(({ configId, count }) => Array.from({ length: count }, () => configId));
+  if (appEntry.app.spec.hasMembers) return queueMembers(context, appEntry, configIds);
   setAsideSurplus(context, appEntry);
   const retained = retainedReservationsOf(state, appEntry);
   const isVacant = ({ instanceId }: Reservation): boolean => !appEntry.instances.has(instanceId);
@@ -85,7 +94,6 @@ export function queueResidentInstances(
     appEntry.app.spec.instances - needed.length - instancesWithoutReservation(state, appEntry).length,
   );
   const homes = [...needed.filter(isVacant), ...spares.slice(0, missing).filter(isVacant)];
-  const configIds = launch.flatMap(({ configId, count }) => Array.from({ length: count }, () => configId));
   const added = configIds.slice(0, homes.length + Math.max(0, missing - spares.length));
   for (const [i, configId] of added.entries()) {
     const home = homes[i];
@@ -97,9 +105,10 @@ export function queueResidentInstances(
 
 /**
  * Scales a project's service down by the age of its data, and returns the instances to stop, if any. The state of the
- * tasks must not decide, or a restart at the wrong moment would change the data in use.
+ * tasks must not decide, or a restart at the wrong moment would change the data in use. Members go by their index.
  */
 export function scaleDownByData(context: ServicesContext, appEntry: AppEntry): ReconcileDecision | undefined {
+  if (appEntry.app.spec.hasMembers) return scaleMembers(context, appEntry);
   const { jobs, state } = context;
   const { id, instances: wanted, killSelection } = appEntry.app.spec;
   const used = retainedReservationsOf(state, appEntry).filter(

@@ -84,6 +84,7 @@ export function placeOnOffer(
     taskId,
     offerId,
     operations,
+    memberIndex: waiting.memberIndex,
     place: { ...place, volumes: placedVolumesOf(resources) },
     ...buildTaskOrTaskGroup(withProjectVolumes({ ...buildInput, resources }, offer, input)),
   };

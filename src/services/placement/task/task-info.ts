@@ -12,6 +12,7 @@ import type { InstancePlacement } from '../../records/instances.js';
 import { taskNameOf } from '../../spec/app-id.js';
 import type { TaskTemplate } from '../../spec/app-spec.js';
 import { effectiveKillGraceSeconds, isOnHostNetwork, isPrivatePort } from '../../spec/app-traits.js';
+import { withMemberIndex } from '../../spec/index-placeholder.js';
 import { serviceNameOf } from '../../spec/network/scope.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
 import {
@@ -34,7 +35,7 @@ export interface TaskBuildInput extends Pick<AgentSupport, 'features'> {
     PlacementDemand,
     'spec' | 'configId' | 'enforcesRole' | 'imageDigests' | 'secretVersions' | 'traits'
   >;
-  readonly waiting: Pick<WaitingTask, 'taskId' | 'extraEnv' | 'extraLabels'>;
+  readonly waiting: Pick<WaitingTask, 'taskId' | 'extraEnv' | 'extraLabels' | 'memberIndex'>;
   readonly place: Pick<InstancePlacement, 'agentId' | 'hasDelegatedCheck' | 'host' | 'ports'>;
   readonly resources: mesos.Resource[];
   readonly random: Random;
@@ -46,8 +47,9 @@ const COMMAND_EXECUTOR = '//cmd';
 
 export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
   const { demand, place, random, resources, waiting } = order;
-  const { enforcesRole, secretVersions, spec, traits, configId } = demand;
-  const { extraEnv, taskId } = waiting;
+  const { enforcesRole, secretVersions, traits, configId } = demand;
+  const { extraEnv, memberIndex, taskId } = waiting;
+  const spec = memberIndex === undefined ? demand.spec : withMemberIndex(demand.spec, memberIndex);
   const ports = resolveTaskPorts(spec, place.ports, random);
   const environment = buildTaskEnvironment({
     spec,
