@@ -8,7 +8,12 @@ import { appIdFromInstanceId, parseTaskId } from '../../../src/services/records/
 import { type Instance, liveTaskIds } from '../../../src/services/records/instances.js';
 import { outlivesApp, type Reservation } from '../../../src/services/records/reservations.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { isResidentApp, persistentVolumesOf, volumeKindOf } from '../../../src/services/spec/app-traits.js';
+import {
+  declaredPortsOf,
+  isResidentApp,
+  persistentVolumesOf,
+  volumeKindOf,
+} from '../../../src/services/spec/app-traits.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import { Violation } from './chaos.js';
@@ -342,7 +347,7 @@ function ownerOf(resource: mesos.Resource | undefined): string {
 }
 
 function amountOf(spec: AppSpec, name: (typeof AMOUNTS)[number]): number {
-  return name === 'ports' ? spec.portDefinitions.length : spec[name];
+  return name === 'ports' ? declaredPortsOf(spec).length : spec[name];
 }
 
 /** Returns the amount of a scalar outside volumes, or the number of ports. */

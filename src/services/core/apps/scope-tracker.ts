@@ -5,9 +5,10 @@ import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE_SUBNET, scopeKey } from '../../../wire/scopes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import { scopeClaimsOf } from '../model/scope-claims.js';
+import { memberClaimsOf, type ScopeClaim, scopeClaimsOf } from '../model/scope-claims.js';
 import type { BackendWatch } from '../model/view.js';
 import type { AppEntry } from '../state/app-entry.js';
+import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
 import { storeApp } from './history.js';
 
@@ -66,7 +67,7 @@ export class ScopeTracker {
     const appEntry = state.appEntry(appId);
     const before = state.scopes.claimsOf(appId);
     const specs = [...(appEntry === undefined ? [] : liveSpecsOf(appEntry)), state.reservedNames.get(appId) ?? []];
-    const claims = specs.flat().flatMap(scopeClaimsOf);
+    const claims = specs.flat().flatMap((spec) => [...scopeClaimsOf(spec), ...spareClaimsOf(state, spec)]);
     const affected = [...before, ...claims].map(({ scope }) => scope);
     if (affected.length === 0) return affected;
     const stored = appEntry?.scopeAddresses ?? {};
@@ -82,6 +83,16 @@ export class ScopeTracker {
     }
     return affected;
   }
+}
+
+/** Returns the claims of the members that a scale-down has set aside. Their tasks may still run, and their addresses stay. */
+function spareClaimsOf({ reservations }: ServicesState, spec: AppSpec): readonly ScopeClaim[] {
+  if (!spec.hasMembers) return [];
+  const indexes = new Set(reservations.of(spec.id).flatMap(({ memberIndex }) => memberIndex ?? []));
+  return memberClaimsOf(
+    spec,
+    [...indexes].filter((index) => index >= spec.instances).sort((a, b) => a - b),
+  );
 }
 
 /**

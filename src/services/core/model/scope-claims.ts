@@ -1,12 +1,16 @@
-/** What a definition contributes to scopes: its service in its named scope, and its VIPs in the default scope of its role. */
+/** What a definition contributes to scopes: its service and its members in its named scope, and its VIPs in the default scope of its role. */
 
 import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE, scopeKey, VIP_DOMAIN } from '../../../wire/scopes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { declaredPortsOf, hasPrivatePorts } from '../../spec/app-traits.js';
+import { memberNameOf } from '../../spec/members.js';
 import { serviceNameOf } from '../../spec/network/scope.js';
 import { vipsOf } from '../../spec/network/vips.js';
+
+/** Selects one instance of an app with members. */
+export type BackendSelector = { readonly kind: 'member'; readonly index: number };
 
 export interface ScopeClaim {
   readonly scope: ScopeID;
@@ -16,6 +20,8 @@ export interface ScopeClaim {
   /** Set for a VIP that is an address. Other services get one from the scheduler. */
   readonly literal?: string | undefined;
   readonly hasPrivatePorts?: boolean | undefined;
+  /** The instance to which the names lead. If undefined, they lead to all that serve. */
+  readonly selector?: BackendSelector | undefined;
   /** `portIndex` is the position in `declaredPortsOf` of the port that serves `number`. */
   readonly ports: readonly { readonly number: number; readonly protocol: string; readonly portIndex: number }[];
 }
@@ -23,7 +29,9 @@ export interface ScopeClaim {
 const cache = new WeakMap<AppSpec, readonly ScopeClaim[]>();
 
 export function scopeClaimsOf(spec: AppSpec): readonly ScopeClaim[] {
-  return getOrInsert(cache, spec, () => [namedScopeClaimOf(spec) ?? [], vipClaimsOf(spec)].flat());
+  return getOrInsert(cache, spec, () =>
+    [namedScopeClaimOf(spec) ?? [], memberClaimsOf(spec), vipClaimsOf(spec)].flat(),
+  );
 }
 
 export function namedScopeClaimOf(spec: AppSpec): ScopeClaim | undefined {
@@ -33,6 +41,18 @@ export function namedScopeClaimOf(spec: AppSpec): ScopeClaim | undefined {
   const ports = (container?.portMappings ?? []).flatMap(({ containerPort }, i) => portsOf(spec, i, containerPort));
   const names = [...new Set([serviceNameOf(spec), ...aliases])];
   return { scope, service: `${scopeKey(scope)} ${id}`, names, ports, hasPrivatePorts: hasPrivatePorts(spec) };
+}
+
+/** Returns a claim for each member with one of the indexes, by default for all wanted members. */
+export function memberClaimsOf(spec: AppSpec, indexes?: readonly number[]): readonly ScopeClaim[] {
+  const claim = spec.hasMembers && namedScopeClaimOf(spec);
+  if (claim === undefined) return [];
+  return Array.from(indexes ?? Array(spec.instances).keys(), (index) => ({
+    ...claim,
+    service: `${claim.service} ${index}`,
+    names: [memberNameOf(spec, index)],
+    selector: { kind: 'member', index },
+  }));
 }
 
 function vipClaimsOf(spec: AppSpec): readonly ScopeClaim[] {

@@ -12,10 +12,11 @@ import { declaredPortsOf, isPrivatePort } from '../../spec/app-traits.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { isServiceName } from '../../spec/network/scope.js';
 import { projectNameOf } from '../../spec/project-spec.js';
-import { backendEndpointOf, backendsOf } from '../decisions/backends.js';
+import { type Backend, backendEndpointOf, backendsOf, toPlacedBackend } from '../decisions/backends.js';
 import { findService } from '../model/releases.js';
-import { type ScopeClaim, scopeClaimsOf } from '../model/scope-claims.js';
+import { type BackendSelector, namedScopeClaimOf, type ScopeClaim, scopeClaimsOf } from '../model/scope-claims.js';
 import type { ServicesView } from '../model/view.js';
+import { memberIndexOf } from '../state/member-indexes.js';
 import { findRoutedPort } from './route-table.js';
 
 /** How many trailing characters of a task id identify a backend. They include its UUID and incarnation. */
@@ -37,11 +38,13 @@ export function buildScope(view: ServicesView, id: ScopeID): { readonly scope: S
   const owners = new Map<string, ServiceBuilder>();
   for (const appId of view.scopes.appsIn(id).toSorted()) {
     const own = new Map<string, ServiceBuilder>();
+    const selected = new Map<ServiceBuilder, BackendSelector>();
     const current = currentNamesOf(view, appId);
     for (const claim of view.scopes.claimsOf(appId).filter(({ scope }) => scopeKey(scope) === scopeKey(id))) {
       const builder: ServiceBuilder = byAddress.get(claim.address) ?? { names: [], ports: new Map() };
       byAddress.set(claim.address, builder);
-      own.set(claim.service, builder);
+      if (claim.selector === undefined) own.set(claim.service, builder);
+      else selected.set(builder, claim.selector);
       for (const { number, protocol } of claim.ports)
         if (!builder.ports.has(`${protocol} ${number}`))
           builder.ports.set(`${protocol} ${number}`, { number, protocol, backends: [] });
@@ -49,6 +52,11 @@ export function buildScope(view: ServicesView, id: ScopeID): { readonly scope: S
         if (!owners.has(name) || current.has(claim.names)) owners.set(name, builder);
     }
     addBackends(view, id, appId, own);
+    for (const [builder, selector] of selected) {
+      const backend = selectBackend(view, appId, selector);
+      const claim = backend && namedScopeClaimOf(backend.spec);
+      if (backend && claim && scopeKey(claim.scope) === scopeKey(id)) addBackend(builder, backend, claim);
+    }
   }
   for (const [name, { names }] of owners) names.push(name);
   const all = Array.from(byAddress, ([address, { names, ports }]) => ({ address, names, ports: [...ports.values()] }));
@@ -80,16 +88,30 @@ function addBackends(
   for (const backend of backends.toSorted((a, b) => (a.instance.id < b.instance.id ? -1 : 1))) {
     // Stop at the limit: the scope will be truncated anyway, and instances times VIPs can reach many millions.
     if (added > SCOPE_WIRE_LIMITS.entries) return;
-    for (const { ports, service } of scopeClaimsOf(backend.spec))
-      for (const { number, portIndex, protocol } of ports) {
-        const endpoint = backendEndpointOf(backend, portIndex);
-        if (endpoint === undefined || !isIpv4(endpoint.host)) continue;
-        const task_id = taskIdOf(backend.instance).slice(-TASK_ID_SUFFIX);
-        const port = services.get(service)?.ports.get(`${protocol} ${number}`);
-        port?.backends?.push({ ip: endpoint.host, port: endpoint.port, task_id });
-        if (port !== undefined) added++;
-      }
+    for (const claim of scopeClaimsOf(backend.spec)) added += addBackend(services.get(claim.service), backend, claim);
   }
+}
+
+/** Returns the one backend of a name. A member has its name from its placement until its task exits, ready or not. */
+function selectBackend(view: ServicesView, appId: string, selector: BackendSelector): Backend | undefined {
+  const instance = [...view.instancesOf(appId).values()].find(
+    ({ id, place }) => place !== undefined && memberIndexOf(view, id) === selector.index,
+  );
+  return instance && toPlacedBackend(view, instance);
+}
+
+/** Adds the backend to the service's ports that its own definition claims, and returns their number. */
+function addBackend(service: ServiceBuilder | undefined, backend: Backend, { ports }: ScopeClaim): number {
+  let added = 0;
+  for (const { number, portIndex, protocol } of ports) {
+    const port = service?.ports.get(`${protocol} ${number}`);
+    const endpoint = port && backendEndpointOf(backend, portIndex);
+    if (endpoint === undefined || !isIpv4(endpoint.host)) continue;
+    const task_id = taskIdOf(backend.instance).slice(-TASK_ID_SUFFIX);
+    port?.backends?.push({ ip: endpoint.host, port: endpoint.port, task_id });
+    added++;
+  }
+  return added;
 }
 
 /**

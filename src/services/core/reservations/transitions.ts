@@ -539,9 +539,10 @@ function backupInputsOf(reservation: Reservation): readonly unknown[] {
   return [appId, role, state, isKept, isSpare, content, place.agentId, place.volumes, lossesOf(reservation)];
 }
 
-function touch({ state, changed }: ServicesContext, { appId }: Reservation): void {
+function touch({ state, changed }: ServicesContext, { appId, memberIndex }: Reservation): void {
   const appEntry = state.appEntry(appId);
   if (appEntry === undefined) return;
+  if (memberIndex !== undefined) state.backendChanges.appChanged(appId);
   appEntry.revision++;
   changed.add(appId);
 }

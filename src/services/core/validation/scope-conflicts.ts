@@ -6,13 +6,15 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import { isServiceName } from '../../spec/network/scope.js';
 import { maxInstancesOf } from '../../spec/rules/autoscale-rules.js';
 import type { AppTableView } from '../model/app-table.js';
-import { namedScopeClaimOf, type ScopeClaim, scopeClaimsOf } from '../model/scope-claims.js';
+import { type ScopeClaim, scopeClaimsOf } from '../model/scope-claims.js';
 import type { ScopeIndexView } from '../model/scope-index.js';
 import { specsInChanges } from '../protocol/job-change.js';
 import type { AppChange, ServicesChange } from '../protocol/protocol.js';
 
 const MAX_APPS = 100;
 const MAX_BACKENDS = 1_000;
+/** Half of what the masters accept, because spares and earlier definitions also have addresses. */
+const MAX_ADDRESSES = SCOPE_WIRE_LIMITS.services / 2;
 
 /**
  * Returns an error if the changes add a name conflict or exceed a scope's limits. Existing conflicts, which an
@@ -84,8 +86,9 @@ export function countVipLabels(specs: readonly AppSpec[]): number {
 export function countDeclaredEntries(specs: readonly AppSpec[]): number {
   const byScope = new Map<string, number>();
   for (const spec of specs)
-    for (const { names, ports, scope } of scopeClaimsOf(spec)) {
-      const entries = Math.max(1, names.length) + ports.length * (1 + maxInstancesOf(spec));
+    for (const claim of scopeClaimsOf(spec)) {
+      const { names, ports, scope } = claim;
+      const entries = Math.max(1, names.length) + ports.length + countClaimedBackends(spec, claim);
       byScope.set(scopeKey(scope), (byScope.get(scopeKey(scope)) ?? 0) + entries);
     }
   return [...byScope.values()].reduce((sum, entries) => sum + Math.min(entries, SCOPE_WIRE_LIMITS.entries), 0);
@@ -97,6 +100,10 @@ function scopeKeysOf(spec: AppSpec): readonly string[] {
 
 function vipClaimsIn(spec: AppSpec): readonly ScopeClaim[] {
   return scopeClaimsOf(spec).filter(({ scope }) => scope.name === DEFAULT_SCOPE);
+}
+
+function namedClaimsIn(spec: AppSpec): readonly ScopeClaim[] {
+  return scopeClaimsOf(spec).filter(({ scope }) => scope.name !== DEFAULT_SCOPE);
 }
 
 function groupVipsByRole(specs: readonly AppSpec[]): ReadonlyMap<string, readonly ScopeClaim[]> {
@@ -113,6 +120,9 @@ function* problemsOf(before: readonly AppSpec[], after: readonly AppSpec[]): Ite
   const backends = countBackends(after);
   if (backends > Math.max(MAX_BACKENDS, countBackends(before)))
     yield `it would have ${backends} backends (instances times ports), and the limit is ${MAX_BACKENDS}. Use fewer instances or ports`;
+  const addresses = after.flatMap(namedClaimsIn).length;
+  if (addresses > Math.max(MAX_ADDRESSES, before.flatMap(namedClaimsIn).length))
+    yield `its apps and members would need ${addresses} addresses, and the limit is ${MAX_ADDRESSES}. Move some to another scope`;
   const earlierNames = new Map(before.map((spec) => [spec.id, namesOf(spec)]));
   const had = (id: string, name: string) => earlierNames.get(id)?.includes(name) === true;
   const owners = new Map<string, string>();
@@ -128,11 +138,16 @@ function* problemsOf(before: readonly AppSpec[], after: readonly AppSpec[]): Ite
 }
 
 function namesOf(spec: AppSpec): readonly string[] {
-  return namedScopeClaimOf(spec)?.names ?? [];
+  return namedClaimsIn(spec).flatMap(({ names }) => names);
 }
 
 function countBackends(specs: readonly AppSpec[]): number {
-  return specs.reduce((sum, spec) => sum + maxInstancesOf(spec) * (namedScopeClaimOf(spec)?.ports.length ?? 0), 0);
+  const counts = specs.flatMap((spec) => namedClaimsIn(spec).map((claim) => countClaimedBackends(spec, claim)));
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
+function countClaimedBackends(spec: AppSpec, { ports, selector }: ScopeClaim): number {
+  return ports.length * (selector === undefined ? maxInstancesOf(spec) : 1);
 }
 
 function groupByScope(specs: readonly AppSpec[]): ReadonlyMap<string, readonly AppSpec[]> {

@@ -1,6 +1,5 @@
 /** A simulated app with members, in a project or outside one. Every launch is checked against the indexes of live tasks. */
 import { expect } from 'vitest';
-import type { ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';
@@ -32,9 +31,13 @@ export class IndexScenario extends VolumeScenario {
 
   /** Has the agents a1 to a4, with the addresses 10.0.0.1 to 10.0.0.4. */
   constructor(given: Partial<AppSpec> = {}, isProject = true) {
-    let onEffect = (_effect: ServicesEffect) => {};
-    super({ onEffect: (effect) => onEffect(effect) });
-    onEffect = (effect) => this.#recordLaunches(effect);
+    super();
+    const { cluster } = this.world;
+    const { onLaunched } = cluster;
+    cluster.onLaunched = (tasks, executor) => {
+      this.#recordLaunches(tasks);
+      onLaunched?.(tasks, executor);
+    };
     for (const number of [3, 4]) this.world.addAgent(`a${number}`);
     for (const number of [1, 2, 3, 4])
       this.world.tellOf(`a${number}`, { ip: `10.0.0.${number}`, features: { scopes: true } });
@@ -43,9 +46,8 @@ export class IndexScenario extends VolumeScenario {
     else this.change(service.spec as AppSpec);
   }
 
-  #recordLaunches(effect: ServicesEffect): void {
-    if (effect.kind !== 'accept') return;
-    for (const task of effect.operations.flatMap(({ launch }) => launch?.task_infos ?? [])) {
+  #recordLaunches(tasks: readonly mesos.TaskInfo[]): void {
+    for (const task of tasks) {
       const name = nameOf(task) ?? '';
       if (/\d$/.test(name)) expect(Object.keys(this.members), 'an index has at most one task').not.toContain(name);
       this.launched.set(task.task_id.value, task);
