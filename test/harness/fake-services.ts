@@ -149,6 +149,19 @@ export function instanceOf(appId: string, index: number, more: Partial<Instance>
   };
 }
 
+/** Returns /shop/db with three members, in no order. db-1 leads, and db-2 has no task. */
+export function membersReport(): AppReport {
+  const id = '/shop/db';
+  const app = appOf({ id, instances: 3 }, { state: 'degraded', ready: 2 });
+  const leader = { protocol: 'HTTP', path: '/primary', portIndex: 0, intervalSeconds: 1 } as const;
+  const instances = [
+    instanceOf(id, 7, { member: 'db-1', isLeader: true }),
+    instanceOf(id, 8, { member: 'db-2', phase: 'waiting', isReady: false, place: undefined }),
+    instanceOf(id, 9, { member: 'db-0' }),
+  ];
+  return { ...app, spec: { ...app.spec, hasMembers: true, leader }, instances };
+}
+
 /**
  * Adds sample data: a waiting app, a deploying app, a failing app, two running apps, a failed job and a successful job.
  */

@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core';
 import { onTestFinished } from 'vitest';
 import { actionRequestSchema, runRequestSchema } from '../../src/services/api/changes.js';
 import { ARRAY_MEMBERS, makeReportAnArray, QUEUED_GANG } from '../harness/batch-reports.js';
-import { FakeServices, fillServices, instanceOf, LOCKED } from '../harness/fake-services.js';
+import { FakeServices, fillServices, instanceOf, LOCKED, membersReport } from '../harness/fake-services.js';
 import { startWebCluster } from '../harness/web-cluster.js';
 import { until, visit } from './browser.js';
 import { checkAppearance, createWebTest, urlOf } from './fixture.js';
@@ -71,6 +71,20 @@ test('the overview of thousands of apps and the page of an app with 800 instance
   await page.getByText('The first 12 are shown').waitFor();
   await page.getByRole('button', { name: 'Show more' }).click();
   await page.getByText('The first 500 are shown').waitFor();
+});
+
+test('the page of an app with members names them, and marks the leader', async ({ web }) => {
+  const cluster = await web.startStatic({ agents: 5 });
+  const services = await FakeServices.start();
+  onTestFinished(() => services.close());
+  services.apps.set('/shop/db', membersReport());
+  cluster.master.servicesAt = services.address;
+  const { page } = await visit(web.browser, `http://127.0.0.1:${cluster.port}/ui/apps`);
+  await page.getByRole('link', { name: 'shop/db' }).first().click();
+  const table = page.getByRole('table', { name: 'Members' });
+  await table.waitFor();
+  assert.deepEqual((await table.textContent())?.match(/db-\d( \(leader\))?/g), ['db-2', 'db-0', 'db-1 (leader)']);
+  await checkAppearance(page, 'app-members');
 });
 
 /** Pauses, scales and rolls back `/shop/web`. It has a deployment in progress, so scaling is rejected unless forced. */

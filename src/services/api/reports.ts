@@ -3,7 +3,7 @@
 import type { ContainerNeed } from '../../security/rules/team-policy.js';
 import type { BackupVolume } from '../../wire/backup-task.js';
 import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout, VersionTarget } from '../records/apps.js';
-import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../records/instances.js';
+import type { EndedTask, Instance, LeaderVacancy, RecentAgent, TaskFailure } from '../records/instances.js';
 import type { Job, Run, RunMember } from '../records/jobs.js';
 import type { AppState, ServiceProblem } from '../records/problems.js';
 import type { LaunchQueueStatus, QueuedRun } from '../records/queues.js';
@@ -29,6 +29,8 @@ export interface InstanceReport extends Omit<Instance, 'configId'> {
   readonly address?: string | undefined;
   /** True if its agent is not connected to the leading master. Earlier releases do not report it. */
   readonly isAgentAway?: true | undefined;
+  /** The member's name in its scope, such as `db-0`. Set only if the app has members. */
+  readonly member?: string | undefined;
 }
 
 /**
@@ -82,6 +84,7 @@ export interface AppReport {
   /** The unsuccessful rollout that a secret update has replaced. */
   readonly precedingRollout?: Rollout | undefined;
   readonly lastFailure?: TaskFailure | undefined;
+  readonly leaderVacancy?: LeaderVacancy | undefined;
   readonly wait?: LaunchQueueStatus | undefined;
   /** Undefined if the definition names no secret. */
   readonly secrets?: readonly SecretStatus[] | undefined;

@@ -64,6 +64,13 @@ const task = z
       .describe('A task has ended in the last three states.'),
     container: text('The name of the container, in a pod.').optional(),
     index: count('The index in an array, or the rank in a gang.').optional(),
+    member: text(
+      'The name of the member, such as `db-0`. Present for the current tasks of an app with `members`.',
+    ).optional(),
+    leader: z
+      .boolean()
+      .describe('Whether the leader name leads to this member. Present for the current tasks of an app with `leader`.')
+      .optional(),
     ready: z
       .boolean()
       .describe("Whether the instance passes its checks. Present for an app's current tasks.")

@@ -84,6 +84,8 @@ export function toAppResource(report: AppReport, current = report.rollout?.to): 
         ready: instance.isReady && task.state === 'running',
         outdated: isOutdated(instance),
         address: instance.address,
+        member: instance.member,
+        leader: spec.leader && instance.isLeader === true,
       })),
     ),
     ended_tasks: endedTasks.map(toEndedTask),

@@ -84,6 +84,14 @@ export interface Instance {
   readonly isEvacuating?: true | undefined;
 }
 
+/** The state of an app whose leader name leads to no member, although members are ready. */
+export interface LeaderVacancy {
+  /** When that began, or when this scheduler took over, in Unix ms. */
+  readonly since: number;
+  /** The names of the members whose latest leader check has passed. */
+  readonly passing: readonly string[];
+}
+
 export interface FinalExit {
   readonly outcome: 'completed' | 'failed';
   readonly taskId: string;

@@ -8,6 +8,7 @@ import { appDetails } from '../../../views/fields/details/app.js';
 import { type DetailSection, tableSection, timeSpan } from '../../../views/fields/details/details.js';
 import { appEventToJson } from '../../../views/fields/services/app-events.js';
 import { findApp, instanceUuid } from '../../../views/fields/services/app-name.js';
+import { compareMembers } from '../../../views/fields/services/app-rows.js';
 import { volumeState } from '../../../views/fields/services/app-volumes.js';
 import { effectiveImageSemantics } from '../../../views/fields/services/image-fields.js';
 import { podContainersToJson } from '../../../views/fields/services/pod-containers.js';
@@ -66,6 +67,7 @@ export function appDetailsToJson(report: AppReport): Readonly<Record<string, unk
       ports: instance.place?.ports ?? [],
       version: instance.version,
       since: new Date(instance.phaseSince).toISOString(),
+      ...(instance.member !== undefined && { member: instance.member, leader: instance.isLeader === true }),
       ...(spec.pod === undefined ? {} : { containers: podContainersToJson(instance) }),
     })),
     volumes: reservations.map((reservation) => ({
@@ -101,23 +103,35 @@ export function describeApp(report: AppReport, now: number): string {
     [`v${number}`, version, by?.principal, by?.message].filter(Boolean).join('  '),
   );
   const sections = details.sections.toSpliced(-1, 0, { kind: 'text', title: 'Versions', lines });
-  return formatDetails({ ...details, sections: [instanceSection(report.instances ?? []), ...sections] }, now);
+  return formatDetails({ ...details, sections: [instanceSection(report), ...sections] }, now);
 }
 
-function instanceSection(instances: readonly Instance[]): DetailSection {
-  const rows = instances.map(({ finished, id, isAgentAway, isHealthy, isReady, phase, phaseSince, place }) => [
+const INSTANCE_HEADINGS = [
+  'Instance',
+  'State',
+  'Health',
+  'Agent',
+  'Ports',
+  { heading: 'Since', align: 'right' },
+] as const;
+
+function instanceSection({ instances = [], spec }: AppReport): DetailSection {
+  if (!spec.hasMembers) return tableSection('Instances', INSTANCE_HEADINGS, instances.map(instanceCells));
+  const rows = instances
+    .toSorted(compareMembers)
+    .map((one) => [one.member ?? '', ...instanceCells(one), ...(spec.leader ? [one.isLeader ? 'yes' : ''] : [])]);
+  return tableSection('Members', ['Member', ...INSTANCE_HEADINGS, ...(spec.leader ? ['Leader'] : [])], rows);
+}
+
+function instanceCells({ finished, id, isAgentAway, isHealthy, isReady, phase, phaseSince, place }: Instance) {
+  return [
     instanceUuid(id).slice(0, 8),
     phase === 'running' && !isReady ? 'not ready' : (finished?.outcome ?? phase),
     isHealthy === undefined ? '' : isHealthy ? 'good' : 'bad',
     place === undefined ? '' : `${place.host}${isAgentAway === true ? ' (not connected)' : ''}`,
     place?.ports.filter((port) => port !== null).join(' ') ?? '',
     timeSpan(phaseSince / 1000, 'age'),
-  ]);
-  return tableSection(
-    'Instances',
-    ['Instance', 'State', 'Health', 'Agent', 'Ports', { heading: 'Since', align: 'right' }],
-    rows,
-  );
+  ];
 }
 
 /** Returns up to two alternative commands for the next step. */

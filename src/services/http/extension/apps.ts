@@ -12,6 +12,7 @@ import { SAMPLE_SIZE } from '../../core/read/instance-summary.js';
 import { appStatusOf } from '../../core/read/problems.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
 import { summarizeTraffic, trafficHistoryOf } from '../../core/read/traffic-reports.js';
+import { memberIndexOf } from '../../core/state/member-indexes.js';
 import { findOwningProject } from '../../core/state/projects.js';
 import { namedMountsOf, withEarlierVolumes } from '../../formats/marathon/compose-volumes.js';
 import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
@@ -20,6 +21,7 @@ import type { App } from '../../records/apps.js';
 import { type Instance, taskIdOf } from '../../records/instances.js';
 import { dataHostPathsOf } from '../../spec/app-traits.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
+import { memberNameOf } from '../../spec/members.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import type { ApiRequest } from '../api-request.js';
@@ -116,7 +118,10 @@ export function showApp({ isEarlierCommand, permissions, services }: ApiRequest,
 export function buildInstanceReports(view: ServicesView, app: App, now: number): NonNullable<AppReport['instances']> {
   return Array.from(view.instancesOf(app.spec.id).values(), (instance) => {
     const { configId, ...reported } = asReported(view, instance, now);
-    return { ...reported, version: configId, taskId: taskIdOf(instance), address: addressOf(view, app, instance) };
+    const index = app.spec.hasMembers && memberIndexOf(view, instance.id);
+    const member = index === undefined ? undefined : memberNameOf(app.spec, index);
+    const address = addressOf(view, app, instance);
+    return { ...reported, version: configId, taskId: taskIdOf(instance), address, member };
   });
 }
 

@@ -5,6 +5,7 @@ import { outdatedText } from '../../../services/api/messages/outdated.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import type { AppSpec, HealthCheck } from '../../../services/spec/app-spec.js';
 import { isPrivatePort } from '../../../services/spec/app-traits.js';
+import { leaderNameOf } from '../../../services/spec/members.js';
 import {
   appStateLabel,
   oldestVersionUnixSeconds,
@@ -65,7 +66,7 @@ export function appDetails(report: AppReport): Details {
 
 function statusFields(report: AppReport): readonly FieldEntry[] {
   const failure = unresolvedFailureOf(report);
-  const { problem, rollout, verdict, wait } = report;
+  const { problem, rollout, spec, verdict, wait } = report;
   return [
     ['Status', verdict.state !== 'ok' && verdict.message, 'headline'],
     // The problem is shown only if the verdict is ok, because any other verdict already names the cause.
@@ -80,6 +81,7 @@ function statusFields(report: AppReport): readonly FieldEntry[] {
         .map((warning) => formatTaskWarning(warning))
         .join(' '),
     ],
+    ['Leader', spec.leader && leaderText(report)],
     ['Traffic', report.traffic && `${trafficText(report.traffic)} (last minute)`],
     ['Outdated', outdatedText(report)],
     [
@@ -106,6 +108,7 @@ function definitionFields(report: AppReport): readonly FieldEntry[] {
   return [
     ['Project', project && linkSpan('projects', project)],
     ['Instances', spec.allAgents ? 'all (one on each agent)' : report.autoscaling],
+    ['Members', spec.hasMembers && String(spec.instances)],
     ['Command', codeSpan(formatSpecCommand(spec))],
     ...buildImageDetailFields(spec, report.imageDigests),
     workloadGraceField(spec),
@@ -131,6 +134,10 @@ function definitionFields(report: AppReport): readonly FieldEntry[] {
     ],
     ['Created', timeSpan(oldestVersionUnixSeconds(report)), 'minor'],
   ];
+}
+
+function leaderText({ instances = [], spec }: AppReport): string {
+  return `${leaderNameOf(spec)} leads to ${instances.find(({ isLeader }) => isLeader)?.member ?? 'no member'}`;
 }
 
 function waitText({ count, delayLeftMs, since }: NonNullable<AppReport['wait']>): DetailValue {
@@ -164,7 +171,7 @@ function routeSection({ routes = [] }: AppReport): DetailSection {
   );
 }
 
-function checkSection({ healthChecks, readinessChecks }: AppSpec): DetailSection {
+function checkSection({ container, healthChecks, leader, readinessChecks }: AppSpec): DetailSection {
   const timing = ({ intervalSeconds, timeoutSeconds }: Pick<HealthCheck, 'intervalSeconds' | 'timeoutSeconds'>) =>
     `every ${intervalSeconds}s, timeout ${timeoutSeconds}s`;
   const health = healthChecks.map((check) => {
@@ -178,5 +185,10 @@ function checkSection({ healthChecks, readinessChecks }: AppSpec): DetailSection
     codeSpan(`${check.protocol} ${check.path} port ${check.portName}`),
     timing(check),
   ]);
-  return tableSection('Checks', ['Kind', 'Check', 'Policy'], [...health, ...readiness]);
+  const leading = (leader ? [leader] : []).map(({ intervalSeconds, path, portIndex, protocol }) => {
+    const port = container?.portMappings?.[portIndex]?.containerPort;
+    const target = [protocol, path, port && `port ${port}`].filter(Boolean).join(' ');
+    return ['leader', codeSpan(target), `every ${intervalSeconds}s, never kills`];
+  });
+  return tableSection('Checks', ['Kind', 'Check', 'Policy'], [...health, ...readiness, ...leading]);
 }

@@ -130,13 +130,15 @@ export function appRollout(report: AppReport): AppRollout | null {
 
 /* ---------------------------------------------------------------- instances */
 
-/** Returns an app's instance rows, problems first, then newest. Without `frameworkId`, they have no task keys. */
+/** Returns an app's instance rows, problems first, then by member or newest. Without `frameworkId`, they have no task keys. */
 export function instanceRows({ instances = [], rollout }: AppReport, frameworkId: string | undefined): InstanceRow[] {
   const rows = instances.map((instance): InstanceRow => {
-    const { address, id, phaseSince, place, taskId, version } = instance;
+    const { address, id, isLeader, member, phaseSince, place, taskId, version } = instance;
     const port = place?.ports.find((candidate) => candidate !== null) ?? null;
     return {
       key: id,
+      member,
+      isLeader,
       ...instanceStatus(instance),
       isOld: rollout !== undefined && version !== rollout.to,
       task: place === undefined || frameworkId === undefined ? '' : `${frameworkId}/${taskId}`,
@@ -146,7 +148,17 @@ export function instanceRows({ instances = [], rollout }: AppReport, frameworkId
       since: phaseSince / 1000,
     };
   });
-  return rows.sort((a, b) => severityRank(a.severity) - severityRank(b.severity) || b.since - a.since);
+  return rows.sort(
+    (a, b) => severityRank(a.severity) - severityRank(b.severity) || compareMembers(a, b) || b.since - a.since,
+  );
+}
+
+/** Orders members by their index. Other instances compare as equal. */
+export function compareMembers(
+  { member: a = '' }: Pick<InstanceRow, 'member'>,
+  { member: b = '' }: Pick<InstanceRow, 'member'>,
+): number {
+  return a.length - b.length || (a < b ? -1 : Number(a !== b));
 }
 
 function isServing({ isReady, phase }: Instance): boolean {

@@ -411,6 +411,19 @@ export const JOB_FIELDS: readonly Field<ListedJob>[] = [
 
 export const INSTANCE_FIELDS: readonly Field<InstanceRow>[] = [
   problemsFirstSortField(({ since }) => since),
+  column('member', 'text', ({ member }) => member, {
+    text: ({ member = '' }) => member,
+    priority: 1,
+    width: 6,
+    maxWidth: 32,
+    isOptional: true,
+  }),
+  column('leader', 'text', ({ isLeader }) => (isLeader ? 'yes' : undefined), {
+    text: ({ isLeader }) => (isLeader ? 'yes' : ''),
+    priority: 1,
+    width: 6,
+    isOptional: true,
+  }),
   column('instance', 'text', ({ key }) => shortInstanceId(key), { aliases: ['id'], priority: 1, width: 8 }),
   stateColumn(({ state }) => state),
   hostColumn(),

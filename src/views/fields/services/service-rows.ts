@@ -203,6 +203,9 @@ export interface AppVersion {
 
 export interface InstanceRow {
   readonly key: string;
+  /** The member's name, such as `db-0`. Undefined unless the app has members. */
+  readonly member?: string | undefined;
+  readonly isLeader?: true | undefined;
   readonly severity: Severity;
   /** The state's display label, such as `Ready` or `Starting`. */
   readonly state: string;

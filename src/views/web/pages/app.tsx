@@ -245,12 +245,13 @@ function Instances({ payload }: { readonly payload: AppPayload }) {
   const rows = isExpanded ? payload.rows : payload.rows.slice(0, FIRST_INSTANCES);
   // An empty Note column would take the width that the hostnames need.
   const columns = rows.some(({ note }) => note !== '') ? COLUMNS : COLUMNS.filter(({ heading }) => heading !== 'Note');
+  const title = rows.some(({ member }) => member !== undefined) ? 'Members' : 'Instances';
   return (
-    <Panel title="Instances" about={instanceCount === 0 ? undefined : `${formatCount(instanceCount)}, problems first`}>
+    <Panel title={title} about={instanceCount === 0 ? undefined : `${formatCount(instanceCount)}, problems first`}>
       {rows.length === 0 && <p className="hint">No instances.</p>}
       {rows.length > 0 && (
         <Grid
-          caption="Instances"
+          caption={title}
           columns={rollout === null ? columns : [...columns, VERSION]}
           rows={rows}
           keyOf={({ key }) => key}
@@ -274,7 +275,12 @@ const COLUMNS: readonly GridColumn<InstanceRow>[] = [
   {
     heading: 'Instance',
     cardSlot: 'title',
-    cell: ({ key, task }) => <TaskLink task={task}>{shortInstanceId(key)}</TaskLink>,
+    cell: ({ isLeader, key, member, task }) => (
+      <>
+        <TaskLink task={task}>{member ?? shortInstanceId(key)}</TaskLink>
+        {isLeader && <strong> (leader)</strong>}
+      </>
+    ),
   },
   {
     heading: 'State',

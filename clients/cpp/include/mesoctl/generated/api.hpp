@@ -979,6 +979,10 @@ struct Task {
   std::optional<std::string> message{};
   /// What ended the task of a run. A drain counts as `preempted`, and a time or disk limit as `killed`. See TaskCause.
   std::optional<std::string> cause{};
+  /// The name of the member, such as `db-0`. Present for the current tasks of an app with `members`.
+  std::optional<std::string> member{};
+  /// Whether the leader name leads to this member. Present for the current tasks of an app with `leader`.
+  std::optional<bool> leader{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static Task from_json(const Json& json);

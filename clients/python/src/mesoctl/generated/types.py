@@ -761,6 +761,10 @@ class Task(TypedDict):
     """The name of the container, in a pod."""
     index: NotRequired[int]
     """The index in an array, or the rank in a gang."""
+    member: NotRequired[str]
+    """The name of the member, such as `db-0`. Present for the current tasks of an app with `members`."""
+    leader: NotRequired[bool]
+    """Whether the leader name leads to this member. Present for the current tasks of an app with `leader`."""
     ready: NotRequired[bool]
     """Whether the instance passes its checks. Present for an app's current tasks."""
     outdated: NotRequired[bool]

@@ -35,7 +35,7 @@ export function AppScreen({ id }: { readonly id: string }) {
   const top = useTop();
   const instances = useServiceRows('instances', {
     fields: INSTANCE_FIELDS,
-    nameOf: ({ key }) => shortInstanceId(key),
+    nameOf: ({ key, member }) => member ?? shortInstanceId(key),
     order: PROBLEMS_THEN_NEWEST,
   });
   const versions = useServiceRows('versions', { fields: VERSION_FIELDS, order: newestFirst('age') });
@@ -67,7 +67,9 @@ interface AppPageProps<R extends AnyRow> {
   readonly rows: RowList<R>;
 }
 
-function InstancesPage({ service, app: { explanation, rollout, row }, rows }: AppPageProps<InstanceRow>) {
+function InstancesPage({ service, app, rows }: AppPageProps<InstanceRow>) {
+  const { explanation, rollout, row } = app;
+  const hasMembers = app.rows.some(({ member }) => member !== undefined);
   const top = useTop();
   const list = useList(rows);
   const task = top.model.tables.tasks.get(list.selected?.row.task ?? '');
@@ -76,7 +78,7 @@ function InstancesPage({ service, app: { explanation, rollout, row }, rows }: Ap
     <TaskListPage
       service={service}
       list={list}
-      title="Instances"
+      title={hasMembers ? 'Members' : 'Instances'}
       empty="No instances."
       ids={{ app: row.key, instance: list.selected?.key }}
       keys={{ f: () => APP_SCREEN_SPEC.openLog(row, top), x: () => unlessDisabled(service.disabledReason, kill) }}

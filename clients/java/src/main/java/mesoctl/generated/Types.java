@@ -1871,6 +1871,10 @@ public final class Types {
     public String container() { return readField("container", STRING); }
     /** The index in an array, or the rank in a gang. */
     public Long index() { return readField("index", LONG); }
+    /** The name of the member, such as <code>db-0</code>. Present for the current tasks of an app with <code>members</code>. */
+    public String member() { return readField("member", STRING); }
+    /** Whether the leader name leads to this member. Present for the current tasks of an app with <code>leader</code>. */
+    public Boolean leader() { return readField("leader", BOOLEAN); }
     /** Whether the instance passes its checks. Present for an app's current tasks. */
     public Boolean ready() { return readField("ready", BOOLEAN); }
     /** Whether it runs an earlier definition. Present for an app's current tasks. */
