@@ -72,6 +72,8 @@ export function put(context: ServicesContext, appEntry: AppEntry, given: Instanc
   if (before !== undefined && before.isReady !== instance.isReady) {
     context.outbox.put({ kind: 'instance', instance });
     const { appId, id: instanceId, isReady } = instance;
+    if (isReady) appEntry.unreadySince.delete(instanceId);
+    else appEntry.unreadySince.set(instanceId, context.now.unixMs);
     publishEvent(context, 'instance_ready_changed_event', { appId, instanceId, isReady }, true);
   }
   return instance;

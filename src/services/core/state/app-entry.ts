@@ -80,6 +80,10 @@ export class AppEntry {
   readonly leaderProbes = new Map<string, LeaderProbe>();
   /** True from when several members pass the leader check until one passes alone. */
   isLeaderContested = false;
+  /** Since when members have been ready without a leader, in Unix ms. */
+  leaderlessSince: number | undefined;
+  /** When this process saw each instance stop being ready, in Unix ms, by instance id. Ready instances have no entry. */
+  readonly unreadySince = new Map<string, number>();
   /** Instances that were killed for a failure, and whose replacements are not queued yet. */
   killedForFailure: Instance[] = [];
   app: App;
@@ -217,6 +221,7 @@ export class AppEntry {
     this.onChange?.(this, this.instances.get(instance.id), undefined);
     this.instances.delete(instance.id);
     this.runningSinceMs.delete(instance.id);
+    this.unreadySince.delete(instance.id);
     this.storedAsUnreachable.delete(instance.id);
     this.revision++;
   }

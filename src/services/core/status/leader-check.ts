@@ -40,6 +40,9 @@ export function syncLeaderProbes(context: ServicesContext, appEntry: AppEntry): 
       context.outbox.push({ type: 'now', kind: 'probe-leader', target });
     }
   }
+  const members = app.spec.leader ? [...instances.values()] : [];
+  const isLeaderless = members.some(({ isReady }) => isReady) && !members.some(({ isLeader }) => isLeader);
+  appEntry.leaderlessSince = isLeaderless ? (appEntry.leaderlessSince ?? context.now.unixMs) : undefined;
 }
 
 function targetOf(appEntry: AppEntry, instance: Instance): ProbeTarget | undefined {
