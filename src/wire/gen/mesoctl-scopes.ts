@@ -95,11 +95,14 @@ export interface Service {
   /** without names, traffic to the other ports of the address is left alone instead of refused */
   names?: string[] | undefined;
   ports?: Port[] | undefined;
+  /** when the backends of a TCP port change, its connections are reset */
+  resets_connections?: boolean | undefined;
 }
 export const Service: MessageType<Service> = messageType('mesoctl.scopes.v1.Service', () => [
   { no: 1, name: "address", label: 'required', kind: 'scalar', scalar: 'string' },
   { no: 2, name: "names", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 3, name: "ports", label: 'repeated', kind: 'message', message: Port },
+  { no: 4, name: "resets_connections", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface Port {

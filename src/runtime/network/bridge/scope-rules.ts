@@ -70,7 +70,7 @@ export class ScopeRules {
     });
     return [
       ...chains,
-      base('scope_zones', 'filter', -299, ['meta l4proto != udp return', ...dispatch('zones')]),
+      base('scope_zones', 'filter', -299, [...dispatch('tcp_zones'), 'meta l4proto != udp return', ...dispatch('zones')]),
       base('scopes', 'nat', -102, dispatch('scope')),
       // If no other NAT rule has claimed a rewritten packet, it is for a process on the host network.
       base('scope_host', 'nat', 99, ['fib daddr type local meta l4proto { tcp, udp } dnat to ip daddr : th dport']),
@@ -124,7 +124,11 @@ export function hostAddresses(): Host['addresses'] {
 
 function buildScopeChains(key: string, services: readonly Service[], host: Host): readonly NftChain[] {
   const chainOf = ({ address }: Service) => `scope_${key}_${address}`;
-  const zones = services.flatMap(zoneRules);
+  const resetting = services.filter(({ resets_connections }) => resets_connections);
+  const zones = [
+    { name: `zones_${key}`, rules: services.flatMap((service) => zoneRules(service, 'udp')) },
+    { name: `tcp_zones_${key}`, rules: resetting.flatMap((service) => zoneRules(service, 'tcp')) },
+  ];
   return [
     ...services.map((service) => ({ name: chainOf(service), rules: serviceRules(service, host) })),
     {
@@ -134,13 +138,15 @@ function buildScopeChains(key: string, services: readonly Service[], host: Host)
         ...services.map((service) => `ip daddr ${service.address} jump ${chainOf(service)}`),
       ],
     },
-    ...(zones.length === 0 ? [] : [{ name: `zones_${key}`, rules: zones }]),
+    ...zones.filter(({ rules }) => rules.length > 0),
   ];
 }
 
-function serviceRules({ names = [], ports = [] }: Service, host: Host): readonly string[] {
+function serviceRules({ names = [], ports = [], resets_connections }: Service, host: Host): readonly string[] {
+  // A nat chain sees only the first packet in a zone. Without SYN, it belongs to a connection to a former backend.
+  const reset = resets_connections ? [`tcp flags & syn == 0 ${REJECT.tcp}`] : [];
   const otherPorts = names.length === 0 ? [] : [`meta l4proto tcp ${REJECT.tcp}`, REJECT.other];
-  return [...ports.flatMap((port) => portRules(port, host)), ...otherPorts];
+  return [...reset, ...ports.flatMap((port) => portRules(port, host)), ...otherPorts];
 }
 
 /**
@@ -168,13 +174,13 @@ function portRules({ backends = [], number, protocol }: Port, host: Host): reado
   return [...rules, `${match} dnat ip addr . port to numgen random mod ${remote.length} map { ${elements} }`];
 }
 
-/** Conntrack would keep a UDP flow on a backend that is gone. A zone for each set of backends starts a new flow. */
-function zoneRules({ address, ports = [] }: Service): readonly string[] {
+/** Conntrack would keep a flow on a backend that is gone. A zone for each set of backends starts a new flow. */
+function zoneRules({ address, ports = [] }: Service, protocol: 'tcp' | 'udp'): readonly string[] {
   return ports
-    .filter(({ protocol }) => protocol === 'udp')
+    .filter((port) => port.protocol === protocol)
     .map(({ backends = [], number }) => {
       const identity = backends.map(({ ip, port, task_id }) => `${ip}:${port} ${task_id}`).sort();
       const zone = createHash('sha256').update(identity.join()).digest().readUInt16BE() || 1;
-      return `ip daddr ${address} udp dport ${number} ct original zone set ${zone}`;
+      return `ip daddr ${address} ${protocol} dport ${number} ct original zone set ${zone}`;
     });
 }
