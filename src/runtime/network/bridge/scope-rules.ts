@@ -70,7 +70,11 @@ export class ScopeRules {
     });
     return [
       ...chains,
-      base('scope_zones', 'filter', -299, [...dispatch('tcp_zones'), 'meta l4proto != udp return', ...dispatch('zones')]),
+      base('scope_zones', 'filter', -299, [
+        ...dispatch('tcp_zones'),
+        'meta l4proto != udp return',
+        ...dispatch('zones'),
+      ]),
       base('scopes', 'nat', -102, dispatch('scope')),
       // If no other NAT rule has claimed a rewritten packet, it is for a process on the host network.
       base('scope_host', 'nat', 99, ['fib daddr type local meta l4proto { tcp, udp } dnat to ip daddr : th dport']),

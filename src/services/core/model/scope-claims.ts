@@ -5,12 +5,12 @@ import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE, scopeKey, VIP_DOMAIN } from '../../../wire/scopes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { declaredPortsOf, hasPrivatePorts } from '../../spec/app-traits.js';
-import { memberNameOf } from '../../spec/members.js';
+import { leaderNameOf, memberNameOf } from '../../spec/members.js';
 import { serviceNameOf } from '../../spec/network/scope.js';
 import { vipsOf } from '../../spec/network/vips.js';
 
 /** Selects one instance of an app with members. */
-export type BackendSelector = { readonly kind: 'member'; readonly index: number };
+export type BackendSelector = { readonly kind: 'member'; readonly index: number } | { readonly kind: 'leader' };
 
 export interface ScopeClaim {
   readonly scope: ScopeID;
@@ -30,7 +30,7 @@ const cache = new WeakMap<AppSpec, readonly ScopeClaim[]>();
 
 export function scopeClaimsOf(spec: AppSpec): readonly ScopeClaim[] {
   return getOrInsert(cache, spec, () =>
-    [namedScopeClaimOf(spec) ?? [], memberClaimsOf(spec), vipClaimsOf(spec)].flat(),
+    [namedScopeClaimOf(spec) ?? [], memberClaimsOf(spec), leaderClaimOf(spec) ?? [], vipClaimsOf(spec)].flat(),
   );
 }
 
@@ -53,6 +53,13 @@ export function memberClaimsOf(spec: AppSpec, indexes?: readonly number[]): read
     names: [memberNameOf(spec, index)],
     selector: { kind: 'member', index },
   }));
+}
+
+function leaderClaimOf(spec: AppSpec): ScopeClaim | undefined {
+  const claim = spec.leader && namedScopeClaimOf(spec);
+  return (
+    claim && { ...claim, service: `${claim.service} leader`, names: [leaderNameOf(spec)], selector: { kind: 'leader' } }
+  );
 }
 
 function vipClaimsOf(spec: AppSpec): readonly ScopeClaim[] {

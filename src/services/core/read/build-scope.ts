@@ -27,6 +27,7 @@ const MAX_ADMITTED_PORTS = 4_000;
 interface ServiceBuilder {
   readonly names: string[];
   readonly ports: Map<string, Port>;
+  resets_connections?: true;
 }
 
 /**
@@ -45,6 +46,7 @@ export function buildScope(view: ServicesView, id: ScopeID): { readonly scope: S
       byAddress.set(claim.address, builder);
       if (claim.selector === undefined) own.set(claim.service, builder);
       else selected.set(builder, claim.selector);
+      if (claim.selector?.kind === 'leader') builder.resets_connections = true;
       for (const { number, protocol } of claim.ports)
         if (!builder.ports.has(`${protocol} ${number}`))
           builder.ports.set(`${protocol} ${number}`, { number, protocol, backends: [] });
@@ -59,7 +61,11 @@ export function buildScope(view: ServicesView, id: ScopeID): { readonly scope: S
     }
   }
   for (const [name, { names }] of owners) names.push(name);
-  const all = Array.from(byAddress, ([address, { names, ports }]) => ({ address, names, ports: [...ports.values()] }));
+  const all = Array.from(byAddress, ([address, builder]) => ({
+    address,
+    ...builder,
+    ports: [...builder.ports.values()],
+  }));
   const services = withinLimits(all);
   return { scope: { id, services }, isTruncated: services !== all };
 }
@@ -95,7 +101,8 @@ function addBackends(
 /** Returns the one backend of a name. A member has its name from its placement until its task exits, ready or not. */
 function selectBackend(view: ServicesView, appId: string, selector: BackendSelector): Backend | undefined {
   const instance = [...view.instancesOf(appId).values()].find(
-    ({ id, place }) => place !== undefined && memberIndexOf(view, id) === selector.index,
+    ({ id, isLeader, place }) =>
+      place !== undefined && (selector.kind === 'leader' ? isLeader : memberIndexOf(view, id) === selector.index),
   );
   return instance && toPlacedBackend(view, instance);
 }
@@ -167,6 +174,7 @@ function* privatePortsOf(view: ServicesView, appId: string, id: ScopeID) {
       routesOf(one).map((route) => findRoutedPort(route, one, spec)),
     );
     const schedulers =
+      current.leader !== undefined ||
       spec.readinessChecks.length > 0 ||
       spec.healthChecks.some(({ protocol }) => ['HTTP', 'HTTPS', 'TCP'].includes(protocol));
     for (const [i, declared] of declaredPortsOf(spec).entries()) {

@@ -1,5 +1,6 @@
 /** A simulated cluster that runs /db with three members and a leader check. */
 import { assertPresent } from '../../../../src/base/assert.js';
+import type { ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
 import { type Instance, taskIdOf } from '../../../../src/services/records/instances.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { ResidentSimulation, residentSpec } from '../resident-simulation.js';
@@ -23,8 +24,12 @@ export function databaseSpec(given: Partial<AppSpec> = {}, ports: readonly numbe
 }
 
 export class LeaderCluster extends ResidentSimulation {
+  readonly #effects: readonly ServicesEffect[];
+
   constructor(spec = databaseSpec()) {
-    super();
+    const effects: ServicesEffect[] = [];
+    super({ onEffect: (effect) => effects.push(effect) });
+    this.#effects = effects;
     for (const n of [0, 1, 2]) {
       this.addAgent(`a${n}`);
       this.tellOf(`a${n}`, { ip: `10.0.0.${n + 1}` });
@@ -35,6 +40,11 @@ export class LeaderCluster extends ResidentSimulation {
     this.settle();
     this.passHealthChecks();
     this.advance(60_000);
+  }
+
+  /** How often the core has asked the shell to publish a scope. */
+  get scopeChanges(): number {
+    return this.#effects.filter(({ kind }) => kind === 'scopes-changed').length;
   }
 
   /** The instances, ordered by agent. */
