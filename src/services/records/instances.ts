@@ -158,6 +158,8 @@ export interface ContainerTermination extends Pick<ContainerStatusDetails, 'name
 export interface HealthResult {
   readonly isAlive: boolean;
   readonly consecutiveFailures: number;
+  /** How many of `consecutiveFailures` do not count towards a kill: all up to the last at which the agent was silent too. */
+  readonly excusedFailures?: number | undefined;
   readonly firstSuccessAt?: number | undefined;
   readonly lastSuccessAt?: number | undefined;
   readonly lastFailureAt?: number | undefined;

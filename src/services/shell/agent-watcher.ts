@@ -63,6 +63,10 @@ export class AgentWatcher {
     return this.#known.get(agentId)?.agent.ip;
   }
 
+  portOf(agentId: string): number | undefined {
+    return this.#known.get(agentId)?.agent.port;
+  }
+
   async #follow(): Promise<void> {
     const { logger, operator, signal } = this.#options;
     const subscribe: extension.Call_Subscribe = { kinds: ['AGENTS'], run_limits: true, volume_identities: true };

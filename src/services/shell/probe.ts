@@ -9,7 +9,10 @@ import { isOwnIp } from '../../net/ip.js';
 import type { ProbeResult, ProbeTarget } from '../core/protocol/protocol.js';
 import type { ReadinessCheck } from '../spec/app-spec.js';
 
-export type ProbeResponse = Pick<ProbeResult, 'isGood' | 'isSilent' | 'cause' | 'status' | 'contentType' | 'body'>;
+export type ProbeResponse = Pick<
+  ProbeResult,
+  'isGood' | 'isSilent' | 'isAgentSilent' | 'cause' | 'status' | 'contentType' | 'body'
+>;
 
 type Check = ProbeTarget['checks'][number];
 
@@ -28,23 +31,30 @@ export function whyCannotProbe({ isAgentLocal, port }: Check, agentIp: string | 
   return `the scheduler cannot reach port ${port} on an agent-local network of another machine; give that port a hostPort`;
 }
 
-/** Runs the check. `agentIp` is the fallback if the hostname does not resolve, as with the agents of `mesoctl dev`. */
+/**
+ * Runs the check. `agentIp` is the fallback if the hostname does not resolve, as with the agents of `mesoctl dev`. With
+ * `agentPort`, it connects to the agent at the same time, so that both attempts meet the same state of the network.
+ */
 export async function probe(
   { check, host, definition, port }: Check,
   signal: AbortSignal,
   agentIp?: string,
+  agentPort?: number,
 ): Promise<ProbeResponse> {
   let socket = dial({ host, port });
+  const agent = agentIp === undefined || agentPort === undefined ? undefined : dial({ host: agentIp, port: agentPort });
+  const agentSilence = agent && connected(agent).then(() => false, isSilence);
+  let isConnected = false;
+  const abort = (error: Error) => {
+    for (const one of [socket, agent]) one?.destroy(error);
+  };
   const timeoutMs = definition.timeoutSeconds * 1_000;
   // Do not change this error message: clients before 0.3.0 match it to recognize an unresponsive agent.
   const timer = setTimeout(
-    () =>
-      socket.destroy(
-        Object.assign(new Error(`no answer within ${definition.timeoutSeconds} s`), { code: 'ETIMEDOUT' }),
-      ),
+    () => abort(Object.assign(new Error(`no answer within ${definition.timeoutSeconds} s`), { code: 'ETIMEDOUT' })),
     clampTimerDelay(timeoutMs),
   );
-  const onAbort = () => socket.destroy(signal.reason as Error);
+  const onAbort = () => abort(signal.reason as Error);
   signal.addEventListener('abort', onAbort, { once: true });
   try {
     signal.throwIfAborted();
@@ -53,6 +63,7 @@ export async function probe(
       socket = dial({ host: agentIp, port });
       return connected(socket);
     });
+    isConnected = true;
     if (definition.protocol === 'TCP') return { isGood: true };
     const path = definition.path ?? '/';
     const httpResponse = await sendGet(socket, {
@@ -65,14 +76,25 @@ export async function probe(
     httpResponse.resume();
     return found;
   } catch (error) {
-    const isSilent = SILENT_HOST_CODES.has((error as NodeJS.ErrnoException).code);
-    return { isGood: false, cause: getErrorMessage(error), ...(isSilent && { isSilent }) };
+    const isSilent = isSilence(error);
+    const isAgentSilent = isSilent && !isConnected && (await agentSilence);
+    return {
+      isGood: false,
+      cause: getErrorMessage(error),
+      ...(isSilent && { isSilent }),
+      ...(isAgentSilent && { isAgentSilent }),
+    };
   } finally {
     clearTimeout(timer);
+    agent?.destroy();
     signal.removeEventListener('abort', onAbort);
     if (definition.protocol === 'TCP') socket.destroy();
     else if (!socket.destroyed) endSoon(socket);
   }
+}
+
+function isSilence(error: unknown): boolean {
+  return SILENT_HOST_CODES.has((error as NodeJS.ErrnoException).code);
 }
 
 function endSoon(socket: Socket): void {

@@ -17,6 +17,8 @@ export interface ProberOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   ipOf(agentId: string): string | undefined;
+  /** Returns the port of the agent's API. */
+  portOf?(agentId: string): number | undefined;
   /** Receives a batch of recent results. */
   post(results: readonly ProbeResult[]): void;
 }
@@ -38,6 +40,7 @@ interface Watch {
   readonly check: Check;
   timer: TimerHandle | undefined;
   dueMs: number;
+  hasFailed: boolean;
   isOver: boolean;
 }
 
@@ -85,7 +88,7 @@ export class Prober {
 
   #open(target: ProbeTarget, check: Check): Watch {
     const dueMs = this.#nowMs + (typeof check.check === 'number' ? Math.min(intervalMsOf(check), FIRST_AFTER_MS) : 0);
-    const watch: Watch = { target, check, dueMs, timer: undefined, isOver: false };
+    const watch: Watch = { target, check, dueMs, timer: undefined, hasFailed: false, isOver: false };
     watch.timer = this.#due.arm(dueMs, watch);
     return watch;
   }
@@ -128,13 +131,15 @@ export class Prober {
   async #run(watch: Watch): Promise<void> {
     const { check, target } = watch;
     const agentIp = target.agentId === undefined ? undefined : this.#options.ipOf(target.agentId);
+    const agentPort = target.checksAgent && watch.hasFailed ? this.#options.portOf?.(target.agentId ?? '') : undefined;
     const startedMs = this.#nowMs;
     this.#running += 1;
     const cause = whyCannotProbe(check, agentIp);
     const result = await (cause === undefined
-      ? probe(check, this.#shutdown.signal, agentIp)
+      ? probe(check, this.#shutdown.signal, agentIp, agentPort)
       : this.#failUnreachable(watch, cause));
     this.#running -= 1;
+    watch.hasFailed = !result.isGood;
     if (!watch.isOver) {
       this.#report(watch, result);
       watch.dueMs = startedMs + intervalMsOf(check);

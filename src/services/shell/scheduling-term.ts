@@ -144,7 +144,13 @@ export async function runSchedulingTerm(
   const pull = async (effect: PullEffect) =>
     post({ kind: 'image-pulled', id: effect.id, failure: await images.pull(effect, signal) });
   const createProber = () =>
-    new Prober({ clock, logger, ipOf: (id) => agents.ipOf(id), post: (results) => post({ kind: 'probed', results }) });
+    new Prober({
+      clock,
+      logger,
+      ipOf: (id) => agents.ipOf(id),
+      portOf: (id) => agents.portOf(id),
+      post: (results) => post({ kind: 'probed', results }),
+    });
   // Leader checks have their own prober, so that a failover does not wait behind overdue health checks.
   const probers = { probe: createProber(), 'probe-leader': createProber() };
   const gate = new FeatureGate({

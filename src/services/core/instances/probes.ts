@@ -7,7 +7,7 @@ import { agentCheckIndexOf, resolveCheckTarget } from '../../placement/task/chec
 import { preferredAddressOf, routableAddressesOf } from '../../placement/task/task-addresses.js';
 import type { Instance } from '../../records/instances.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
-import { declaredPortsOf, isSchedulerCheck } from '../../spec/app-traits.js';
+import { declaredPortsOf, isResidentApp, isSchedulerCheck } from '../../spec/app-traits.js';
 import type { ProbeTarget } from '../protocol/protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
@@ -22,11 +22,14 @@ export function beginProbes(context: ServicesContext, appEntry: AppEntry, instan
   }
   const rate = checks.reduce((sum, { definition }) => sum + 1 / Math.max(definition.intervalSeconds, 1), 0);
   context.state.probed.begin(instance.id, rate);
-  context.outbox.push({
-    type: 'now',
-    kind: 'probe',
-    target: { instanceId: instance.id, incarnation: instance.incarnation, agentId: instance.place?.agentId, checks },
-  });
+  const target = {
+    instanceId: instance.id,
+    incarnation: instance.incarnation,
+    agentId: instance.place?.agentId,
+    checks,
+  };
+  const checksAgent = isResidentApp(appEntry.appOf(instance.configId)?.spec ?? {});
+  context.outbox.push({ type: 'now', kind: 'probe', target: checksAgent ? { ...target, checksAgent } : target });
 }
 
 export function endProbes({ state, outbox }: ServicesContext, { id, incarnation }: Instance): void {

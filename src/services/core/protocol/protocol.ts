@@ -186,6 +186,8 @@ export interface ProbeResult {
   readonly isGood: boolean;
   /** True if the host did not respond at all. A refused connection or any HTTP status counts as a response. */
   readonly isSilent?: true | undefined;
+  /** True if neither the task's port nor its agent's responded to an attempt to connect. See `ProbeTarget.checksAgent`. */
+  readonly isAgentSilent?: true | undefined;
   readonly cause?: string | undefined;
   readonly status?: number | undefined;
   readonly contentType?: string | undefined;
@@ -455,6 +457,8 @@ export interface ProbeTarget {
   readonly instanceId: string;
   readonly incarnation: number;
   readonly agentId?: string | undefined;
+  /** If set, each probe that follows a failed one also connects to the agent, to tell a hung task from a silent machine. */
+  readonly checksAgent?: true | undefined;
   readonly checks: readonly {
     readonly check: ProbeResult['check'];
     readonly host: string;

@@ -16,7 +16,8 @@ import {
   taskIdOf,
 } from '../../records/instances.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
-import { effectiveRolloutPolicy, isAgentCheck } from '../../spec/app-traits.js';
+import { effectiveRolloutPolicy, isAgentCheck, isResidentApp } from '../../spec/app-traits.js';
+import { isAgentDisconnected } from '../decisions/absent-agents.js';
 import { findRestartBlocker } from '../decisions/restart-blockers.js';
 import { publishFailedCheck } from '../events/health-check-events.js';
 import { publishEvent } from '../events/publish.js';
@@ -105,7 +106,9 @@ export function handleHealthCheckReport(
   if (!report.isGood) publishFailedCheck(context, spec, instance.id, definition);
   if (!report.isGood && before.consecutiveFailures === 0)
     recordInstanceEvent(context, instance, 'check-failed', `${describeCheck(definition)}: ${report.cause ?? 'failed'}`);
-  const after = resultAfter(before, report, at);
+  const counted = resultAfter(before, report, at);
+  const isExcused = isSilentWithAgent(context, spec, instance, report.probe);
+  const after = isExcused ? { ...counted, excusedFailures: counted.consecutiveFailures } : counted;
   // An agent runs only the first of an app's agent checks. As in Marathon, the others share its result.
   const sharesResult = (other: HealthCheck) =>
     spec.pod === undefined && isAgentCheck(definition) && isAgentCheck(other);
@@ -122,6 +125,7 @@ export function handleHealthCheckReport(
     outcome === undefined ||
     report.isGood ||
     isSpared ||
+    isExcused ||
     !hasReachedMaxFailures(definition, before) ||
     !couldRestart(context, appEntry, next)
   )
@@ -139,6 +143,21 @@ function couldRestart({ now, state }: ServicesContext, { app }: AppEntry, instan
   return findRestartBlocker(state, app, instance, now.unixMs) === undefined;
 }
 
+/**
+ * Whether a task with volumes and its agent are both silent. The KILL would arrive only after the network has healed, and
+ * the task could restart only on that agent.
+ */
+function isSilentWithAgent(
+  { state }: ServicesContext,
+  spec: AppSpec,
+  instance: Instance,
+  probe: ProbeResult | undefined,
+): boolean {
+  return (
+    probe?.isSilent === true && isResidentApp(spec) && (probe.isAgentSilent ?? isAgentDisconnected(state, instance))
+  );
+}
+
 function outcomeOf({ isGood, status }: ProbeResult): ProbeOutcome {
   if (isGood) return 'passed';
   return status === undefined ? 'unanswered' : 'failed';
@@ -151,6 +170,7 @@ function resultAfter(before: HealthResult, { isGood, cause, probe }: HealthCheck
       consecutiveFailures: 0,
       firstSuccessAt: before.firstSuccessAt ?? at,
       lastSuccessAt: at,
+      ...(before.excusedFailures !== undefined && { excusedFailures: undefined }),
     });
   return {
     ...before,
@@ -165,9 +185,9 @@ function resultAfter(before: HealthResult, { isGood, cause, probe }: HealthCheck
 /** Whether `maxConsecutiveFailures` has been reached. As in Marathon, the current failure is not included. */
 function hasReachedMaxFailures(
   { maxConsecutiveFailures: maxFailures }: HealthCheck,
-  { consecutiveFailures }: HealthResult,
+  { consecutiveFailures, excusedFailures = 0 }: HealthResult,
 ): boolean {
-  return maxFailures > 0 && consecutiveFailures >= maxFailures;
+  return maxFailures > 0 && consecutiveFailures - excusedFailures >= maxFailures;
 }
 
 function publishHealthChange(context: ServicesContext, { id, appId, configId }: Instance, isHealthy: boolean): void {
