@@ -39,7 +39,9 @@ const NO_RESULTS: Instance['health'] = [];
 
 /** Replaces an instance record, publishes the resulting events, and marks the app for reconciliation if needed. */
 export function put(context: ServicesContext, appEntry: AppEntry, given: Instance): Instance {
-  const isBackend = (given.isReady || given.isLeader === true) && publishesBackends(appEntry.app.spec);
+  const isBackend = appEntry.app.spec.hasMembers
+    ? given.place !== undefined
+    : given.isReady && publishesBackends(appEntry.app.spec);
   const instance = isBackend ? withLastAddresses(context.state, appEntry.appOf(given.configId)?.spec, given) : given;
   if (instance !== given) context.outbox.put({ kind: 'instance', instance });
   const before = appEntry.instances.get(instance.id);

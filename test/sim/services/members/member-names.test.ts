@@ -82,3 +82,14 @@ it('refuses the name of a member for another app, and more addresses than a scop
   const many = Array.from({ length: 20 }, (_, i) => ({ id: `/shop/s${i}`, instances: 25, container: undefined }));
   expect(conflictOf(...many)).toContain('524 addresses');
 });
+
+it('keeps the address of a member that was never ready until its agent has re-registered after a takeover', () => {
+  const db = new IndexScenario();
+  db.submit({ instances: 4 });
+  db.world.advance(5000);
+  const before = namesOf(db)['db-3'];
+  db.world.tellOf(db.member(3).place.agentId, { isAway: true, isRecovered: true });
+  db.world.restart();
+  db.world.settle();
+  expect([before.tasks.length, namesOf(db)['db-3']]).toEqual([1, before]);
+});
