@@ -15,7 +15,7 @@ export default class VolumeImport extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app scale APP 1',
     exits:
-      '3 no such volume, or ambiguous · 6 in use, not empty, or an invalid or oversized archive · 8 the connection was lost',
+      '3 no such volume, or ambiguous · 6 in use, not empty, older than another copy, or an invalid or oversized archive · 8 the connection was lost',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
@@ -31,6 +31,7 @@ export default class VolumeImport extends BaseCommand {
       dependsOn: ['agent'],
     }),
     finish: Flags.boolean({ summary: 'mark the last import of an instance that moves with several volumes' }),
+    'accept-data-risk': Flags.boolean({ summary: 'import into a protected volume although another copy is newer' }),
   };
 
   async run(): Promise<void> {

@@ -46,6 +46,28 @@ export function watchVersion(archive: AsyncIterable<Buffer>) {
   };
 }
 
+/** Lets `peekOrigin` read the start of an archive ahead of the upload. `chunks` is the whole archive, whether or not it did. */
+export function readAhead(archive: AsyncIterable<Buffer>) {
+  const { chunks: rest, readOrigin } = watchVersion(archive);
+  const head: Buffer[] = [];
+  async function* replay() {
+    yield* head.splice(0);
+    yield* rest;
+  }
+  return {
+    chunks: replay(),
+    peekOrigin: async (): Promise<ArchiveOrigin> => {
+      for (let bytes = 0; bytes < HEAD_BYTES; ) {
+        const next = await rest.next();
+        if (next.done) break;
+        head.push(next.value);
+        bytes += next.value.length;
+      }
+      return readOrigin();
+    },
+  };
+}
+
 async function readComment(head: AsyncIterable<Buffer>): Promise<unknown> {
   const reader = new ByteReader(head);
   try {

@@ -11,13 +11,14 @@ import type { AgentImportOptions } from '../../../views/operations/volumes/agent
 import { type ImportedArchive, importArchive } from '../../../views/operations/volumes/import-archive.js';
 import type { ImportTarget } from '../../../views/operations/volumes/import-target.js';
 import { TRANSFER_IDLE_TIMEOUT_MS } from '../../../wire/volume-transfer.js';
-import { watchVersion } from './archive-version.js';
+import { readAhead, watchVersion } from './archive-version.js';
 import { runTransfer } from './run-transfer.js';
 import { type CliVolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
 
 interface ImportFlags extends VolumeFlags {
   readonly replace: boolean;
   readonly finish: boolean;
+  readonly 'accept-data-risk'?: boolean | undefined;
   readonly 'new-instance'?: boolean | undefined;
 }
 
@@ -50,6 +51,20 @@ async function requireData(input: Readable, name: string): Promise<void> {
   if (input.readableLength === 0) throw new MesoError('BAD_INPUT', `${name} is empty: nothing was imported`);
 }
 
+/** Ends `read` by destroying the input, if the command is interrupted or the input stalls. */
+async function readWithin<T>(input: Readable, interruption: AbortSignal, read: () => Promise<T>): Promise<T> {
+  interruption.throwIfAborted();
+  const stop = () => input.destroy(new MesoError('BAD_INPUT', 'cannot read the archive: no more data arrived'));
+  const timer = setTimeout(stop, TRANSFER_IDLE_TIMEOUT_MS);
+  interruption.addEventListener('abort', stop);
+  try {
+    return await read();
+  } finally {
+    clearTimeout(timer);
+    interruption.removeEventListener('abort', stop);
+  }
+}
+
 function importStream(
   reference: string,
   input: Readable,
@@ -58,8 +73,12 @@ function importStream(
 ): Promise<number> {
   return runTransfer(`Importing ${reference}`, catalog.cluster, async (transfer) => {
     const warn = (message: string) => catalog.cluster.console.printMessage(message);
-    const options = { ...flags, isNewInstance: flags['new-instance'], signal: transfer.signal, warn };
-    const fill = (target: ImportTarget) => uploadArchive(target, transfer.count(input), options);
+    const archive = readAhead(transfer.count(input));
+    const peekOrigin = flags['accept-data-risk']
+      ? undefined
+      : () => readWithin(input, transfer.signal, archive.peekOrigin);
+    const options = { ...flags, isNewInstance: flags['new-instance'], peekOrigin, signal: transfer.signal, warn };
+    const fill = (target: ImportTarget) => uploadArchive(target, archive.chunks, options);
     const { messages, result, row, summary } = await importArchive(reference, fill, options, catalog);
     return {
       messages: [...summary, ...messages],

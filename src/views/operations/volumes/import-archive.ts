@@ -7,7 +7,7 @@ import { sharedVolumeIn } from '../../../services/records/reservations.js';
 import { type ArchivedVersion, hasWritesBeyond, type VolumeImportResult } from '../../../wire/volume-transfer.js';
 import { instanceReference, type VolumeRow } from '../../fields/services/volume-rows.js';
 import { type ImportTarget, withImportTarget } from './import-target.js';
-import { type ArchiveOrigin, warnOfNewerCopies } from './newer-copies.js';
+import { type ArchiveOrigin, requireNewestArchive, warnOfNewerCopies } from './newer-copies.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 import { isCurrent } from './volume-reference.js';
 
@@ -20,6 +20,8 @@ interface ImportOptions {
   /** Whether this is the last import of a move. */
   readonly finish: boolean;
   readonly isNewInstance?: boolean | undefined;
+  /** Reads the archive's origin ahead of `fill`. Without it, a protected volume accepts an archive of any age. */
+  readonly peekOrigin?: (() => Promise<ArchiveOrigin>) | undefined;
   readonly replace: boolean;
   readonly signal: AbortSignal;
 }
@@ -28,13 +30,20 @@ interface ImportOptions {
 export async function importArchive(
   reference: string,
   fill: (target: ImportTarget) => Promise<ImportedArchive>,
-  { agent, finish, isNewInstance, replace, signal }: ImportOptions,
+  { agent, finish, isNewInstance, peekOrigin, replace, signal }: ImportOptions,
   catalog: VolumeCatalog,
 ) {
   const { result, target, ...archive } = await withImportTarget(
     { reference, agent, isDestructive: replace, isNewInstance, signal },
     catalog,
-    async (target) => ({ target, ...(await fill(target)) }),
+    async (target) => {
+      const { row } = target;
+      if (peekOrigin !== undefined && row.protect && row.appId !== undefined) {
+        const all = await catalog.ofApp(row.appId);
+        requireNewestArchive(findReplacedCopy(target, all) ?? row, row, all, await peekOrigin());
+      }
+      return { target, ...(await fill(target)) };
+    },
   );
   const { messages, row } = await handOverToApp(target, finish, archive, catalog);
   return {
@@ -43,6 +52,14 @@ export async function importArchive(
     row,
     summary: [...describeImport(row, result), ...(replace ? warnOfOverwrite(target.row, archive.version) : [])],
   };
+}
+
+/** The scheduler replaces the current copy of a shared volume, whichever copy the reference names. */
+function findReplacedCopy(
+  { replaced, row }: Omit<ImportTarget, 'agent'>,
+  all: readonly VolumeRow[],
+): VolumeRow | undefined {
+  return replaced ?? (sharedVolumeIn(row) ? all.find((one) => isCurrent(one) && one.id !== row.id) : undefined);
 }
 
 function warnOfOverwrite(row: VolumeRow, archive: ArchivedVersion | undefined): readonly string[] {
@@ -85,10 +102,8 @@ async function handOverToApp(
     (await catalog.ofApp(appId)).filter((one) => one.instanceId === instanceId && one.state !== 'orphaned');
   const others = (await readRows()).filter(({ id }) => id !== row.id).map(({ path }) => path);
   const isPartial = others.length > 0 && !finish;
-  // The scheduler replaces the current copy of a shared volume, whichever copy the reference names.
   const shared = sharedVolumeIn(row);
-  const copies = shared === undefined ? [] : await catalog.ofApp(appId);
-  const replaced = source ?? copies.find((one) => isCurrent(one) && one.id !== row.id);
+  const replaced = findReplacedCopy({ replaced: source, row }, shared === undefined ? [] : await catalog.ofApp(appId));
   await record(isPartial);
   if (isPartial)
     return {

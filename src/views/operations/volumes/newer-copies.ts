@@ -1,9 +1,10 @@
-/** Warns when an import leaves a copy unused that is, or may be, newer than its archive. Pure. */
+/** Finds the copies that an import leaves unused although they are, or may be, newer than its archive. Pure. */
 
+import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { describeCopy, describeLastWrite } from '../../../services/api/messages/copy-messages.js';
 import { sortByLastWrite } from '../../../services/records/copies.js';
-import type { ArchivedVersion } from '../../../wire/volume-transfer.js';
+import { type ArchivedVersion, hasWritesBeyond } from '../../../wire/volume-transfer.js';
 import type { VolumeRow } from '../../fields/services/volume-rows.js';
 
 export interface ArchiveOrigin {
@@ -24,11 +25,7 @@ export function warnOfNewerCopies(
   all: readonly VolumeRow[],
   { version, writtenAt }: ArchiveOrigin,
 ): readonly string[] {
-  const competes = ({ isPartial, state }: VolumeRow) =>
-    state === 'orphaned' ? !isPartial : previous.mayBeOutdated && (state === 'outdated' || state === 'importing');
-  const others = all.filter(
-    (one) => one.name === filled.name && one.id !== filled.id && one.id !== previous.id && competes(one),
-  );
+  const others = listCompetingCopies(previous, filled, all);
   const mayBeNewer = (row: VolumeRow) => (row.writtenAt ?? Number.POSITIVE_INFINITY) > (writtenAt ?? 0);
   // An archive that says nothing about itself is usually the export of the only orphan.
   const isOwnSource = version === undefined && writtenAt === undefined && others.length === 1;
@@ -45,6 +42,41 @@ export function warnOfNewerCopies(
       `Warning: ${previous.reference} on ${previous.host} may have been used after this data was copied. It was ${describeLastWrite(previous.writtenAt)}. Check the data before you delete that copy.`,
     );
   return warnings;
+}
+
+/**
+ * Throws REFUSED if a connected agent has a copy that was written after the archive's data, and that the import would
+ * leave unused. The parameters are those of `warnOfNewerCopies`, but from before the import.
+ */
+export function requireNewestArchive(
+  previous: VolumeRow,
+  filled: VolumeRow,
+  all: readonly VolumeRow[],
+  { version, writtenAt }: ArchiveOrigin,
+): void {
+  if (writtenAt === undefined) return;
+  // The version decides for the replaced copy, because an export can overtake the report of its last write.
+  const isReplaced = previous.id !== filled.id && (version === undefined || hasWritesBeyond(previous.data, version));
+  // The time of an unfinished import says nothing about the age of its data.
+  const copies = [...listCompetingCopies(previous, filled, all), ...(isReplaced ? [previous] : [])].filter(
+    ({ obstacle, state }) => !['importing', 'lost'].includes(state) && obstacle !== 'away' && obstacle !== 'absent',
+  );
+  const [newest] = sortByLastWrite(copies);
+  if (newest === undefined || (newest.writtenAt ?? 0) <= writtenAt) return;
+  const copy = describeCopy({ ...newest, name: newest.reference });
+  throw new MesoError(
+    'REFUSED',
+    `cannot import into the protected volume ${previous.reference}: ${copy} is newer than the archive (${describeLastWrite(writtenAt)}). Export that copy, and import its file`,
+    { suggestions: [sh`mesoctl volume export ${newest.reference} FILE`, '--accept-data-risk to use the older data'] },
+  );
+}
+
+function listCompetingCopies(previous: VolumeRow, filled: VolumeRow, all: readonly VolumeRow[]): readonly VolumeRow[] {
+  const competes = ({ isPartial, state }: VolumeRow) =>
+    state === 'orphaned' ? !isPartial : previous.mayBeOutdated && (state === 'outdated' || state === 'importing');
+  return all.filter(
+    (one) => one.name === filled.name && one.id !== filled.id && one.id !== previous.id && competes(one),
+  );
 }
 
 function describeNewerCopies(newest: VolumeRow, all: readonly VolumeRow[], writtenAt: number | undefined): string {
