@@ -247,7 +247,13 @@ export interface SeenCopy {
 
 export interface RestoreHold {
   /** Other copies of the app's volumes that may have newer data. If empty, the hold waits for agents to reregister. */
-  readonly otherCopies: readonly (Omit<SeenCopy, 'agentId'> & { readonly isAbsent?: true })[];
+  readonly otherCopies: readonly (Omit<SeenCopy, 'agentId'> & {
+    readonly isAbsent?: true;
+    /** The container paths of the copy's volumes, if its agent has reported them. */
+    readonly paths?: readonly string[] | undefined;
+  })[];
+  /** The container paths of the volumes that an import must fill. Undefined unless the app has its own volumes. */
+  readonly paths?: readonly string[] | undefined;
 }
 
 export interface ReservedVolume {

@@ -16,6 +16,7 @@ import {
   type SeenCopy,
   sharedVolumeIn,
 } from '../../records/reservations.js';
+import { persistentVolumesOf } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import type { OrphanedReservation } from '../model/view.js';
@@ -67,11 +68,11 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
     const local = state.inventory.onAgent(agentId).filter((one) => appIdFromInstanceId(one.instanceId) === copy?.appId);
     if (copy?.place.agentId === agentId && local.length <= 1) verifyReservation(context, copy.instanceId);
   }
-  // A task on an outdated spare means that the data moved here after the snapshot. Delete the record, so that the copy
-  // becomes an orphan like any copy created after the snapshot.
-  if (!hasCurrentData(reservation) && reservationUseOf(reservation) !== 'active')
-    deleteReservationRecord(context, reservation);
-  else updateDetails(context, withForgottenWrites(context, reservation), state.restoreRecord.toVerifiedFields());
+  // A task on a copy without current data means that the data moved here after the snapshot. A spare loses its record,
+  // and becomes an orphan like any later copy. One on which an instance waits stays unverified, so that it competes too.
+  if (hasCurrentData(reservation))
+    updateDetails(context, withForgottenWrites(context, reservation), state.restoreRecord.toVerifiedFields());
+  else if (reservationUseOf(reservation) !== 'active') deleteReservationRecord(context, reservation);
   volumes.invalidateDemand();
 }
 
@@ -101,6 +102,7 @@ export function reviewRestoredReservations(context: ServicesContext): void {
       .map((one) => ({
         ...one,
         appId: appIdFromInstanceId(one.instanceId),
+        volumes: listVolumesOf(one),
         writtenAt: latestWriteOf(listVolumesOf(one)),
       })),
   ];
@@ -113,8 +115,13 @@ export function reviewRestoredReservations(context: ServicesContext): void {
   for (const reservation of unverified.filter((one) => isReservationRetained(one) && hasCurrentData(one))) {
     const { appId, instanceId, role } = reservation;
     const present = copies.filter((copy) => copy.appId === appId && copy.role === role);
-    const otherCopies = trackOtherCopies(context, reservation, present);
-    if (areAgentsReturning || otherCopies.length > 0) holds.set(instanceId, { otherCopies });
+    const otherCopies = trackOtherCopies(context, reservation, present).map((copy) => ({
+      ...copy,
+      paths: pathsOf(present.find((one) => one.instanceId === copy.instanceId)?.volumes),
+    }));
+    const spec = state.apps.get(appId)?.spec;
+    const paths = pathsOf(spec && persistentVolumesOf(spec));
+    if (areAgentsReturning || otherCopies.length > 0) holds.set(instanceId, { otherCopies, paths });
   }
   state.restoreRecord.holds = holds;
   for (const id of new Set([...before.keys(), ...holds.keys()])) {
@@ -141,6 +148,10 @@ function rememberOrphans(context: ServicesContext): void {
   if (isDeepEqual(keysOf(orphans), keysOf(state.restoreRecord.orphans))) return;
   state.restoreRecord.orphans = orphans;
   putFrameworkRecord(context);
+}
+
+function pathsOf(volumes: readonly { readonly containerPath: string }[] = []): readonly string[] | undefined {
+  return volumes.length === 0 ? undefined : volumes.map(({ containerPath }) => containerPath);
 }
 
 function isWholeCopy({ isPartial, volumes }: OrphanedReservation): boolean {

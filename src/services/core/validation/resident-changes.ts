@@ -4,6 +4,8 @@
  */
 
 import { sh } from '../../../base/text/shell-word.js';
+import { describeCopy } from '../../api/messages/copy-messages.js';
+import { latestWriteOf, sortByLastWrite } from '../../records/copies.js';
 import { uuidOf } from '../../records/instance-id.js';
 import { dataVersionOf, type Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -15,6 +17,8 @@ import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js
 import { SpecErrors } from '../../spec/spec-errors.js';
 import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
 import { lineageOf } from '../state/backup-jobs.js';
+import { findOrphans } from '../state/orphans.js';
+import { listVolumesOf } from '../state/reservation-inventory.js';
 import {
   compareByPreference,
   hasCurrentData,
@@ -44,7 +48,9 @@ export function validateResidentAppChange(
   const unmountable = keepsVolumes === true || isRestored || isSame ? undefined : findMountConflict(state, spec);
   if (unmountable !== undefined) return { type: 'refused', status: 409, message: `${id}: ${unmountable}` };
   const isService = keepsVolumes === true || state.projects.has(projectNameOf(id) ?? '');
-  const hidden = isService ? findVolumeLeftBehind(state, spec, before?.spec) : undefined;
+  const hidden = isService
+    ? (findVolumeLeftBehind(state, spec, before?.spec) ?? findNewerOrphan(state, spec, before?.spec))
+    : undefined;
   if (hidden !== undefined) return { type: 'refused', status: 409, message: `${id}: ${hidden}` };
   if (before === undefined) return undefined;
   const [error] = validateResidentChange(spec, before.spec, isService);
@@ -103,6 +109,37 @@ function findVolumeLeftBehind({ inventory, reservations }: ServicesState, spec: 
     const reference = `${instance}:${name}`;
     const commands = sh`mesoctl volume export ${reference} FILE && mesoctl volume delete ${reference}`;
     return `${cause}. Run "${commands}", deploy with --no-start, and import that file`;
+  }
+  return undefined;
+}
+
+/**
+ * After a snapshot restore, an import ends the hold of an instance once it has filled the volumes that the app mounts.
+ * The data of another volume may still be in an orphan, so mounting it would start on an older or an empty copy.
+ */
+function findNewerOrphan(state: ServicesState, spec: AppSpec, before: AppSpec | undefined): string | undefined {
+  const { inventory, reservations, restoreRecord } = state;
+  if (!restoreRecord.hasCountedRestore) return undefined;
+  const copies = [...reservations.of(spec.id), ...reservations.keptFor(spec.id)].filter(
+    (one) => one.role === spec.role && isReservationRetained(one) && hasCurrentData(one),
+  );
+  if (copies.every((one) => restoreRecord.isUnverified(one))) return undefined;
+  const own = copies.flatMap((one) => inventory.of(one) ?? []).flatMap(listVolumesOf);
+  const orphans = findOrphans(state, spec.id).filter(({ isPartial, role }) => !isPartial && role === spec.role);
+  const mounted = before === undefined ? [] : persistentVolumesOf(before).map(({ containerPath }) => containerPath);
+  for (const { containerPath: name } of persistentVolumesOf(spec)) {
+    if (mounted.includes(name)) continue;
+    const writtenAtIn = (volumes: typeof own) => latestWriteOf(volumes.filter((one) => one.containerPath === name));
+    const [newest] = sortByLastWrite(orphans.map((one) => ({ ...one, writtenAt: writtenAtIn(one.volumes) })));
+    if (newest === undefined || (newest.writtenAt ?? 0) <= (writtenAtIn(own) ?? 0)) continue;
+    const instance = `${spec.id.slice(1)}/${uuidOf(newest.instanceId).slice(0, 8)}`;
+    const cause = `the newest data of the volume "${name}" is in the orphan ${describeCopy({ ...newest, name: instance })}`;
+    const deletion = sh`mesoctl volume delete ${instance}`;
+    if (newest.isAbsent) return `${cause}. Start an agent with those disks, or give the data up with "${deletion}"`;
+    const exports = newest.volumes.map(
+      ({ containerPath: path }) => sh`mesoctl volume export ${`${instance}:${path}`} ${`${path}.tar`}`,
+    );
+    return `${cause}. Run "${[...exports, deletion].join(' && ')}", deploy with --no-start, and import ${name}.tar`;
   }
   return undefined;
 }

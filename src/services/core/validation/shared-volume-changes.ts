@@ -114,7 +114,9 @@ export function anchorsOf(
 }
 
 function findAgentConflict(state: ServicesState, volumes: readonly string[], apps: VolumeSet['apps']) {
-  const [first, ...others] = volumes.length === 0 ? [] : anchorsOf(state, volumes, apps);
+  // After a snapshot restore, the data of a held copy may be on another agent. Its hold advises which copy to choose.
+  const isChosen = ({ instanceId }: Reservation) => !state.restoreRecord.holds.has(instanceId);
+  const [first, ...others] = volumes.length === 0 ? [] : anchorsOf(state, volumes, apps).filter(isChosen);
   const other = others.find(({ place }) => place.agentId !== first?.place.agentId);
   if (first === undefined || other === undefined) return undefined;
   const name = referenceTo(other);
