@@ -17,7 +17,7 @@ import type { ReservationIndex } from './reservation-index.js';
 import type { ReservationInventory } from './reservation-inventory.js';
 import { hasUnfinishedImport, presenceOf } from './reservation-states.js';
 
-interface LossSources extends Pick<ServicesView, 'apps' | 'projects'> {
+interface LossSources extends Pick<ServicesView, 'apps' | 'projects' | 'versionsOf'> {
   readonly inventory: ReservationInventory;
   readonly reservations: ReservationIndex;
   readonly restoreRecord: RestoreRecord;

@@ -2,6 +2,8 @@
 
 import type { Project } from '../../records/projects.js';
 import { type Reservation, sharedVolumeIn } from '../../records/reservations.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { persistentVolumesOf } from '../../spec/app-traits.js';
 import { listMounts } from '../../spec/mounts.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
 import { releasesInEffect } from '../model/releases.js';
@@ -9,16 +11,21 @@ import type { ServicesView } from '../model/view.js';
 
 /**
  * Returns the key of the reservation's volume with this container path. Without a path, the result is true if any of
- * its volumes is protected, and false if all of them are caches.
+ * its volumes is protected, and false if all of them are caches. A volume that the app no longer mounts keeps its last
+ * key, because an instance of the earlier definition may still be waiting for it.
  */
 export function protectionOf(
-  { apps, projects }: Pick<ServicesView, 'apps' | 'projects'>,
+  view: Pick<ServicesView, 'apps' | 'projects' | 'versionsOf'>,
   { appId }: Pick<Reservation, 'appId'>,
   containerPath?: string,
 ): boolean | undefined {
   const shared = sharedVolumeIn({ appId });
-  if (shared !== undefined) return sharedProtectionOf(projects.get(splitSharedVolume(shared).project), shared);
-  const spec = apps.get(appId)?.spec;
+  if (shared !== undefined) return sharedProtectionOf(view.projects.get(splitSharedVolume(shared).project), shared);
+  const hasVolume = (one: AppSpec) =>
+    persistentVolumesOf(one).some((volume) => volume.containerPath === (containerPath ?? volume.containerPath));
+  const current = view.apps.get(appId)?.spec;
+  const isFormer = current !== undefined && containerPath !== undefined && !hasVolume(current);
+  const spec = isFormer ? view.versionsOf(appId).find((one) => hasVolume(one.spec))?.spec : current;
   if (spec?.volumeProtection === undefined) return undefined;
   const keys = listMounts(spec).flatMap(({ kind, name, protect }) =>
     kind === 'own volume' && name === (containerPath ?? name) ? [protect] : [],
