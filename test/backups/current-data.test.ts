@@ -240,6 +240,9 @@ step('a return to an abandoned unprotected volume is a problem, whose advice lea
   const [rollback = ''] = await adviceFor('blog', 'volume-abandoned');
   await run(rollback);
   await expectRows('blog', rows);
+  const [save = ''] = await adviceFor('blog', 'writes-left-behind');
+  await run(save.replace('FILE', 'blog-interim.tar'));
+  await expectResolved('writes-left-behind');
 });
 
 async function addAgent(name: string): Promise<void> {

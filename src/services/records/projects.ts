@@ -62,6 +62,8 @@ export interface AbandonedVolume {
   readonly used: VolumeName;
   /** True if `used` was empty, and false if a service had written to it before. */
   readonly wasEmpty: boolean;
+  /** True if the app has left `used` again. The record then only says that `used` has writes of its own. */
+  readonly hasEnded?: true | undefined;
   readonly at: number;
 }
 

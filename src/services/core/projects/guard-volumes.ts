@@ -17,11 +17,13 @@ import { findService, neededBy } from '../model/releases.js';
 import type { AppChange, AppChangeResult, DefinitionChange } from '../protocol/protocol.js';
 import { isRolloutHalted } from '../rollouts/rollouts.js';
 import {
+  findCurrentCopy,
   findMountOf,
   formatVolumeName,
   hasStartedWithout,
   hasVolumeData,
   listAbandonedVolumes,
+  listInterimCopies,
   reservationIdOf,
   volumeNameOf,
 } from '../state/abandoned-volumes.js';
@@ -75,17 +77,20 @@ export function withAbandonedVolumes(
       ? listReleaseDepartures(context, release, Object.values(spec.services))
       : [];
   const unplanned = departures.filter((one) => !hasCopyingJob(release, one));
-  const all = addAbandonedVolumes(context, project, unplanned).filter(
+  const all = addAbandonedVolumes(context, project, toRecords(context, project, unplanned)).filter(
     ({ used }) => !(acceptsDataRisk && findMountOf(findService(spec, used.appId)?.spec, used)),
   );
   return all.length === 0 ? release : { ...release, abandonedVolumes: all };
 }
 
-/** Returns the project's records that still matter, and one for each departure to an empty or an earlier volume. */
-function addAbandonedVolumes({ now, state }: ServicesContext, project: Project, departures: readonly Departure[]) {
+function isSame(a: VolumeName, b: VolumeName): boolean {
+  return formatVolumeName(a) === formatVolumeName(b);
+}
+
+/** Returns a record for each departure to an empty or an earlier volume. Call it before the change is applied. */
+function toRecords({ now, state }: ServicesContext, project: Project, departures: readonly Departure[]) {
   const earlier = listAbandonedVolumes(state, project);
-  const isSame = (a: VolumeName, b: VolumeName) => formatVolumeName(a) === formatVolumeName(b);
-  const added = departures.flatMap((departure): AbandonedVolume[] => {
+  return departures.flatMap((departure): AbandonedVolume[] => {
     const { next, protect, to } = departure;
     const used = next?.isWritable && to.startsWith('/') ? volumeNameOf(to, next.mount) : undefined;
     // After a second switch, the data that matters is still the one that the first left.
@@ -93,13 +98,40 @@ function addAbandonedVolumes({ now, state }: ServicesContext, project: Project, 
     if (used === undefined || protect !== undefined || isSame(left, used)) return [];
     const wasEmpty = !hasVolumeData(state, used);
     // A volume with data that no service has written was filled on purpose, by an import or a job.
-    return wasEmpty || wasWritten(project, used) ? [{ left, used, wasEmpty, at: now.unixMs }] : [];
+    return wasEmpty || wasUsedEarlier(state, project, { left, used }) ? [{ left, used, wasEmpty, at: now.unixMs }] : [];
   });
-  return [...earlier.filter((one) => !added.some(({ used }) => isSame(used, one.used))), ...added];
 }
 
-function wasWritten(project: Project, { appId, kind, name }: VolumeName): boolean {
-  const isWriter = (id: string) => (kind === 'own volume' ? id === appId : id.startsWith('/'));
+/** Returns the project's records that still matter, and the added ones. */
+function addAbandonedVolumes({ state }: ServicesContext, project: Project, added: readonly AbandonedVolume[]) {
+  const earlier = listAbandonedVolumes(state, project);
+  const interim = (project[0].abandonedVolumes ?? []).flatMap((one): AbandonedVolume[] =>
+    listInterimCopies(state, project, one).length > 0 ? [{ ...one, hasEnded: true }] : [],
+  );
+  return [...[...earlier, ...interim].filter((one) => !added.some(({ used }) => isSame(used, one.used))), ...added];
+}
+
+/**
+ * Whether a service has used a volume that has data. An instance's volume can only be filled while it is mounted. A
+ * shared volume may have outlasted a deleted project, or come from a backup, which the releases do not show. It therefore
+ * also counts if it is older than they are, or than the volume that is left.
+ */
+function wasUsedEarlier(
+  state: ServicesContext['state'],
+  project: Project,
+  volumes: Pick<AbandonedVolume, 'left' | 'used'>,
+): boolean {
+  if (volumes.used.kind === 'own volume') return true;
+  const createdAtOf = (volume: VolumeName) => {
+    const copy = volume.kind === 'shared volume' ? findCurrentCopy(state, volume) : undefined;
+    return copy?.joinedAt ?? copy?.createdAt;
+  };
+  const since = Math.max(project.at(-1)?.plan.createdAt ?? 0, createdAtOf(volumes.left) ?? 0);
+  return wasWritten(project, volumes.used) || (createdAtOf(volumes.used) ?? since) < since;
+}
+
+function wasWritten(project: Project, { name }: VolumeName): boolean {
+  const isWriter = (id: string) => id.startsWith('/');
   return project.some(
     ({ writers = [], writtenMounts = {} }) =>
       writers.some(({ id, volume }) => isWriter(id) && volume === name) ||
@@ -113,7 +145,7 @@ export function handleGuardedRequest(
   change: DefinitionChange,
   by: ChangeAuthorAndMessage,
 ): AppChangeResult {
-  const departures: Departure[] = [];
+  const records = new Map<string, readonly AbandonedVolume[]>();
   for (const { acceptsDataRisk, id, isRollback, restores, spec } of listAppChanges(context, change)) {
     const own = spec === null || acceptsDataRisk ? [] : listDepartures(context, spec);
     const risk = describeProtectedDeparture(own);
@@ -121,12 +153,13 @@ export function handleGuardedRequest(
     const remedy = `To leave that data behind, run "mesoctl app ${isRestored ? 'rollback' : 'deploy'}" with --accept-data-risk`;
     const message = `cannot ${isRestored ? 'roll back' : 'deploy'} ${nameOf(id)}: ${risk}. ${remedy}`;
     if (risk !== undefined) return { type: 'refused', status: 409, message };
-    departures.push(...own);
+    const project = context.state.projects.get(projectNameOf(id) ?? '');
+    if (project !== undefined && own.length > 0) records.set(id, toRecords(context, project, own));
   }
   const result = handleChangeRequest(context, change, by);
   if (result.type !== 'deployed' && result.type !== 'done') return result;
-  for (const departure of departures)
-    updateAbandonedVolumes(context, departure.to, (project) => addAbandonedVolumes(context, project, [departure]));
+  for (const [id, added] of records)
+    updateAbandonedVolumes(context, id, (project) => addAbandonedVolumes(context, project, added));
   if (change.type === 'finish-import' || change.type === 'dismiss-volume')
     updateAbandonedVolumes(context, change.appId, (project) =>
       (project[0].abandonedVolumes ?? []).filter((one) => !endsRecord(context, change, project, one)),
@@ -142,6 +175,7 @@ function endsRecord(
   record: AbandonedVolume,
 ): boolean {
   const { left, used } = record;
+  if (listInterimCopies(state, project, record).length > 0) return false;
   if (change.type === 'finish-import')
     return reservationIdOf(used) === change.appId && !hasStartedWithout(project, record);
   if (left.kind === 'driver volume' || reservationIdOf(left) !== change.appId) return false;

@@ -1,13 +1,13 @@
 /** Decides which of a project's abandoned volumes still matter. `projects/guard-volumes.ts` records them. Pure. */
 
 import type { AbandonedVolume, Project, VolumeName } from '../../records/projects.js';
-import type { ReservationStatus } from '../../records/reservations.js';
+import { dataVersionOf, type ReservationStatus } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { JobSpec } from '../../spec/job-spec.js';
 import { listMounts, type Mount } from '../../spec/mounts.js';
 import type { ServicesView } from '../model/view.js';
 import { sharedProtectionOf } from './protection.js';
-import { hasContent } from './reservation-states.js';
+import { hasContent, hasCurrentData } from './reservation-states.js';
 
 type View = Pick<ServicesView, 'allReservations' | 'apps'>;
 
@@ -46,13 +46,30 @@ export function hasVolumeData(view: Pick<View, 'allReservations'>, volume: Volum
 
 /** Lists the records whose app is deployed on the other volume, while the data that it left exists and is no cache. */
 export function listAbandonedVolumes(view: View, project: Project | undefined): readonly AbandonedVolume[] {
-  return (project?.[0].abandonedVolumes ?? []).filter(({ left, used }) => {
+  return (project?.[0].abandonedVolumes ?? []).filter(({ hasEnded, left, used }) => {
     const mount = findMountOf(view.apps.get(used.appId)?.spec, used);
     const isCache = [left, used].some(
       ({ kind, name }) => kind === 'shared volume' && sharedProtectionOf(project, name) === false,
     );
-    return mount !== undefined && mount.protect !== false && !isCache && hasVolumeData(view, left);
+    return !hasEnded && mount !== undefined && mount.protect !== false && !isCache && hasVolumeData(view, left);
   });
+}
+
+/** Lists the copies of the other volume if the app has written to it and has left it again, as when it switches back. */
+export function listInterimCopies(view: View, project: Project, { at, used }: AbandonedVolume) {
+  const isMounted = Object.keys(project[0].steps).some((id) => findMountOf(view.apps.get(id)?.spec, used));
+  if (used.kind === 'driver volume' || isMounted || !view.apps.has(used.appId) || !hasVolumeData(view, used)) return [];
+  return view
+    .allReservations()
+    .filter((one) => one.appId === reservationIdOf(used) && hasCurrentData(one) && hasContent(one))
+    .filter((one) => dataVersionOf(one).generation >= Math.floor(at));
+}
+
+/** Returns the current copy of a shared volume, if it has data. */
+export function findCurrentCopy(view: Pick<View, 'allReservations'>, volume: VolumeName) {
+  return view
+    .allReservations()
+    .find((one) => one.appId === reservationIdOf(volume) && hasCurrentData(one) && hasContent(one));
 }
 
 /** Whether a task has started on the other volume. Until then, an import may still give it the right data. */

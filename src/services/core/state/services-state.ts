@@ -50,7 +50,7 @@ import { BackendChanges } from './backend-changes.js';
 import { DeletionLog } from './deletion-log.js';
 import { FixedHostPorts } from './fixed-host-ports.js';
 import { LaunchFailures, launchKeyOf } from './launch-failures.js';
-import { listLeftBehindVolumes, mayBeLeftBehind } from './left-behind.js';
+import { listInterimVolumes, listLeftBehindVolumes, mayBeLeftBehind } from './left-behind.js';
 import { findOpenLosses } from './open-losses.js';
 import { findOrphans } from './orphans.js';
 import { ProbedTasks } from './probed-tasks.js';
@@ -440,7 +440,7 @@ export class ServicesState implements ServicesView {
 
   leftBehindVolumes(): readonly LeftBehindVolume[] {
     const copies = [...this.reservations.all()].filter(mayBeLeftBehind);
-    return copies.flatMap((one) => listLeftBehindVolumes(this, this.#statusOf(one)));
+    return [...copies.flatMap((one) => listLeftBehindVolumes(this, this.#statusOf(one))), ...listInterimVolumes(this)];
   }
 
   waitOf(appId: string): LaunchQueueStatus | undefined {

@@ -189,6 +189,48 @@ describe('after a snapshot restore', () => {
       const output = await shop.run('volume import shop:data old.tar --replace');
       expect(output).toContain(`: ${latest} on ${newest} (last written at `);
       expect(output).toContain(`"mesoctl volume export ${latest} FILE"`);
+      await shop.run('project start shop');
+      const report = await shop.operator.services.problems(SIGNAL);
+      expect(report?.problems.find(({ id }) => id === `/${latest}`)?.cause).toMatch(/last written at \d{4}-/);
+    }));
+
+  it.for([{}, { isPerInstance: true }])('imports an older copy into a protected volume %j only with consent', (edit) =>
+    withShop({ ...edit, isProtected: true }, async (shop) => {
+      const { newest, rows, stale } = await moveTwice(shop);
+      const copies = await shop.operator.listVolumes();
+      const [old, latest] = [stale, newest].map((host) => copies.find((one) => one.host === host)?.reference);
+      const held = copies.find(({ state }) => state !== 'orphaned');
+      await shop.run('project stop shop', `volume export ${old} old.tar`);
+      const disk = () =>
+        shop.world.machines.flatMap(({ directories }) => [...directories.values()].map((one) => one.rows));
+      const before = disk();
+      for (const flags of ['--replace', `--agent ${stale}`]) {
+        const error = await shop.operator.run(`volume import ${held?.reference} old.tar ${flags}`);
+        expect(error?.message).toContain(`${latest} on ${newest} (last written at `);
+        expect(error?.suggestions[0]).toBe(`mesoctl volume export ${latest} FILE`);
+      }
+      await shop.run('project start shop');
+      expect([shop.rows, disk()]).toEqual([[], before]);
+      await shop.run('project stop shop', `volume import ${held?.reference} old.tar --replace --accept-data-risk`);
+      await shop.run('project start shop');
+      expect([shop.rows[0], shop.rows.includes(rows.at(-1) ?? 0)]).toEqual([rows[0], false]);
+    }),
+  );
+
+  it('needs no consent for the advised import into a protected volume', () =>
+    withShop({ isProtected: true }, async (shop) => {
+      const { rows } = await moveTwice(shop);
+      await shop.run(...(await shop.verdict()).try);
+      expect(shop.rows.slice(0, rows.length)).toEqual(rows);
+    }));
+
+  it('advises on a volume that the app has gained since the snapshot', () =>
+    withShop({ isPerInstance: true }, async (shop) => {
+      const { rows } = await moveTwice(shop);
+      shop.operator.file = { ...shop.operator.file, hasWal: true };
+      await shop.run('project deploy --force');
+      await shop.run(...(await shop.verdict()).try);
+      expect(shop.rows.slice(0, rows.length)).toEqual(rows);
     }));
 
   it("keeps the snapshot's own copy if the service has returned to it", () =>
@@ -290,6 +332,37 @@ describe('a replaced copy', () => {
       await shop.run('project restart shop');
       await shop.move(shop.unusedHost(shop.host));
       expect((await shop.operator.listVolumes()).map(({ state }) => state)).toContain('outdated');
+      expect(await shop.problems()).toEqual([]);
+    }),
+  );
+});
+
+it('moves a protected volume with an export from before its last use only with consent', () =>
+  withShop({ isProtected: true }, async (shop) => {
+    const move = `volume import shop:data data.tar --agent ${shop.unusedHost(shop.host)}`;
+    await shop.run('project stop shop', 'volume export shop:data data.tar', 'project start shop', 'project stop shop');
+    expect((await shop.operator.run(move))?.message).toContain('is newer than the archive');
+    await shop.run(`${move} --accept-data-risk`);
+    expect(await shop.problems()).toHaveLength(1);
+  }));
+
+describe('a volume that a service has used by mistake', () => {
+  it.for([
+    ['project deploy', {}],
+    ['project deploy', { isPerInstance: true }],
+    ['project rollback shop 1 --accept-data-risk', {}],
+    ['app rollback shop/db', {}],
+  ] as const)('is the only problem after %j, until it is exported', ([command, edit]) =>
+    withShop({ hasBackup: false }, async (shop) => {
+      const { operator } = shop;
+      const { file } = operator;
+      operator.file = { ...file, ...edit, volume: 'other' };
+      await shop.run('project deploy');
+      operator.file = file;
+      await shop.run(command, 'project restart shop');
+      const { problems = [] } = (await operator.services.problems(SIGNAL)) ?? {};
+      expect(problems.map(({ code }) => code)).toEqual(['writes-left-behind']);
+      expect(await shop.run(...(problems[0]?.advice?.commands ?? []))).toMatch(/Exported (shop:other|shop\/db)/);
       expect(await shop.problems()).toEqual([]);
     }),
   );

@@ -113,7 +113,7 @@ export const DATA_BUGS: readonly DataBug[] = [
   {
     name: 'an earlier file returns to an abandoned volume without a problem',
     file: 'services/core/projects/guard-volumes.ts',
-    from: 'wasEmpty || wasWritten(project, used)',
+    from: 'wasEmpty || wasUsedEarlier(state, project, { left, used })',
     to: 'wasEmpty',
     invariant: 'reports an abandoned volume',
     seed: 54,
