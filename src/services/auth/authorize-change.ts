@@ -234,7 +234,7 @@ class AppChecks {
           .map(({ role }) => permissions.whyNotDestroyVolumes(role));
       case 'dismiss-volume':
         return view
-          .reservationsOf(change.appId)
+          .allReservations()
           .filter(({ instanceId }) => instanceId === change.instanceId)
           .map(({ role }) => permissions.whyNotDestroyVolumes(role));
       case 'create-reservation':

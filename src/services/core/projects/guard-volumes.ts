@@ -179,7 +179,7 @@ function endsRecord(
   if (change.type === 'finish-import')
     return reservationIdOf(used) === change.appId && !hasStartedWithout(project, record);
   if (left.kind === 'driver volume' || reservationIdOf(left) !== change.appId) return false;
-  const copy = state.reservationsOf(change.appId).find(({ instanceId }) => instanceId === change.instanceId);
+  const copy = state.allReservations().find(({ instanceId }) => instanceId === change.instanceId);
   return (
     left.kind === 'shared volume' || (copy !== undefined && volumePathsOf(copy).get(change.volumeId) === left.name)
   );

@@ -129,7 +129,8 @@ function findNewerOrphan(state: ServicesState, spec: AppSpec, before: AppSpec | 
   const mounted = before === undefined ? [] : persistentVolumesOf(before).map(({ containerPath }) => containerPath);
   for (const { containerPath: name } of persistentVolumesOf(spec)) {
     if (mounted.includes(name)) continue;
-    const writtenAtIn = (volumes: typeof own) => latestWriteOf(volumes.filter((one) => one.containerPath === name));
+    const writtenAtIn = (volumes: Readonly<typeof own>) =>
+      latestWriteOf(volumes.filter((one) => one.containerPath === name));
     const [newest] = sortByLastWrite(orphans.map((one) => ({ ...one, writtenAt: writtenAtIn(one.volumes) })));
     if (newest === undefined || (newest.writtenAt ?? 0) <= (writtenAtIn(own) ?? 0)) continue;
     const instance = `${spec.id.slice(1)}/${uuidOf(newest.instanceId).slice(0, 8)}`;

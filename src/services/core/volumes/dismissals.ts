@@ -1,7 +1,6 @@
 /** Records which writes of a copy need no more attention, because an operator has exported or dismissed them. */
 
 import { lastWriteOf, toDismissal, volumePathsOf } from '../../records/copies.js';
-import { appIdFromInstanceId } from '../../records/instance-id.js';
 import type { Dismissal, Reservation } from '../../records/reservations.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { updateDetails } from '../reservations/transitions.js';
@@ -43,5 +42,5 @@ export function isWrittenAfter(
 }
 
 function findStatus({ state }: ServicesContext, instanceId: string) {
-  return state.reservationsOf(appIdFromInstanceId(instanceId)).find((one) => one.instanceId === instanceId);
+  return state.allReservations().find((one) => one.instanceId === instanceId);
 }
