@@ -20,7 +20,7 @@ import type { ActionRequest } from '../../../../src/services/api/changes.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import type { ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
 import { uuidOf } from '../../../../src/services/records/instance-id.js';
-import { toVolumeRows, type VolumeRow } from '../../../../src/views/fields/services/volume-rows.js';
+import { instanceReference, toVolumeRows, type VolumeRow } from '../../../../src/views/fields/services/volume-rows.js';
 import { matchVolumes } from '../../../../src/views/operations/volumes/volume-reference.js';
 import { ADDRESS, Boundary, NO_TIMEOUT } from './boundary.js';
 import { type Import, Oracle, Violation } from './oracle.js';
@@ -48,6 +48,7 @@ const COMMON_FLAGS = {
 const LEADS_ON = /mesoctl \w| --\w|Try: (shop|one of these names)|has no rollout to|add the key "backup"/;
 /** The warnings which say that an archive lacks some writes. */
 const NEWER_DATA = /Warning: (another copy may have newer data|\S+ on \S+ (was|may have been) used |any writes to)/;
+const UNKNOWN_HOME = /no task of it was found after the snapshot restore/;
 const DATA_RISK = /warning: the rollback of \S+ risks its data.*undo the rollback: mesoctl app rollback /;
 
 function parse(line: string) {
@@ -160,6 +161,7 @@ export class Operator {
           NO_TIMEOUT,
         );
         for (const { message } of warnings) this.#print(`warning: ${message}`);
+        if (warnings.some(({ message }) => UNKNOWN_HOME.test(message))) oracle.homeForgotten();
         this.acceptedFile = file;
         this.earlierFiles.push({ ...file, failing: undefined });
         return oracle.fileAccepted(file, accepted !== undefined);
@@ -252,6 +254,7 @@ export class Operator {
     await send();
     const hasWarned = DATA_RISK.test(this.transcript.slice(outputAt).join());
     if (hasWarned) this.covered.add(`warned ${command}`);
+    if (hasWarned && !flags['accept-data-risk']) this.oracle.riskTaken();
     if (hasWarned || flags['accept-data-risk'])
       this.oracle.programsNamed(this.world.deployed.filter(({ service }) => name === `shop/${service}`));
   }
@@ -288,7 +291,10 @@ export class Operator {
       const rows = this.#imports.length === 0 ? [] : await this.listVolumes();
       const imports = this.#imports.splice(0).flatMap((one) => {
         const row = rows.find((listed) => this.#directoryOf(listed) === one.directory);
-        return row === undefined ? [] : { ...one, volume: row.name, isShared: row.appId === `/shop:${row.name}` };
+        if (row === undefined) return [];
+        const isShared = row.appId === `/shop:${row.name}`;
+        const handOver = isShared ? `shop:${row.name} is now on` : `The instance is now ${instanceReference(row)}`;
+        return { ...one, volume: row.name, isShared, isHandedOver: output.includes(handOver) };
       });
       if (imports.length > 0 && !hasSucceeded) this.covered.add(`interrupted ${command}`);
       if (hasSucceeded && command === 'volume restore' && argument) this.covered.add('volume restore ID');

@@ -61,7 +61,12 @@ export interface Import {
 
 /** An import or restore as the operator has seen it. */
 export interface Transfer {
-  readonly imports: readonly (Import & { readonly volume: string; readonly isShared: boolean })[];
+  readonly imports: readonly (Import & {
+    readonly volume: string;
+    readonly isShared: boolean;
+    /** True if the output says that the copy has become the current one, even if the command has failed later. */
+    readonly isHandedOver: boolean;
+  })[];
   /** The directories that the command's argument matches in `volume list`. */
   readonly named: readonly Directory[];
   readonly hasId: boolean;
@@ -100,8 +105,9 @@ export class Oracle {
   hasBackup = false;
   /** The available machines, once the operator types only what the product advises. */
   repairHosts: readonly string[] | undefined;
-  /** True if the operator has imported data unadvised since the snapshot restore. That copy was then written last. */
-  #hasOwnImport = false;
+  /** The data that the operator has imported unadvised after a snapshot restore. Its copy was then written last. */
+  readonly #ownImports: Rows[] = [];
+  #hasRestoredSnapshot = false;
   #isProtected = false;
   #lastRow = 0;
   #datasets: Dataset[] = [];
@@ -133,10 +139,12 @@ export class Oracle {
   readonly #remembered = new Set<string>();
   /** The mounts for which the last file has named another volume without consent. */
   readonly #switched = new Set<string>();
-  /** True after the first such switch. A later one may correct it, which is no problem. */
+  /** True after the first such switch. A later one may correct it, so its problem need not be critical. */
   #hasSwitched = false;
-  #unreportedReturn: { readonly left: string; readonly directory: Directory } | undefined;
+  #unreportedReturn: { readonly left: string; readonly directory: Directory; readonly mayCorrect: boolean } | undefined;
   #cloneViolation: Violation | undefined;
+  /** The datasets that backups have cloned, each with the number of snapshots that had been saved before. */
+  readonly #clones: { readonly dataset: Dataset; readonly rows: Rows; readonly saved: number }[] = [];
 
   constructor(private readonly repository: Repository) {}
 
@@ -188,6 +196,8 @@ export class Oracle {
 
   /** A backup has cloned the directories. */
   cloned(directories: readonly Directory[]): void {
+    for (const dataset of this.#datasets.filter(({ directory }) => directories.includes(directory)))
+      this.#clones.push({ dataset, rows: dataset.directory.rows, saved: this.repository.everSaved.length });
     const lost = this.#datasets.find(({ directory, lostRows }) => lostRows && directories.includes(directory));
     if (lost === undefined) return;
     const message = `${lost.volume}=[${lost.rows}] was backed up, although it had [${lost.lostRows}]`;
@@ -199,6 +209,11 @@ export class Oracle {
     this.#remembered.clear();
     this.#switched.clear();
     this.#unreportedReturn = undefined;
+  }
+
+  /** The plan has warned that a service which was stopped before a snapshot restore may start without its host path's data. */
+  homeForgotten(): void {
+    this.#home = undefined;
   }
 
   machineLeft(host: string): void {
@@ -234,6 +249,11 @@ export class Oracle {
         this.#choices.set(`${service} ${key}`, [...(this.#choices.get(`${service} ${key}`) ?? []), value]);
   }
 
+  /** The rollback of one app has warned, and had no consent. */
+  riskTaken(): void {
+    this.#hasSwitched = true;
+  }
+
   deletionAccepted(directories: readonly Directory[]): void {
     const deleted = this.#datasets.filter(({ directory }) => directories.includes(directory));
     for (const { directory, rows, volume } of deleted) {
@@ -250,7 +270,7 @@ export class Oracle {
 
   snapshotRestored(): void {
     this.definitionsLost();
-    this.#hasOwnImport = false;
+    this.#hasRestoredSnapshot = true;
     // If the masters' snapshot is as old as the disk, nothing remembers the newer data.
     for (const dataset of this.#datasets) dataset.lostRows = undefined;
     for (const { directory } of this.#datasets)
@@ -265,20 +285,23 @@ export class Oracle {
 
   transferred(transfer: Transfer): void {
     const { hasId, hasWarned, imports, isFinished, named, replaces, scope } = transfer;
-    this.#hasOwnImport ||= imports.length > 0 && this.repairHosts === undefined;
+    if (this.#hasRestoredSnapshot && this.repairHosts === undefined)
+      this.#ownImports.push(...imports.map(({ rows }) => rows));
     // A crashing task can start on the old copy while the import runs, which is what the warning then reports.
     const isOnOldCopy = ({ mounts }: Start) =>
       !mounts.some((one) => imports.some((to) => to.directory === one.directory));
     while (hasWarned && this.#starts[0] !== undefined && isOnOldCopy(this.#starts[0]))
       this.#checkStart(this.#starts.shift() as Start);
     if (isFinished && !hasId) for (const volume of scope) this.#checkRestored(volume, transfer);
-    for (const { directory, isShared, rows, snapshot, volume } of imports) {
+    for (const { directory, isHandedOver, isShared, rows, snapshot, volume } of imports) {
       const all = this.#datasetsIn(volume);
       const isFilled = (one: Dataset) => imports.some((other) => other.directory === one.directory);
       const candidates = all.filter((one) => (isShared || named.includes(one.directory)) && !isFilled(one));
       const replaced =
         all.find((one) => one.directory === directory) ??
         this.#unfinished.get(directory)?.replaced ??
+        // An import replaces a copy that the scheduler knows, rather than an orphan of the same data.
+        candidates.find((one) => one.rows[0] === rows[0] && !this.#forgotten.has(one.directory)) ??
         candidates.find((one) => one.rows[0] === rows[0]) ??
         candidates[0];
       // A further instance gets the newest backup of data that the restore has not given to another instance.
@@ -290,13 +313,16 @@ export class Oracle {
         throw new Violation('keeps the newest copy', `[${rows}] has silently replaced ${volume}=[${replaced.rows}]`);
       const isAvailable =
         replaced && this.#forgotten.has(replaced.directory) && this.repairHosts?.includes(replaced.directory.host);
-      if (!this.#hasOwnImport && snapshot === undefined && isStale && isAvailable)
+      const isOwn = this.#ownImports.some((one) => areEqual(rows, one));
+      if (!isOwn && snapshot === undefined && isStale && isAvailable)
         throw new Violation('advises the newest copy', `the advice has imported [${rows}], not [${replaced.rows}]`);
       // After an exact copy into another instance, either may be the first.
       for (const one of all) if (one !== replaced && areEqual(rows, one.rows)) one.isFirst = false;
+      // An import into the volume that a file has switched to names its data.
+      for (const key of this.#switched) if (this.#choices.get(key)?.at(-1) === volume) this.#switched.delete(key);
       this.#unfinished.set(directory, { rows, replaced });
       this.#partlyRestored.delete(directory);
-      if (isFinished || replaced?.directory === directory) this.#finishImport(volume, directory);
+      if (isFinished || isHandedOver || replaced?.directory === directory) this.#finishImport(volume, directory);
       this.#lastGood = this.#lastGood.filter((one) => one.volume !== volume);
       for (const [filled, backup] of this.#partlyRestored)
         if (isFinished && backup.some((one) => one.volume === volume)) this.#partlyRestored.delete(filled);
@@ -335,13 +361,19 @@ export class Oracle {
         dataset.isFirst = true;
       }
     }
-    const { directory, left: abandoned = '' } = this.#unreportedReturn ?? {};
+    const { directory, left: abandoned = '', mayCorrect } = this.#unreportedReturn ?? {};
     this.#unreportedReturn = undefined;
     const isInUse = writers.some(({ mounts }) => mounts.some((one) => one.directory === directory));
-    if (isInUse && this.#datasetsIn(abandoned).length > 0 && !(await listProblems()).some(isCritical))
+    const names = [
+      abandoned,
+      ...this.#datasetsIn(abandoned).flatMap((one) => one.directory.instance?.slice(0, 8) ?? []),
+    ];
+    const isReport = (one: ServiceProblem) =>
+      isCritical(one) || (mayCorrect && one.kind === 'volume' && names.some((name) => one.id.includes(name)));
+    if (isInUse && this.#datasetsIn(abandoned).length > 0 && !(await listProblems()).some(isReport))
       throw new Violation(
         'reports an abandoned volume',
-        `no critical problem says that the newest rows are in ${abandoned}`,
+        `no ${mayCorrect ? '' : 'critical '}problem says that the newest rows are in ${abandoned}`,
       );
     const user = writers.find(({ mounts }) => mounts.some(({ volume }) => volume === HOST_PATH));
     const left = this.#unreportedMove;
@@ -427,15 +459,27 @@ export class Oracle {
     replaced: Dataset | undefined,
     taken: readonly unknown[],
   ): void {
-    const own = replaced?.rows.length ? this.#backupsOf(volume, replaced.rows).at(-1) : undefined;
+    // The backup of a volume that was never used need not hide one with rows.
+    const all = this.repository.snapshots.filter(({ rows }) => rows.length > 0 || snapshot.rows.length === 0);
+    // An instance that got the data of another has the same first row, but its own backups.
+    const isOfOther = (one: StoredSnapshot) => {
+      const at = this.repository.everSaved.indexOf(one);
+      const owner = this.#clones.findLast(
+        ({ dataset, rows, saved }) => saved <= at && dataset.volume === volume && areEqual(rows, one.rows),
+      )?.dataset;
+      return owner !== undefined && owner !== replaced && this.#datasets.includes(owner) && one !== snapshot;
+    };
+    const own = replaced?.rows.length
+      ? this.#backupsOf(volume, replaced.rows).findLast((one) => !isOfOther(one))
+      : undefined;
     // A volume without any backup may get that of its predecessor at the same path.
-    const isRenamed = this.#backupsOf(volume).length === 0 && [volume, snapshot.volume].every(isDataVolume);
+    const isRenamed = this.#backupsOf(volume, [], all).length === 0 && [volume, snapshot.volume].every(isDataVolume);
     const source = isRenamed ? snapshot.volume : volume;
     const wanted =
       own ??
       (this.#everScaled.has(source)
         ? this.#backupsOf(source, snapshot.rows).at(-1)
-        : this.#backupsOf(source).findLast(({ rows }) => !taken.includes(rows[0])));
+        : this.#backupsOf(source, [], all).findLast(({ rows }) => !taken.includes(rows[0])));
     if (snapshot.volume !== source || !areEqual(snapshot.rows, wanted?.rows))
       throw new Violation(
         'restores the newest backup',
@@ -459,9 +503,17 @@ export class Oracle {
       const key = `${service} ${path}`;
       const [used] = this.#choices.get(key) ?? [];
       if (!start.isOldReplica && used !== volume && this.#switched.delete(key)) {
-        if (found.length > 0 && !this.#hasSwitched) this.#unreportedReturn = { left: String(used), directory };
+        if (found.length > 0) this.#unreportedReturn = { left: String(used), directory, mayCorrect: this.#hasSwitched };
         this.#hasSwitched = true;
       }
+      // The product may still know the volume of a deleted definition, and then counts this as the first switch.
+      if (
+        !start.isOldReplica &&
+        used !== volume &&
+        !this.#remembered.has(key) &&
+        this.#datasetsIn(String(used)).length > 0
+      )
+        this.#hasSwitched = true;
       if (!start.isOldReplica) this.#remembered.add(key);
       if (!start.isOldReplica && !this.#choose(key, volume))
         throw new Violation('starts on its volume', `${service} has returned to ${volume}=[${found}] unasked`);
