@@ -20,7 +20,7 @@ export default class AgentDrain extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl agent show AGENT · mesoctl task list --filter host=HOST · mesoctl agent reactivate AGENT',
     exits:
-      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such agent, or ambiguous · 6 it cannot drain (maintenance), or was reactivated · 8 outcome unknown',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such agent, or ambiguous · 6 it cannot drain (maintenance, missing member), or was reactivated · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = clientFlagsWithTimeout;

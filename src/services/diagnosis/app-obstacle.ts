@@ -74,6 +74,8 @@ export interface AppFacts
   /** The id of an app in an earlier step of the deployment, for which a blocked rollout waits. */
   readonly awaitedAppId?: string | undefined;
   readonly awaitedIngress?: LostIngress | undefined;
+  /** The member that keeps the rollout from stopping another one, such as "db-2 on node-3". */
+  readonly awaitedMember?: string | undefined;
   readonly awaitedWriter?: AwaitedWriter | undefined;
   /** For a service of a project, the commands that replace `app rollback` and `app abort`. Empty if none applies. */
   readonly projectUndo?: readonly string[] | undefined;
@@ -112,6 +114,16 @@ export function isReadyInstance(instance: Instance): boolean {
  * starting.
  */
 export function findObstacle(app: AppFacts, now: number): Obstacle | undefined {
+  const obstacle = findFirstObstacle(app, now);
+  // A task's failure says more than the wait that it causes.
+  if (app.awaitedMember === undefined || (obstacle && !WAIT_CODES.includes(obstacle.code))) return obstacle;
+  const wait = `no member stops while ${app.awaitedMember} is not ready`;
+  return obstacle ? { ...obstacle, cause: `${wait}; ${obstacle.cause}` } : { code: 'starting', cause: wait };
+}
+
+const WAIT_CODES: readonly VerdictCode[] = ['agent-unreachable', 'starting', 'unplaced', 'volume-unavailable'];
+
+function findFirstObstacle(app: AppFacts, now: number): Obstacle | undefined {
   const { awaitedAppId, awaitedSecret, rollout, updateBlocker } = app;
   if (awaitedSecret !== undefined)
     return {

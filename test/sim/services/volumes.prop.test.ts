@@ -33,6 +33,9 @@ describe('persistent volumes', () => {
     };
     want(1, '1');
     want(3, '2');
+    // A paused update keeps an instance of the old configuration.
+    world.ask({ type: 'rollout', appId: DB, action: 'pause' });
+    world.settle();
     expect(new Set([...world.core.view.instancesOf(DB).values()].map(({ configId }) => configId)).size).toBe(2);
     world.addAgent('a1');
     world.advance(60_000);

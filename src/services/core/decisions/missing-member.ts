@@ -56,3 +56,11 @@ export function listOutdatedMembers(view: ServicesView, { lastConfigChangeAt, sp
     ({ configId, phase }) => configId !== lastConfigChangeAt && phase !== 'stopping',
   );
 }
+
+/** Describes the member for which the app's update or rollback waits before it stops a ready one, if any. */
+export function findAwaitedMember(view: ServicesView, app: App, now: number): string | undefined {
+  const state = app.spec.hasMembers && view.rolloutOf(app.spec.id)?.state;
+  if (state !== 'rolling' && state !== 'returning') return undefined;
+  const next = listOutdatedMembers(view, app).find((one) => isKnownReady(view, one, now));
+  return next && findMissingMember(view, app, [next], now);
+}

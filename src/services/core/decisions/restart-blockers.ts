@@ -6,6 +6,7 @@ import type { Instance } from '../../records/instances.js';
 import type { RestartBlocker } from '../../records/reservations.js';
 import { isResidentApp } from '../../spec/app-traits.js';
 import type { ServicesView } from '../model/view.js';
+import { instanceStatusOf } from '../state/instance-index.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { hasOtherAgent } from './evacuation-plan.js';
 
@@ -55,4 +56,26 @@ export function findHeldInstance(
     if (blocker !== undefined) return blocker;
   }
   return undefined;
+}
+
+/**
+ * Whether a rollback has done all that it can for an app with volumes. Every instance has the restored configuration,
+ * and is ready unless it lacks the agent of its volumes. The rollback has not caused that, and cannot fix it.
+ */
+export function isRestoredExceptForAgents(view: ServicesView, { lastConfigChangeAt, spec }: App): boolean {
+  if (!isResidentApp(spec)) return false;
+  const instances = [...view.instancesOf(spec.id).values()];
+  const obstacles = new Map(view.reservationsOf(spec.id).map(({ instanceId, obstacle }) => [instanceId, obstacle]));
+  const lacksAgent = ({ id, phase }: Instance) => {
+    const obstacle = obstacles.get(id);
+    return obstacle === 'absent' || obstacle === 'away' || (obstacle !== undefined && phase === 'waiting');
+  };
+  const others = instances.filter((one) => !lacksAgent(one));
+  return (
+    others.length > 0 &&
+    others.length < instances.length &&
+    instances.length === spec.instances &&
+    instances.every(({ configId }) => configId === lastConfigChangeAt) &&
+    others.every((one) => instanceStatusOf(one) === 'ready')
+  );
 }

@@ -228,7 +228,8 @@ export function stopInstance(context: ServicesContext, appEntry: AppEntry, insta
     return;
   }
   endProbes(context, instance);
-  const isDraining = drainMs > 0 && instance.phase === 'running';
+  // No other member can take the leader's connections before it has stopped.
+  const isDraining = drainMs > 0 && instance.phase === 'running' && instance.isLeader !== true;
   const phaseSince = context.now.unixMs;
   // Clear the health results, because many load balancers consider nothing else.
   const out = { isReady: false, health: [], isHealthy: undefined } as const;
@@ -254,11 +255,11 @@ export function killAfterDrain(
   context.setInstanceTimer(stopping.id, drainMs, () => killInstanceNow(context, appEntry, stopping));
 }
 
-export function drainMsOf({ app, older }: AppEntry): number {
+export function drainMsOf({ app, instances, older }: AppEntry): number {
   // A release may have moved the routes to another app just before the deletion.
   return app.isDeleting && (app.spec.routes ?? older[0]?.spec.routes) === undefined
     ? 0
-    : drainSecondsOf(app.spec) * 1000;
+    : drainSecondsOf(app.spec, instances.size) * 1000;
 }
 
 /** Returns the drain time for a stop that is immediate in Marathon. An ingress needs time to drop the backend. */

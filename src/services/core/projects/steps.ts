@@ -10,6 +10,7 @@ import type { Reservation } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServiceSpec } from '../../spec/project-spec.js';
 import { mustStopBefore } from '../../spec/succession.js';
+import { isRestoredExceptForAgents } from '../decisions/restart-blockers.js';
 import { findIngressHold } from '../rollouts/ingress-holds.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { presenceOf } from '../state/reservation-states.js';
@@ -125,8 +126,10 @@ export function watchApp(
   // The app will not try again, because its deployment was cancelled or it never restarts.
   if (verdict.state === 'failed' && count < LOOP_FAILURES)
     return { code: verdict.code, serviceId: id, reason: verdict.message, taskId: verdict.subject.task };
+  const app = done === 'restored' ? context.state.apps.get(id) : undefined;
+  const isDone = isSettled || (app !== undefined && isRestoredExceptForAgents(context.state, app));
   return {
-    ...(isSettled && { state: done }),
+    ...(isDone && { state: done }),
     ...(hasRun && done === 'applied' && { hasStarted: true }),
     excusedFailures: excused || undefined,
   };

@@ -8,6 +8,7 @@ import type { Instance } from '../../records/instances.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent-agents.js';
 import { findAwaitedWriter } from '../decisions/driver-writers.js';
+import { findAwaitedMember } from '../decisions/missing-member.js';
 import { findHeldInstance } from '../decisions/restart-blockers.js';
 import { projectUndoOf, stopForJobOf } from '../model/releases.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
@@ -49,6 +50,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     stopForJob: stopForJobOf(view, app),
     awaitedAppId: rollout?.state === 'blocked' ? findAwaitedApp(view, rollout.deploymentId) : undefined,
     awaitedIngress: spec.routes && view.ingressHolds.get(spec.id)?.ingress,
+    awaitedMember: findAwaitedMember(view, app, now),
     awaitedWriter: findAwaitedWriter(view, spec),
     projectUndo: projectUndoOf(view, app),
     deployments: deploymentsOf(view, spec.id),

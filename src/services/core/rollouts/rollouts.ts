@@ -18,6 +18,7 @@ import { isDeepEqual } from '../../spec/configuration.js';
 import { formatRoute } from '../../spec/network/routes.js';
 import { setCurrentAppVersion, storeApp } from '../apps/history.js';
 import { canaryCountOf, isCanaryPhase } from '../decisions/phases.js';
+import { isRestoredExceptForAgents } from '../decisions/restart-blockers.js';
 import { publishRolloutChange } from '../events/publish.js';
 import { recordRolloutChange } from '../events/record-events.js';
 import { removeInstance } from '../instances/instances.js';
@@ -106,7 +107,7 @@ export function advanceRollout(context: ServicesContext, appEntry: AppEntry): vo
       endCanaryPhase(context, appEntry, rollout);
       return;
     }
-  } else if (isComplete(appEntry, rollout)) {
+  } else if (isComplete(appEntry, rollout) || isRollbackComplete(context, appEntry, rollout)) {
     setRollout(context, appEntry, { ...rollout, state: rollout.state === 'returning' ? 'returned' : 'done' });
     return;
   }
@@ -141,6 +142,12 @@ function isComplete({ app, instanceIndex, slots }: AppEntry, { to }: Rollout): b
   }
   const latest = instanceIndex.of(to);
   return latest.ready.size === app.spec.instances && countLive(latest) === app.spec.instances;
+}
+
+/** Whether the rollout is a rollback, of the app or of its release, that lacks only instances on unavailable agents. */
+function isRollbackComplete({ state }: ServicesContext, { app }: AppEntry, rollout: Rollout): boolean {
+  const isRollback = rollout.state === 'returning' || findReleaseOf(state, app)?.state === 'rolling-back';
+  return isRollback && isRestoredExceptForAgents(state, app);
 }
 
 /* ---------------------------------------------------------------- what goes wrong */

@@ -83,6 +83,15 @@ export class RolloutCluster {
     }
   }
 
+  /** Makes the member on the agent the leader. */
+  elect(agentId: string): void {
+    const { id } = this.on(agentId);
+    for (let round = 0; round < 2; round++) {
+      this.sim.answerLeaderChecks(({ instanceId }) => (instanceId === id ? 'passes' : 'fails'));
+      this.sim.settle();
+    }
+  }
+
   /** Deactivates the agent, and sends one request of `agent drain`. */
   drain(agentId: string, action: 'move' | 'withdraw' = 'move'): void {
     this.sim.tellOf(agentId, { isDraining: true });

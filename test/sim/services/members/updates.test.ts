@@ -1,5 +1,8 @@
 /** Tests that an update stops a member only while all the others are ready. */
 import { expect, it } from 'vitest';
+import { assertPresent } from '../../../../src/base/assert.js';
+import { assessmentOf } from '../../../../src/services/core/read/app-facts.js';
+import { LEADER_CHECK } from './leader-cluster.js';
 import { MEMBERS, RolloutCluster } from './rollout-cluster.js';
 
 it.each([3, 5])('updates one of %i members at a time, also after scaling', (instances) => {
@@ -27,6 +30,41 @@ it('neither stops nor replaces a member while one is unreachable', () => {
   cluster.deploy(2);
   cluster.run(60);
   expect([cluster.kills, cluster.on('a2').phase]).toEqual([[], 'unreachable']);
+});
+
+it('names the member for which an update waits', () => {
+  const cluster = new RolloutCluster().start();
+  const { sim, view } = cluster;
+  sim.cluster.loseAgent('a2', 'unreachable');
+  sim.tellOf('a2', { isAway: true });
+  cluster.deploy(2);
+  cluster.run(60);
+  const { verdict } = assessmentOf(view, assertPresent(view.apps.get('/db'), 'the app'), sim.unixMs);
+  expect(verdict.message).toMatch(/no member stops while .* on a2 is not ready; .*a2.* is unreachable/);
+});
+
+it.each(['a1', 'a2', 'a3'])('stops the leader on %s last, also if a newer version supersedes the update', (agent) => {
+  const cluster = new RolloutCluster({ ...MEMBERS, leader: LEADER_CHECK });
+  cluster.start().elect(agent);
+  cluster.deploy(2);
+  while (cluster.updated() === 0) cluster.run(1);
+  cluster.deploy(3);
+  cluster.run(90);
+  expect([cluster.updated(), cluster.minReady]).toEqual([3, 2]);
+  expect(cluster.kills.indexOf(agent)).toBe(cluster.kills.length - 1);
+});
+
+it('kills the leader without a drain time, which the other members get', () => {
+  const cluster = new RolloutCluster({ ...MEMBERS, leader: LEADER_CHECK });
+  cluster.start().elect('a1');
+  cluster.drain('a2');
+  cluster.run(2);
+  expect(cluster.kills).toEqual([]);
+  cluster.sim.tellOf('a2');
+  cluster.run(30);
+  cluster.drain('a1');
+  cluster.sim.settle();
+  expect(cluster.kills).toEqual(['a2', 'a1']);
 });
 
 it('stops a failing member first, but neither of two', () => {
