@@ -4,6 +4,8 @@ import type * as mesos from './gen/mesos.js';
 /** The reservation labels that name the framework and the instance. Marathon uses the same keys. */
 export const FRAMEWORK_LABEL = 'marathon_framework_id';
 export const INSTANCE_LABEL = 'marathon_task_id';
+/** The reservation label with the index of the member for which it was made. It identifies an orphan. */
+export const MEMBER_LABEL = 'mesoctl.member';
 
 /** A framework label whose value is the persistence id of an app's volume that the framework wants to be offered. */
 export const WANTED_VOLUME_LABEL = 'mesoctl.volume';

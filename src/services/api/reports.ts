@@ -293,6 +293,10 @@ export interface VolumeReport
   readonly writtenAt?: number | undefined;
   /** True while the volume is a problem because it has the only record of some writes. */
   readonly isLeftBehind?: true | undefined;
+  /** The index of the member whose data this is. */
+  readonly memberIndex?: number | undefined;
+  /** Set only for an app with members: whether `APP/INDEX` names this copy, rather than another with the same index. */
+  readonly isNamedByIndex?: boolean | undefined;
   /** True if an unfinished restore has yet to fill the volume. */
   readonly isUnrestored?: true | undefined;
   /** Set for a spare on which its app would not start again: whether it is older than a copy that the app would use. */

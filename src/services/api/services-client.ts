@@ -257,7 +257,11 @@ export class ServicesClient {
   /** Starts to reserve empty volumes for an import, and returns their instance id. */
   async createReservation(
     id: string,
-    json: { readonly agentId: string; readonly insteadOf: string | undefined },
+    json: {
+      readonly agentId: string;
+      readonly insteadOf: string | undefined;
+      readonly memberIndex?: number | undefined;
+    },
     signal: AbortSignal,
   ): Promise<string> {
     const response = await this.#request({ path: `/mesoctl/v1/volumes/reservations${pathOf(id)}`, json }, signal);
@@ -319,6 +323,7 @@ export class ServicesClient {
       readonly isPartial: boolean;
       readonly data: ArchivedVersion | undefined;
       readonly writtenAt?: number | undefined;
+      readonly memberIndex?: number | undefined;
     },
     signal: AbortSignal,
   ): Promise<void> {

@@ -5,11 +5,12 @@
 
 import { assertPresent } from '../../base/assert.js';
 import { withoutVolume } from '../../offers/resources/operations.js';
-import { FRAMEWORK_LABEL, INSTANCE_LABEL } from '../../wire/app-reservations.js';
+import { FRAMEWORK_LABEL, INSTANCE_LABEL, MEMBER_LABEL } from '../../wire/app-reservations.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { appIdFromInstanceId, uuidOf } from '../records/instance-id.js';
 import type { InstancePlacement } from '../records/instances.js';
 import { labelOf } from '../records/reservations.js';
+import { parseMemberIndex } from '../spec/members.js';
 import { formatPersistenceId } from '../spec/rules/resident-rules.js';
 
 const STEPS = ['reserve', 'create', 'unreserve'] as const;
@@ -21,6 +22,12 @@ export interface ReservingFramework {
   readonly frameworkId: string;
   /** The framework's principal, if it has one. */
   readonly principal?: string | undefined;
+}
+
+/** What the labels of an instance's reservation say. */
+export interface ReservationOwner extends ReservingFramework {
+  readonly instanceId: string;
+  readonly memberIndex?: number | undefined;
 }
 
 /** The resources in an offer that are reserved for one instance. */
@@ -46,6 +53,10 @@ export function reservedResourcesByInstance({
     found.set(instanceId, reserved);
   }
   return found;
+}
+
+export function labelledMemberIndexOf({ resources: [first] }: InstanceReservedResources): number | undefined {
+  return first && parseMemberIndex(labelOf(first, MEMBER_LABEL));
 }
 
 export function isVolume({ disk }: mesos.Resource): boolean {
@@ -91,16 +102,12 @@ export function placedVolumesOf(resources: readonly mesos.Resource[]): InstanceP
  */
 export function buildReserveOperations(
   unreserved: readonly mesos.Resource[],
-  {
-    frameworkId,
-    instanceId,
-    principal,
-    role,
-  }: ReservingFramework & { readonly instanceId: string; readonly role: string },
+  { frameworkId, instanceId, memberIndex, principal, role }: ReservationOwner & { readonly role: string },
 ): { readonly resources: mesos.Resource[]; readonly operations: readonly mesos.Offer_Operation[] } {
   const labels = [
     { key: FRAMEWORK_LABEL, value: frameworkId },
     { key: INSTANCE_LABEL, value: instanceId },
+    ...(memberIndex === undefined ? [] : [{ key: MEMBER_LABEL, value: String(memberIndex) }]),
   ];
   const resources = unreserved.map((resource): mesos.Resource => {
     const reserved = { ...resource, role, reservation: { principal, labels: { labels } } };

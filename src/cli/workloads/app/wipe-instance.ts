@@ -7,6 +7,7 @@ import { MesoError } from '../../../base/error.js';
 import { workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import { parseMemberIndex } from '../../../services/spec/members.js';
 import { instanceUuid } from '../../../views/fields/services/app-name.js';
 import { formatVolumeSizes, shortInstanceId } from '../../../views/fields/services/app-volumes.js';
 import { DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
@@ -33,7 +34,13 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
       const found = await resolveApp(services, app, { ...DESTRUCTIVE, signal });
       return (await services.app(found.id, signal)) ?? found;
     });
-    const { instanceId, place } = findVolumes(report, beginning);
+    const index = report.spec.hasMembers && parseMemberIndex(beginning);
+    let isNamed = (id: string) => instanceUuid(id).startsWith(beginning);
+    if (index !== undefined) {
+      const { volumes } = await withinTimeout(cluster.timeoutMs, 'the volumes', (signal) => services.volumes(signal));
+      isNamed = (id) => volumes.some((one) => one.instanceId === id && one.isNamedByIndex && one.memberIndex === index);
+    }
+    const { instanceId, place } = findVolumes(report, beginning, isNamed);
     const name = workloadName(report.id);
     const shown = `${name}/${shortInstanceId({ instanceId })}`;
     const question = { text: `Delete the data of ${shown}?`, items: [`${formatVolumeSizes(report)} on ${place.host}`] };
@@ -48,12 +55,16 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
   });
 }
 
-/** Finds an instance's reservation by UUID prefix. Throws NOT_FOUND or AMBIGUOUS. */
-function findVolumes({ id, reservations = [] }: AppReport, beginning: string) {
+/** Finds an instance's reservation by UUID prefix, or a member's by its index. Throws NOT_FOUND or AMBIGUOUS. */
+function findVolumes(
+  { id, reservations = [] }: AppReport,
+  beginning: string,
+  isNamed: (instanceId: string) => boolean,
+) {
   const name = workloadName(id);
   const suggestions = [sh`mesoctl app show ${name}`];
   const [first, ...others] = reservations.filter(
-    ({ instanceId, state }) => state !== 'released' && instanceUuid(instanceId).startsWith(beginning),
+    ({ instanceId, state }) => state !== 'released' && isNamed(instanceId),
   );
   if (first === undefined)
     throw new MesoError('NOT_FOUND', `${name} has no instance ${beginning} with persistent volumes`, { suggestions });

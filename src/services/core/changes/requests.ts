@@ -20,6 +20,7 @@ import { beginRollback, forgetFailures, isRolloutHalted, setRollout } from '../r
 import type { AppEntry } from '../state/app-entry.js';
 import { isReservationRetained, presenceOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
+import { describeSilentMember, validateKillAndScale } from '../validation/member-changes.js';
 import { findAddressClash } from '../validation/scope-conflicts.js';
 import { checkRoleShare } from '../validation/shared-limits.js';
 import { expectPause } from '../volumes/backups.js';
@@ -117,8 +118,12 @@ function killInstances(
     const message = `cannot delete ${mounted.appId.slice(1)}: a task uses it. ${adviseToStop(mounted)}`;
     return { type: 'refused', status: 409, message };
   }
+  const silent = wiped.map((one) => describeSilentMember(state, one)).find(Boolean);
+  if (silent !== undefined) return { type: 'refused', status: 409, message: `cannot delete the volumes: ${silent}` };
   let answer: AppChangeResult = { type: 'done' };
   if (change.scale) {
+    const error = validateKillAndScale(state, instances);
+    if (error !== undefined) return { type: 'refused', status: 422, message: error };
     const unscalable = instances.find(({ appId }) => state.slotsByApp.has(appId))?.appId;
     if (unscalable !== undefined) {
       const message = `cannot kill and scale ${unscalable}: it runs one instance on each agent. Exclude the agent with a constraint, or kill without "scale"`;

@@ -171,6 +171,8 @@ export interface OrphanedReservation {
   readonly since: number;
   /** True if the reservation belongs to an app whose definition does not name `volumes`. */
   readonly isPartial: boolean;
+  /** The index of the member for which it was made, if its label has one. */
+  readonly memberIndex?: number | undefined;
   /** True if the orphan is only remembered, because its agent no longer reports its reservations. */
   readonly isAbsent?: true | undefined;
   readonly volumes: readonly ReservedVolume[];

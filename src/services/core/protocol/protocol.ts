@@ -291,6 +291,8 @@ type ServicesOperation =
       readonly appId: string;
       readonly agentId: string;
       readonly insteadOf?: string | undefined;
+      /** The member whose volumes these become, if `insteadOf` does not decide that. */
+      readonly memberIndex?: number | undefined;
     }
   /** Ends an import. Its reservation takes the place of `insteadOf`, which defaults to that of `create-reservation`. */
   | {
@@ -306,6 +308,8 @@ type ServicesOperation =
       readonly data?: ArchivedVersion | undefined;
       /** When the exported volume was last written, in Unix ms, if the archive says so. */
       readonly writtenAt?: number | undefined;
+      /** The member whose data the archive has, if it says so. */
+      readonly memberIndex?: number | undefined;
     }
   /** Marks all targets of a restore until each is imported, or withdraws the marks. */
   | {

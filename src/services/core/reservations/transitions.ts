@@ -299,11 +299,11 @@ export function reattach(context: ServicesContext, reservation: Reservation): vo
 export function beginImport(
   context: ServicesContext,
   reservation: Reservation,
-  { insteadOf, size, values }: Pick<Reservation, 'insteadOf' | 'size'> & Pick<InstancePlacement, 'values'>,
+  { values, ...target }: Pick<Reservation, 'insteadOf' | 'memberIndex' | 'size'> & Pick<InstancePlacement, 'values'>,
 ): void {
   assertState(reservation, { presence: ['creating'], use: ['active'], content: ['current'] });
   const place = { ...reservation.place, values };
-  put(context, { ...reservation, size, isSpare: true, isImporting: true, insteadOf, usedUntil: NEVER_USED, place });
+  put(context, { ...reservation, ...target, isSpare: true, isImporting: true, usedUntil: NEVER_USED, place });
 }
 
 export interface ImportedContent extends Pick<Reservation, 'data' | 'gap' | 'importedVolumes'> {
@@ -364,6 +364,7 @@ export function completeImport(
   context: ServicesContext,
   reservation: Reservation,
   replaced: Reservation | undefined,
+  memberIndex?: number,
 ): void {
   assertState(reservation, { presence: ['created'] });
   const { now, state } = context;
@@ -386,7 +387,7 @@ export function completeImport(
     insteadOf: undefined,
     importedVolumes: undefined,
     lineage,
-    memberIndex: replaced?.memberIndex ?? reservation.memberIndex,
+    memberIndex,
     joinedAt: isSeparate ? now.unixMs : ((replaced ?? reservation).joinedAt ?? replaced?.createdAt),
     ...state.restoreRecord.toVerifiedFields(),
     usedUntil,

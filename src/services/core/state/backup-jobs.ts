@@ -172,7 +172,7 @@ function* instanceUnitsOf(view: ServicesView, subject: BackupSubject): Iterable<
     const all = view.reservationsOf(`/${name}`);
     const lost = all.flatMap((one) => (isReservationLost(one) && hasCurrentData(one) ? lineageOf(one).id : [])).sort();
     const oldestSince = Math.min(...all.filter(hasData).map((one) => lineageOf(one).since));
-    for (const [rank, copy] of inStartOrder(all).entries()) {
+    for (const [rank, copy] of rankCopies(view, `/${name}`)) {
       if (!hasData(copy) || (reservationUseOf(copy) === 'spare' && view.apps.get(copy.appId)?.spec.instances !== 0))
         continue;
       // An instance that has joined older ones was added by scaling, unless it replaces a lost one.
@@ -199,8 +199,14 @@ function* sharedUnitsOf(view: ServicesView, subject: BackupSubject): Iterable<Ba
   }
 }
 
-function inStartOrder(copies: readonly ReservationStatus[]): readonly ReservationStatus[] {
-  return copies.filter((one) => isReservationRetained(one) && hasCurrentData(one)).sort(compareByStartOrder);
+/** Returns the app's current copies with their positions in the start order. The position of a member is its index. */
+function rankCopies(view: ServicesView, appId: string): readonly (readonly [rank: number, copy: ReservationStatus])[] {
+  const hasMembers = view.apps.get(appId)?.spec.hasMembers;
+  return view
+    .reservationsOf(appId)
+    .filter((one) => isReservationRetained(one) && hasCurrentData(one))
+    .sort(compareByStartOrder)
+    .map((copy, position) => [(hasMembers && copy.memberIndex) ?? position, copy]);
 }
 
 /** Returns, by instance id, the copies that the app does not use at its last number of instances above 0. */
@@ -209,10 +215,12 @@ export function findSurplusCopies(view: ServicesView, appId: string): ReadonlyMa
   const stopped = plan?.isStopped && plan.spec.services[serviceNameOf(appId)];
   const [current, ...earlier] = view.versionsOf(appId).map(({ spec }) => spec.instances);
   const count = [current, stopped?.kind === 'app' ? stopped.spec.instances : 0, ...earlier].find(Boolean);
-  const copies = inStartOrder(view.reservationsOf(appId));
+  const ranked = rankCopies(view, appId);
+  const surplus = ranked.flatMap(([rank, copy]) => (count !== undefined && rank >= count ? copy : []));
+  // A member's spare has its own data, which no copy in use has replaced.
+  if (view.apps.get(appId)?.spec.hasMembers) return new Map(surplus.map(({ instanceId }) => [instanceId, 'newer']));
   const joinedAtOf = ({ createdAt, joinedAt = createdAt }: Reservation) => joinedAt;
-  const newestUsed = Math.max(...copies.slice(0, count).map(joinedAtOf));
-  const surplus = copies.slice(count ?? copies.length);
+  const newestUsed = Math.max(...ranked.slice(0, count).map(([, copy]) => joinedAtOf(copy)));
   return new Map(surplus.map((one) => [one.instanceId, joinedAtOf(one) < newestUsed ? 'older' : 'newer']));
 }
 

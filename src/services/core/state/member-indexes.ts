@@ -4,9 +4,9 @@ import { appIdFromInstanceId } from '../../records/instance-id.js';
 import type { Instance } from '../../records/instances.js';
 import type { Reservation } from '../../records/reservations.js';
 import type { ServicesView } from '../model/view.js';
-import { compareByStartOrder, hasCurrentData, isReservationRetained } from './reservation-states.js';
+import { compareByStartOrder, hasCurrentData, isReservationRetained, presenceOf } from './reservation-states.js';
 
-export type MemberIndexView = Pick<ServicesView, 'apps' | 'instancesOf' | 'reservationsOf' | 'versionsOf'>;
+export type MemberIndexView = Pick<ServicesView, 'agents' | 'apps' | 'instancesOf' | 'reservationsOf' | 'versionsOf'>;
 
 /**
  * Returns the index of a member, or of a copy of its data. An instance that has yet to be placed has the index that its
@@ -37,14 +37,19 @@ export function newMembersOf(
   );
 }
 
-/** Returns the wanted indexes without volumes, lowest first. A deleted volume keeps its index until its task has exited. */
+/**
+ * Returns the wanted indexes without volumes, lowest first. A deleted volume keeps its index until its agent has
+ * destroyed it or has left the cluster, because its task may run until then.
+ */
 export function freeIndexesOf(
   view: MemberIndexView,
   appId: string,
   reservations: readonly Reservation[],
 ): readonly number[] {
   const instances = view.instancesOf(appId);
-  const holders = reservations.filter((one) => isReservationRetained(one) || instances.has(one.instanceId));
+  const mayHaveTask = (one: Reservation) =>
+    instances.has(one.instanceId) || (presenceOf(one) === 'released' && view.agents.has(one.place.agentId));
+  const holders = reservations.filter((one) => isReservationRetained(one) || mayHaveTask(one));
   const wanted = Array.from({ length: view.apps.get(appId)?.spec.instances ?? 0 }, (_, index) => index);
   return wanted.filter((index) => !holders.some(({ memberIndex }) => memberIndex === index));
 }

@@ -4,6 +4,7 @@
  */
 
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
+import { labelledMemberIndexOf } from '../../placement/reserved-resources.js';
 import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../../records/instance-id.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
 import type { OrphanedReservation, ServicesView } from '../model/view.js';
@@ -36,7 +37,8 @@ export function findOrphans(state: OrphanSources, appId?: string): readonly Orph
 function orphanOf(state: OrphanSources, entry: InventoryEntry): OrphanedReservation | undefined {
   const { agentId, host, instanceId, role, since } = entry;
   const appId = appIdFromInstanceId(instanceId);
-  const orphan = { instanceId, appId, role, agentId, host, since };
+  const memberIndex = labelledMemberIndexOf(entry);
+  const orphan = { instanceId, appId, role, agentId, host, since, ...(memberIndex !== undefined && { memberIndex }) };
   const all = listVolumesOf(entry);
   const reservation = state.reservations.get(instanceId);
   if (reservation === undefined) return isOwn(state, entry) ? { ...orphan, isPartial: false, volumes: all } : undefined;

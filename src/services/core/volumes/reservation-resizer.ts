@@ -11,6 +11,7 @@ import { contentsUsedBy, reservationContentsOf, shortfallOf } from '../../placem
 import {
   buildReserveOperations,
   buildUnreserveOperations,
+  labelledMemberIndexOf,
   reservedResourcesByInstance,
 } from '../../placement/reserved-resources.js';
 import {
@@ -234,8 +235,8 @@ function buildOperations(
   if ('missing' in taken) return [];
   // Disk space can join a volume only if their reservations are equal, even after the framework id has changed.
   const principal = state.principal ?? entry.resources[0]?.reservations?.at(-1)?.principal;
-  return buildReserveOperations(taken.resources, { frameworkId: entry.frameworkId ?? '', instanceId, principal, role })
-    .operations;
+  const owner = { frameworkId: entry.frameworkId ?? '', instanceId, memberIndex: labelledMemberIndexOf(entry) };
+  return buildReserveOperations(taken.resources, { ...owner, principal, role }).operations;
 }
 
 /** Records that the operations are in flight, and returns them with unique ids. */

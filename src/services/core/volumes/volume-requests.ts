@@ -21,6 +21,7 @@ import { uuidOf } from '../../records/instance-id.js';
 import { dataVersionOf, type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
+import { MAX_MEMBERS } from '../../spec/members.js';
 import { priorityOf } from '../../spec/priority.js';
 import { removeInstance } from '../instances/instances.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
@@ -37,11 +38,13 @@ import {
   unmarkUnrestored,
   updateDetails,
 } from '../reservations/transitions.js';
+import { findMemberCopy } from '../state/member-indexes.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { hasCurrentData, hasUnfinishedImport, isReservationRetained, presenceOf } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findImportableVolume } from '../state/volume-sets.js';
 import type { ServicesContext, VolumeRoom } from '../step/context.js';
+import { describeSilentMember, validateNewMember } from '../validation/member-changes.js';
 import { dismissKnownWrites, isWrittenAfter } from './dismissals.js';
 import { createSharedVolume, findAgentMismatch, findSetShortage, roomForSet } from './shared-volume-placement.js';
 
@@ -111,7 +114,7 @@ export function deleteOrphan(
 /** Stores a spare reservation on the chosen agent. `reserveForImport` creates its volumes when the agent is offered. */
 export function createReservation(
   context: ServicesContext,
-  { agentId, appId, insteadOf }: Request<'create-reservation'>,
+  { agentId, appId, insteadOf, memberIndex }: Request<'create-reservation'>,
 ): AppChangeResult {
   const { state, volumes } = context;
   const [app, agent] = [state.apps.get(appId), state.agents.get(agentId)];
@@ -120,16 +123,21 @@ export function createReservation(
   if (role === undefined) return { type: 'unknown', what: appId };
   if (agent === undefined) return { type: 'unknown', what: `agent ${agentId} is not in the cluster` };
   const mismatch = shared && findAgentMismatch(state, agent, shared.set);
+  const source = state.reservations.of(appId).find((one) => one.instanceId === insteadOf);
+  const memberError =
+    (source && describeSilentMember(state, source)) ??
+    (app && memberIndex !== undefined ? validateNewMember(state, app.spec, memberIndex, insteadOf) : undefined);
   const error =
     state.reservations.of(appId).filter(hasUnfinishedImport).length >= MAX_IMPORTS
       ? `the app has ${MAX_IMPORTS} unfinished imports. Delete their volumes first`
-      : ((app && validateNewReservation(state, app.spec, agent, insteadOf)) ??
+      : (memberError ??
+        (app && validateNewReservation(state, app.spec, agent, insteadOf)) ??
         (mismatch && `the agent ${mismatch}. Choose another agent`));
   if (error !== undefined) return refuse(`cannot create volumes for ${appId} on ${agent.host}: ${error}`);
   const reservation = newReservation(context, appId, role, agent);
   const values = constraintValuesOf(agent, app?.spec.constraints.map(([field]) => field) ?? []);
-  const source = state.reservations.of(appId).find((one) => one.instanceId === insteadOf);
-  beginImport(context, reservation, { insteadOf: source?.instanceId, size: shared?.size, values });
+  const target = { insteadOf: source?.instanceId, memberIndex: source?.memberIndex ?? (app && memberIndex) };
+  beginImport(context, reservation, { ...target, size: shared?.size, values });
   volumes.invalidateDemand();
   volumes.scheduleReconciliation(context);
   return { type: 'reserved', instanceId: reservation.instanceId };
@@ -210,6 +218,7 @@ export function reserveForImport(
   return buildReserveOperations(taken.resources, {
     frameworkId: state.framework.id ?? '',
     instanceId,
+    memberIndex: reservation.memberIndex,
     principal: state.principal,
     role,
   }).operations;
@@ -245,7 +254,7 @@ export function markRestore(
 
 export function finishImport(
   context: ServicesContext,
-  { appId, data, insteadOf: named, instanceId, isPartial, volume, writtenAt }: Request<'finish-import'>,
+  { appId, data, insteadOf: named, instanceId, isPartial, memberIndex, volume, writtenAt }: Request<'finish-import'>,
 ): AppChangeResult {
   const { state } = context;
   const reservation = state.reservations.get(instanceId);
@@ -274,6 +283,8 @@ export function finishImport(
     return refuse(
       `imported ${volume}, but cannot finish the move of ${appId}: nothing was imported into ${missing.join(', ')}. Import every volume, and add --finish to the last import`,
     );
+  const silent = replaced && describeSilentMember(state, replaced);
+  if (silent !== undefined) return refuse(`cannot finish the import: ${silent}`);
   if (replaced !== undefined && (state.instance(replaced.instanceId)?.phase ?? 'waiting') !== 'waiting')
     return refuse(
       `cannot finish the import: a task of ${replaced.instanceId} may be using its volumes. ${adviseToStop(replaced)}`,
@@ -284,8 +295,20 @@ export function finishImport(
     context,
     state.reservations.get(instanceId) ?? reservation,
     replaced && state.reservations.get(replaced.instanceId),
+    replaced?.memberIndex ?? chooseImportedIndex(state, reservation, memberIndex),
   );
   return DONE;
+}
+
+/**
+ * Returns the index of an import that replaces no copy: the one that the operator has named, or else the archive's.
+ * Undefined if other copies have both. The import is then numbered like the volumes of an app that adopts members.
+ */
+function chooseImportedIndex(state: ServicesState, reservation: Reservation, ofArchive: number | undefined) {
+  const { appId, instanceId, memberIndex } = reservation;
+  const others = state.reservations.of(appId).filter((one) => one.instanceId !== instanceId && hasCurrentData(one));
+  const candidates = [memberIndex, state.apps.get(appId)?.spec.hasMembers && ofArchive];
+  return candidates.find((index) => index !== undefined && index < MAX_MEMBERS && !findMemberCopy(others, index));
 }
 
 /** Describes the content after an import that succeeds `previous`. An archive without a version counts as its copy. */
@@ -317,8 +340,13 @@ function importProgressOf(
 }
 
 /** Makes the imported copy current, and withdraws the instance that waits on the one that it replaces. */
-function switchToImport(context: ServicesContext, reservation: Reservation, replaced: Reservation | undefined): void {
-  completeImport(context, reservation, replaced);
+function switchToImport(
+  context: ServicesContext,
+  reservation: Reservation,
+  replaced: Reservation | undefined,
+  memberIndex: number | undefined,
+): void {
+  completeImport(context, reservation, replaced, memberIndex);
   if (replaced === undefined) return;
   const appEntry = context.state.appEntry(replaced.appId);
   const waiting = context.state.instance(replaced.instanceId);

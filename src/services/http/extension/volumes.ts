@@ -7,6 +7,7 @@ import type { VolumeReport, VolumesReport } from '../../api/reports.js';
 import type { ServicesView } from '../../core/model/view.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
 import { findSurplusCopies, knownLossOf, lastBackupAt, listBackupPlans } from '../../core/state/backup-jobs.js';
+import { findMemberCopy } from '../../core/state/member-indexes.js';
 import { protectionOf } from '../../core/state/protection.js';
 import { findImportableVolume, findVolumeSet } from '../../core/state/volume-sets.js';
 import { findUsedVolumes } from '../../core/state/volume-users.js';
@@ -16,6 +17,7 @@ import { dataVersionOf, outlivesApp, type ReservationStatus, sharedVolumeIn } fr
 import { absoluteId } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { persistentVolumesOf, volumeMountPathOf } from '../../spec/app-traits.js';
+import { parseMemberIndex } from '../../spec/members.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
 import type { ApiRequest } from '../api-request.js';
@@ -50,11 +52,22 @@ export async function collectVolumes({ permissions, services: { jobs, view } }: 
       volumes.push(...describeReservation(view, reservation, isMounted).filter(({ id }) => !orphanedIds.has(id)));
   });
   for (const orphan of orphans.filter((one) => permissions.maySee(one))) {
-    const { agentId, appId, host, instanceId, isPartial, role } = orphan;
+    const { agentId, appId, host, instanceId, isPartial, memberIndex, role } = orphan;
     const shared = sharedVolumeIn(orphan);
     const owner = shared === undefined ? undefined : ownerOf(view, shared, role);
     const obstacle = view.agents.has(agentId) ? undefined : 'absent';
-    const common = { appId, instanceId, role, agentId, host, state: 'orphaned', isPartial, obstacle, owner } as const;
+    const common = {
+      appId,
+      instanceId,
+      role,
+      agentId,
+      host,
+      state: 'orphaned',
+      isPartial,
+      memberIndex,
+      obstacle,
+      owner,
+    } as const;
     // A reservation without volumes still holds resources, so it gets a row by which it can be deleted.
     if (orphan.volumes.length === 0) volumes.push({ ...common, id: instanceId, name: '', path: '', size: 0 });
     for (const { containerPath: name, id, size, writtenAt } of orphan.volumes)
@@ -68,13 +81,22 @@ export async function collectVolumes({ permissions, services: { jobs, view } }: 
   const surplus = new Map([...withSpares].flatMap((appId) => [...findSurplusCopies(view, appId)]));
   const leftBehind = new Set(view.leftBehindVolumes().map(({ id }) => id));
   return volumes.map((report) => {
-    const volume = withOpenLoss(report, copies.get(report.instanceId));
+    const volume = withMember(view, withOpenLoss(report, copies.get(report.instanceId)), copies.get(report.instanceId));
     const [jobId, copy] = [jobIds.get(volume.id), copies.get(volume.instanceId)];
     const backup = jobId === undefined ? undefined : { jobId, lastAt: copy && lastBackupAt(copy, volume.id) };
     const isLeftBehind = leftBehind.has(volume.id) || undefined;
     const [protect, loss] = copy ? [protectionOf(view, copy, volume.name), knownLossOf(copy, volume.id)] : [];
     return { ...volume, backup, protect, loss, surplus: surplus.get(volume.instanceId), isLeftBehind };
   });
+}
+
+/** Adds the index of a member's volume, and whether `APP/INDEX` names this copy. */
+function withMember(view: ServicesView, volume: VolumeReport, copy: ReservationStatus | undefined): VolumeReport {
+  const spec = view.apps.get(volume.appId)?.spec;
+  if (!spec?.hasMembers || spec.role !== volume.role) return volume;
+  const memberIndex = copy ? copy.memberIndex : volume.memberIndex;
+  const named = memberIndex === undefined ? undefined : findMemberCopy(view.reservationsOf(spec.id), memberIndex);
+  return { ...volume, memberIndex, isNamedByIndex: named?.instanceId === volume.instanceId };
 }
 
 function withOpenLoss(volume: VolumeReport, copy: ReservationStatus | undefined): VolumeReport {
@@ -170,10 +192,15 @@ function stateOf(
 
 /** Reserves empty volumes for an import on a chosen agent. */
 export async function createReservation(request: ApiRequest, id: string): Promise<Reply> {
-  const fields = readStrings(await request.readFields(), 'agentId', 'insteadOf');
+  const body = await request.readFields();
+  if (isErrorReply(body)) return body;
+  const fields = readStrings(body, 'agentId', 'insteadOf');
   if (isErrorReply(fields)) return fields;
   const [agentId, insteadOf] = fields;
-  return changeApp(request, { type: 'create-reservation', appId: absoluteId(id), agentId, insteadOf });
+  const memberIndex = parseMemberIndex(body.memberIndex);
+  if (body.memberIndex !== undefined && memberIndex === undefined)
+    return new ErrorReply(422, '"memberIndex" must be the index of a member');
+  return changeApp(request, { type: 'create-reservation', appId: absoluteId(id), agentId, insteadOf, memberIndex });
 }
 
 export async function finishImport(request: ApiRequest, id: string): Promise<Reply> {
@@ -195,6 +222,7 @@ export async function finishImport(request: ApiRequest, id: string): Promise<Rep
     isPartial,
     data,
     writtenAt: readWrittenAt(body),
+    memberIndex: parseMemberIndex(body.memberIndex),
   });
 }
 

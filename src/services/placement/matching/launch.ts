@@ -9,7 +9,7 @@ import type { PlacedTask, PlacementInput } from '../placement.js';
 import {
   buildReserveOperations,
   placedVolumesOf,
-  type ReservingFramework,
+  type ReservationOwner,
   toVolumeResources,
 } from '../reserved-resources.js';
 import { resourceProfileOf } from '../resource-profile.js';
@@ -60,7 +60,7 @@ export function placeOnOffer(
     containers: demand.spec.pod?.containers.map(({ name }) => name),
     ...(demand.delegatesCheck === true && { hasDelegatedCheck: true }),
   };
-  const { instanceId, taskId } = waiting;
+  const { instanceId, memberIndex, taskId } = waiting;
   const buildInput = {
     demand,
     waiting: envOf === undefined ? waiting : { ...waiting, extraEnv: { ...waiting.extraEnv, ...envOf(place) } },
@@ -77,14 +77,14 @@ export function placeOnOffer(
     return { demandId, instanceId, taskId, offerId, place, task, group, spec };
   }
   const reserver = assertPresent(input.reserver, 'the reserver must be set when placing persistent volumes');
-  const { operations, resources } = newVolumes(buildInput, offer, { ...reserver, instanceId });
+  const { operations, resources } = newVolumes(buildInput, offer, { ...reserver, instanceId, memberIndex });
   return {
     demandId,
     instanceId,
     taskId,
     offerId,
     operations,
-    memberIndex: waiting.memberIndex,
+    memberIndex,
     place: { ...place, volumes: placedVolumesOf(resources) },
     ...buildTaskOrTaskGroup(withProjectVolumes({ ...buildInput, resources }, offer, input)),
   };
@@ -94,11 +94,7 @@ export function placeOnOffer(
  * Builds the RESERVE and CREATE operations for the first task of a resident instance. `buildInput` excludes the
  * volumes, which must be known to fit.
  */
-function newVolumes(
-  buildInput: TaskBuildInput,
-  offer: OpenOffer,
-  reserver: ReservingFramework & { readonly instanceId: string },
-) {
+function newVolumes(buildInput: TaskBuildInput, offer: OpenOffer, reserver: ReservationOwner) {
   const { spec } = buildInput.demand;
   const wanted = persistentVolumesOf(spec);
   const disks = offer.disks.take(wanted.map(({ persistent }) => persistent));

@@ -36,7 +36,9 @@ const PROBLEM_STATES: readonly VolumeRow['state'][] = ['orphaned', 'lost', 'fail
 
 export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
   textColumn('app', 1, ({ appId, mount }) => (appId === undefined ? '-' : workloadName(mount?.appId ?? appId))),
-  textColumn('instance', 1, ({ id, instanceId }) => (instanceId === undefined ? id : shortInstanceId({ instanceId }))),
+  textColumn('instance', 1, ({ id, instanceId, isNamedByIndex, memberIndex }) =>
+    isNamedByIndex ? String(memberIndex) : instanceId === undefined ? id : shortInstanceId({ instanceId }),
+  ),
   textColumn('host', 2, ({ host }) => host),
   textColumn('path', 3, ({ mount, path }) => (mount?.path ?? path) || '-'),
   textColumn('size', 2, ({ size }) => (size === undefined ? '-' : formatMegabytes(size)), { align: 'right' }),
@@ -71,7 +73,7 @@ export function toVolumeRows(reports: readonly VolumeReport[]): readonly VolumeR
     ...report,
     reference:
       (counts.get(report.appId) === 1 ? sharedVolumeIn(report) : undefined) ??
-      `${instanceReference(report)}${counts.get(report.instanceId) === 1 ? '' : `:${report.name}`}`,
+      `${report.isNamedByIndex ? `${workloadName(report.appId)}/${report.memberIndex}` : instanceReference(report)}${counts.get(report.instanceId) === 1 ? '' : `:${report.name}`}`,
     severity:
       PROBLEM_STATES.includes(report.state) || report.openLoss ? 'bad' : report.isLeftBehind ? 'waiting' : 'normal',
   }));
@@ -89,7 +91,10 @@ export function sortVolumes(rows: readonly VolumeRow[]): readonly VolumeRow[] {
   return rows.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
 }
 
-/** Returns APP/INSTANCE, or the persistence id of another framework's volume. */
+/**
+ * Returns APP/INSTANCE, or the persistence id of another framework's volume. Unlike a member's index, it names the same
+ * copy after a move.
+ */
 export function instanceReference({ appId, id, instanceId }: Pick<VolumeRow, 'appId' | 'id' | 'instanceId'>): string {
   return appId === undefined || instanceId === undefined
     ? id
@@ -105,6 +110,7 @@ export function volumeToJson({
   id,
   instanceId,
   isLeftBehind,
+  memberIndex,
   mount,
   mounts,
   openLoss,
@@ -126,6 +132,7 @@ export function volumeToJson({
     path: mount?.path ?? path,
     size_mb: size ?? null,
     state,
+    ...(memberIndex !== undefined && { member: memberIndex }),
     ...(openLoss && { data_loss: { kind: openLoss.kind, held: openLoss.isHeld } }),
     written_at: writtenAt === undefined ? null : new Date(writtenAt).toISOString(),
     ...(isLeftBehind && { writes_left_behind: true }),

@@ -6,6 +6,7 @@ import type { ProjectDocument } from '../../../services/formats/native/document-
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
 import { backupMountsOf, warnOfUncoveredMounts } from '../../../services/spec/backup-coverage.js';
+import { parseMemberIndex } from '../../../services/spec/members.js';
 import { toVolumeRows, type VolumeRow } from '../../fields/services/volume-rows.js';
 import { deletedNameError, type NameUse } from '../deleted-names.js';
 import { resolveAppAndInstance } from '../resolve-app.js';
@@ -26,11 +27,16 @@ export interface VolumeOwner {
    * The minimum number of instances after a restore of the newest backups. The restore creates any that are missing.
    */
   readonly instances: number;
+  /** Set for an app with members. Their backups go to the same index. */
+  readonly members?: MemberSelection | undefined;
   /** The `protect` key of each volume that has one, by the volume's name. */
   readonly protection?: Readonly<Record<string, boolean | undefined>> | undefined;
   /** The id of the agent that holds the app's shared volumes. */
   readonly agentId?: string | undefined;
 }
+
+/** The members that a command is for, whether or not they have volumes. `all` means every index that has a backup. */
+export type MemberSelection = readonly number[] | 'all';
 
 export interface BackupScope {
   /** The full name of the app, project or shared volume. */
@@ -100,12 +106,18 @@ export async function resolveBackupScope(
       protection: { [name]: rowsOf(`${group}:${name}`).find((row) => row.protect !== undefined)?.protect },
     }))
     .filter(({ rows }) => rows.length > 0);
+  const membersOf = ({ id, instances }: AppSpec): MemberSelection => {
+    if (instance !== undefined) return [parseMemberIndex(instance) ?? []].flat();
+    const count = Number((serviceOf(id) as { members?: unknown } | undefined)?.members) || instances;
+    return count === 0 ? 'all' : [...Array(count).keys()];
+  };
   const ownerOf = (spec: AppSpec): VolumeOwner => ({
     app: spec.id.slice(1),
     volumeNames: mounts.flatMap((one) => (one.app === spec.id.slice(1) ? one.name : [])),
     rows: rowsOf(spec.id.slice(1)).filter((row) => isOfInstance(row, instance)),
     instances:
       instance === undefined ? Number((serviceOf(spec.id) as { instances?: unknown } | undefined)?.instances) || 1 : 0,
+    members: spec.hasMembers && membersOf(spec),
     allRows: rowsOf(spec.id.slice(1)),
     hasOneVolume: persistentVolumesOf(spec).length === 1,
     protection: spec.volumeProtection,
@@ -115,7 +127,10 @@ export async function resolveBackupScope(
   const uncovered = selected.flatMap(({ spec }) => warnOfUncoveredMounts(spec, settings));
   const owners = [
     ...shared,
-    ...own.filter(({ rows, instances, volumeNames }) => volumeNames.length > 0 && rows.length + instances > 0),
+    ...own.filter(
+      ({ instances, members = [], rows, volumeNames }) =>
+        volumeNames.length > 0 && rows.length + instances + members.length > 0,
+    ),
   ];
   if (owners.length === 0)
     throw new MesoError('NOT_FOUND', [`no persistent volume matches "${reference}"`, ...uncovered].join('; '), {

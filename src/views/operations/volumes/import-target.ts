@@ -7,6 +7,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { outlivesApp } from '../../../services/records/reservations.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf, volumeMountPathOf } from '../../../services/spec/app-traits.js';
+import { parseMemberIndex } from '../../../services/spec/members.js';
 import type { VolumeRow } from '../../fields/services/volume-rows.js';
 import { type NameUse, NON_DESTRUCTIVE } from '../deleted-names.js';
 import { resolveAppAndInstance } from '../resolve-app.js';
@@ -63,15 +64,15 @@ export async function withImportTarget<T>(
     );
     return fill({ row, agent: await AgentVolumes.of(row, catalog) });
   }
-  const { appId, instance, volumeName } = await resolveMovedVolume(reference, matches, catalog, use);
+  const { appId, instance, memberIndex, volumeName } = await resolveMovedVolume(reference, matches, catalog, use);
   if (isDestructive && matches.some((row) => row.appId === appId)) await catalog.find(reference, use);
   const readRows = async () => (await catalog.ofApp(appId)).filter(({ name }) => name === volumeName);
   const agent = await AgentVolumes.find(agentName, catalog, use);
   const candidates = (await readRows()).filter(({ state }) => !isNewInstance || state === 'importing');
-  const { existing, replaced } = planMove(candidates, { agentId: agent.agentId, instance, reference });
+  const { existing, replaced } = planMove(candidates, { agentId: agent.agentId, instance, memberIndex, reference });
   if (replaced?.state === 'in-use') throw volumeInUseError(replaced);
   if (existing !== undefined) return fill({ row: existing, agent, replaced });
-  return withNewReservation({ agent, appId, insteadOf: replaced?.instanceId, signal }, catalog, (rows) =>
+  return withNewReservation({ agent, appId, insteadOf: replaced?.instanceId, memberIndex, signal }, catalog, (rows) =>
     fill({
       row: requireOne(
         rows.filter(({ name }) => name === volumeName),
@@ -92,11 +93,13 @@ export async function withNewReservation<T>(
     agent,
     appId,
     insteadOf,
+    memberIndex,
     signal,
   }: {
     readonly agent: AgentVolumes;
     readonly appId: string;
     readonly insteadOf?: string | undefined;
+    readonly memberIndex?: number | undefined;
     readonly signal: AbortSignal;
   },
   catalog: VolumeCatalog,
@@ -104,7 +107,7 @@ export async function withNewReservation<T>(
 ): Promise<T> {
   // Probes the agent first, so that nothing is reserved on an agent that is unreachable or too old.
   await agent.list();
-  const request = { agentId: agent.agentId, insteadOf };
+  const request = { agentId: agent.agentId, insteadOf, memberIndex };
   const instanceId = await catalog.callServices((services, timeout) =>
     services.createReservation(appId, request, timeout),
   );
@@ -122,6 +125,14 @@ export async function withNewReservation<T>(
   }
 }
 
+interface MovedVolume {
+  readonly appId: string;
+  readonly instance: string | undefined;
+  /** Set if `instance` is the index of a member, which need not have volumes yet. */
+  readonly memberIndex?: number | undefined;
+  readonly volumeName: string | undefined;
+}
+
 /**
  * Resolves a reference to its app id, instance and volume name. A shared volume need not exist yet, because the import
  * can create its first copy.
@@ -131,7 +142,7 @@ async function resolveMovedVolume(
   matches: readonly VolumeRow[],
   catalog: VolumeCatalog,
   use: NameUse,
-) {
+): Promise<MovedVolume> {
   const { path, target } = splitVolumeReference(reference);
   const apps = await catalog.callServices((services, timeout) => services.apps(timeout));
   const shared = parseSharedReference(reference);
@@ -146,7 +157,8 @@ async function resolveMovedVolume(
     const { appId = '', name } = requireOne([...volumes.values()], reference);
     return { appId, instance, volumeName: name };
   }
-  return { appId: app.id, instance, volumeName: chooseVolumeName(app.spec, path) };
+  const memberIndex = app.spec.hasMembers && parseMemberIndex(instance);
+  return { appId: app.id, instance, memberIndex, volumeName: chooseVolumeName(app.spec, path) };
 }
 
 /** An import never overwrites an orphan, which may be the only copy of its data. */
@@ -184,20 +196,24 @@ function planMove(
   {
     agentId,
     instance,
+    memberIndex,
     reference,
-  }: { readonly agentId: string; readonly instance: string | undefined; readonly reference: string },
+  }: Pick<MovedVolume, 'instance' | 'memberIndex'> & { readonly agentId: string; readonly reference: string },
 ): { readonly existing: VolumeRow | undefined; readonly replaced: VolumeRow | undefined } {
   // A lost volume counts, or its backup would replace the data of the only other instance.
   const isReplaceable = (row: VolumeRow) => isCurrent(row) || row.state === 'lost';
   const matches = rows.filter((row) => (instance === undefined ? isReplaceable(row) : isOfInstance(row, instance)));
-  const source = instance === undefined && matches.length === 0 ? undefined : requireOne(matches, reference);
-  const onAgent = rows.filter((row) => row.agentId === agentId && isImportable(row) && row.state !== 'lost');
+  const mayBeNew = instance === undefined || memberIndex !== undefined;
+  const source = mayBeNew && matches.length === 0 ? undefined : requireOne(matches, reference);
+  const onAgent = rows
+    .filter((row) => row.agentId === agentId && isImportable(row) && row.state !== 'lost')
+    .filter((row) => memberIndex === undefined || row.memberIndex === memberIndex);
   if (source !== undefined && onAgent.includes(source)) return { existing: source, replaced: undefined };
   const replaced = source !== undefined && isReplaceable(source) ? source : undefined;
   const unfinished = onAgent.find(
     ({ insteadOf, state }) => state === 'importing' && insteadOf === replaced?.instanceId,
   );
-  const oldCopy = instance === undefined ? onAgent.find(({ state }) => state === 'outdated') : undefined;
+  const oldCopy = mayBeNew ? onAgent.find(({ state }) => state === 'outdated') : undefined;
   return { existing: unfinished ?? oldCopy, replaced };
 }
 

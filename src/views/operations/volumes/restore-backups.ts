@@ -9,7 +9,7 @@ import { NON_DESTRUCTIVE } from '../deleted-names.js';
 import { volumeInUseError } from '../volumes.js';
 import { AgentVolumes } from './agent-volumes.js';
 import type { BackupRepository } from './backup-repository.js';
-import type { BackupScope, VolumeOwner } from './backup-scope.js';
+import type { BackupScope } from './backup-scope.js';
 import { importArchive } from './import-archive.js';
 import { type ImportTarget, withNewReservation } from './import-target.js';
 import { findUnresolvedLoss } from './restore-loss.js';
@@ -103,7 +103,7 @@ export async function runRestore(
   const fills = new Map<string, RestoreStep>();
   const rows: VolumeRow[] = [];
   for (const step of steps.filter(({ snapshots }) => snapshots.size > 0)) {
-    const target = step.target ?? (await createInstance(step.owner, agent, catalog, signal));
+    const target = step.target ?? (await createInstance(step, agent, catalog, signal));
     const own = (await catalog.ofApp(`/${step.owner.app}`)).filter((row) => row.instanceId === target.instanceId);
     rows.push(...own.filter(({ name, state }) => step.snapshots.has(name) && state !== 'orphaned'));
     fills.set(instanceReference(target), step);
@@ -118,7 +118,7 @@ export async function runRestore(
         const options = { agent, replace, finish: index === snapshots.size - 1, signal, warn: report, onSent: watch() };
         const fill = async (target: ImportTarget) => {
           const { result, version } = await repository.importSnapshot(snapshot, target, options);
-          return { result, version: data ?? version };
+          return { result, version: data ?? version, memberIndex: owner.members && snapshot.rank };
         };
         const { messages, row, summary } = await importArchive(volume, fill, options, catalog);
         for (const line of [...summary, ...(options.finish ? messages : [])]) report(line);
@@ -192,11 +192,12 @@ function* listOmissions(scope: BackupScope, steps: readonly RestoreStep[], id: s
       yield `the spare ${name} was not restored, because ${owner.app} would not start on it. Name it to restore it.`;
     for (const { reference } of id === undefined ? spares.filter(({ surplus }) => surplus === 'older') : [])
       yield `${reference} is older than the copy in use, and may have the only complete data. To save it, run: ${sh`mesoctl volume export ${reference} FILE`}`;
-    for (const { omitted, snapshots, target } of own) {
+    for (const { memberIndex, omitted, snapshots, target } of own) {
       if (omitted.length > 0)
         yield `the backups of other instances of ${owner.app} were not restored: ${omitted.join(', ')}. If you need them, start more instances, scale to 0, and restore with --replace.`;
+      const instance = target ? instanceReference(target) : `an instance of ${owner.app}`;
       if (snapshots.size === 0)
-        yield `${target ? instanceReference(target) : `an instance of ${owner.app}`} has no backup, and was not restored.`;
+        yield `${memberIndex === undefined ? instance : `${owner.app}/${memberIndex}`} has no backup, and was not restored.`;
     }
   }
 }
@@ -206,7 +207,7 @@ function* listOmissions(scope: BackupScope, steps: readonly RestoreStep[], id: s
  * either, tries the active agents, those with the fewest volumes first.
  */
 async function createInstance(
-  owner: VolumeOwner,
+  { memberIndex, owner }: RestoreStep,
   wanted: string | undefined,
   catalog: VolumeCatalog,
   signal: AbortSignal,
@@ -223,7 +224,12 @@ async function createInstance(
   let failure = new MesoError('REFUSED', `cannot create the volumes of ${owner.app}: the cluster has no active agent`);
   for (const id of [wanted ?? owner.agentId ?? ids].flat()) {
     try {
-      const request = { appId: `/${owner.app}`, agent: await AgentVolumes.find(id, catalog, NON_DESTRUCTIVE), signal };
+      const request = {
+        appId: `/${owner.app}`,
+        agent: await AgentVolumes.find(id, catalog, NON_DESTRUCTIVE),
+        memberIndex,
+        signal,
+      };
       return await withNewReservation(request, catalog, async (rows) => requireOne(rows.slice(0, 1), owner.app));
     } catch (error) {
       if (!(error instanceof MesoError) || error.code !== 'REFUSED') throw error;

@@ -22,6 +22,8 @@ export interface RestoreStep {
   readonly owner: VolumeOwner;
   /** A volume of the instance to fill. Undefined if the instance must be created. */
   readonly target: VolumeRow | undefined;
+  /** The index of the member to fill, for an app with members. */
+  readonly memberIndex?: number | undefined;
   /** The snapshots of one backup, keyed by the name of the volume to restore into. Empty if there is no backup. */
   readonly snapshots: ReadonlyMap<string, Snapshot>;
   /** Ids of former instances' backups that are not restored. Set only in the step that creates the last instance. */
@@ -255,7 +257,9 @@ function assign(candidates: Candidates): readonly RestoreStep[] {
     (_, i) => existing[i],
   );
   const isOwn = (row: VolumeRow | undefined) => historyOf(row && { ...row, data: undefined }, candidates).length > 0;
-  if (isChosen && targets.length > 1) targets = targets.filter(isOwn);
+  const indexes = owner.members && listMemberIndexes(candidates, existing, existing.find(isOwn));
+  if (indexes !== undefined) targets = indexes.map((index) => existing.find((row) => row.memberIndex === index));
+  else if (isChosen && targets.length > 1) targets = targets.filter(isOwn);
   if (targets.length === 0) {
     const cause = existing.length === 0 ? 'no usable instance of that name' : 'several instances';
     throw new MesoError('AMBIGUOUS', `${owner.app} has ${cause}: name the one that gets this backup`, {
@@ -266,15 +270,30 @@ function assign(candidates: Candidates): readonly RestoreStep[] {
   const spare = listFormerInstances(snapshots, taken);
   return targets.map((target, index) => {
     const history = isChosen ? snapshots : historyOf(target, candidates);
-    const chosen = history[0] ?? spare.shift();
+    const memberIndex = indexes?.[index];
+    const next = memberIndex === undefined ? 0 : spare.findIndex(({ rank }) => rank === memberIndex);
+    const chosen = history[0] ?? (next < 0 ? undefined : spare.splice(next, 1)[0]);
     const selected = chosen ? selectVolumes(chosen, target, candidates) : new Map<string, Snapshot>();
     for (const [name, one] of isChosen ? [] : selected) {
       rejectDoubtful(one, history.length > 0 ? history : snapshots, target, candidates);
       if (owner.protection?.[name]) rejectAfterLoss(one, name, target, candidates);
     }
     const createsLast = !isChosen && target === undefined && index === targets.length - 1 && !isShared(owner);
-    return { owner, target, snapshots: selected, omitted: createsLast ? spare.map(({ backup }) => backup) : [] };
+    const omitted = createsLast ? spare.map(({ backup }) => backup) : [];
+    return { owner, target, memberIndex, snapshots: selected, omitted };
   });
+}
+
+/** Returns the indexes of the members to fill. The rank of a member's backup is its index. `source` made the chosen backup. */
+function listMemberIndexes(
+  { choice, owner: { instances, members = [] }, snapshots }: Candidates,
+  existing: readonly VolumeRow[],
+  source: VolumeRow | undefined,
+): readonly number[] {
+  const namesInstance = instances === 0;
+  if (choice.id !== undefined && !namesInstance) return [source?.memberIndex ?? snapshots[0]?.rank ?? []].flat();
+  const wanted = members === 'all' ? snapshots.flatMap(({ rank }) => rank ?? []) : members;
+  return [...new Set([...wanted, ...existing.flatMap(({ memberIndex }) => memberIndex ?? [])])].sort((a, b) => a - b);
 }
 
 /** Returns the newest snapshot of each instance that is not `taken`: first the latest holder of each rank, by rank. */

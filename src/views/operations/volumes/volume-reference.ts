@@ -6,6 +6,7 @@ import { describeLastWrite } from '../../../services/api/messages/copy-messages.
 import type { DeletedName } from '../../../services/records/deletions.js';
 import { sharedVolumeIn } from '../../../services/records/reservations.js';
 import { absoluteId } from '../../../services/spec/app-id.js';
+import { parseMemberIndex } from '../../../services/spec/members.js';
 import { isImpliedVolume } from '../../../services/spec/project-spec.js';
 import { findAppAndInstance, instanceUuid } from '../../fields/services/app-name.js';
 import type { VolumeRow } from '../../fields/services/volume-rows.js';
@@ -93,8 +94,12 @@ function matchByApp(rows: readonly VolumeRow[], target: string, path: string | u
   }
 }
 
-export function isOfInstance({ instanceId = '' }: VolumeRow, prefix: string | undefined): boolean {
-  return prefix === undefined || instanceUuid(instanceId).startsWith(prefix);
+/** Whether `instance` begins the id of the volume's instance. For an app with members, a small number is an index. */
+export function isOfInstance(row: VolumeRow, instance: string | undefined): boolean {
+  const { instanceId = '', isNamedByIndex, memberIndex } = row;
+  const index = isNamedByIndex === undefined ? undefined : parseMemberIndex(instance);
+  if (index !== undefined) return isNamedByIndex === true && memberIndex === index;
+  return instance === undefined || instanceUuid(instanceId).startsWith(instance);
 }
 
 export function hasPath({ name, path }: Pick<VolumeRow, 'name' | 'path'>, wanted: string | undefined): boolean {
