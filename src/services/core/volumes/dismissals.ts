@@ -41,6 +41,24 @@ export function isWrittenAfter(
   return unixMs !== undefined && ((copy && lastWriteOf(copy)) ?? 0) > unixMs;
 }
 
+/**
+ * Marks the copies that compete with `held` after a snapshot restore, and may have writes that the imported archive
+ * lacks. An orphan has no record to mark, and is a problem anyway.
+ */
+export function markNewerCopies(
+  context: ServicesContext,
+  held: Reservation,
+  imported: Pick<Extract<ServicesChange, { readonly type: 'finish-import' }>, 'instanceId' | 'volume' | 'writtenAt'>,
+): void {
+  const { reservations, restoreRecord } = context.state;
+  for (const { instanceId, writtenAt } of restoreRecord.holds.get(held.instanceId)?.otherCopies ?? []) {
+    const copy = instanceId === imported.instanceId ? undefined : reservations.get(instanceId);
+    const volume = findStatus(context, instanceId)?.volumes?.find((one) => one.containerPath === imported.volume);
+    if (copy !== undefined && ((volume ? volume.writtenAt : writtenAt) ?? 0) > (imported.writtenAt ?? 0))
+      updateDetails(context, copy, { hasNewerWrites: true });
+  }
+}
+
 function findStatus({ state }: ServicesContext, instanceId: string) {
   return state.allReservations().find((one) => one.instanceId === instanceId);
 }

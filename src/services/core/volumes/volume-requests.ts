@@ -45,7 +45,7 @@ import type { ServicesState } from '../state/services-state.js';
 import { findImportableVolume } from '../state/volume-sets.js';
 import type { ServicesContext, VolumeRoom } from '../step/context.js';
 import { describeSilentMember, validateNewMember } from '../validation/member-changes.js';
-import { dismissKnownWrites, isWrittenAfter } from './dismissals.js';
+import { dismissKnownWrites, isWrittenAfter, markNewerCopies } from './dismissals.js';
 import { createSharedVolume, findAgentMismatch, findSetShortage, roomForSet } from './shared-volume-placement.js';
 
 type Request<Type> = Extract<ServicesChange, { readonly type: Type }>;
@@ -278,6 +278,7 @@ export function finishImport(
     const dismissals = hasNewerWrites || data !== undefined ? undefined : dismissKnownWrites(context, replaced);
     updateDetails(context, replaced, { hasNewerWrites, dismissals });
   }
+  markNewerCopies(context, replaced ?? reservation, { instanceId, volume, writtenAt });
   if (isPartial === true) return DONE;
   if (missing.length > 0)
     return refuse(

@@ -250,7 +250,7 @@ export async function dismissVolume(request: ApiRequest, instanceId: string): Pr
   if (isErrorReply(fields)) return fields;
   const appId = appIdFromInstanceId(instanceId);
   return change(request, (view) => {
-    const copy = view.reservationsOf(appId).find((one) => one.instanceId === instanceId);
+    const copy = view.allReservations().find((one) => one.instanceId === instanceId);
     if (copy === undefined || !request.permissions.maySee(specOf(view, copy) ?? copy))
       return new ErrorReply(404, `No app or project has the reservation ${instanceId}`);
     return { type: 'dismiss-volume', appId, instanceId, volumeId: fields[0] };

@@ -233,6 +233,26 @@ describe('after a snapshot restore', () => {
       expect(shop.rows.slice(0, rows.length)).toEqual(rows);
     }));
 
+  it.for([
+    ['an older', 1],
+    ['that', 0],
+  ] as const)('after a move back to an outdated copy, the import of %s copy leaves %i problems', ([choice, count]) =>
+    withShop({}, async (shop) => {
+      const home = shop.host;
+      await shop.move(shop.unusedHost(home));
+      shop.operator.oracle.snapshotSaved();
+      shop.world.saveSnapshot();
+      await shop.run('project stop shop', 'volume export shop:data back.tar');
+      await shop.run(`volume import shop:data back.tar --agent ${home} --replace`, 'project start shop');
+      await shop.run('project stop shop');
+      await shop.restoreSnapshot();
+      const newest = (await shop.operator.listVolumes()).find(({ host }) => host === home)?.reference;
+      await shop.run('project stop shop', `volume export ${choice === 'that' ? newest : 'shop:data'} chosen.tar`);
+      await shop.run('volume import shop:data chosen.tar --replace');
+      expect((await shop.problems()).map(({ id }) => id)).toEqual(Array(count).fill(`/${newest}`));
+    }),
+  );
+
   it("keeps the snapshot's own copy if the service has returned to it", () =>
     withShop({}, async (shop) => {
       const home = shop.host;
