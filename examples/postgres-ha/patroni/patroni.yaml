@@ -28,9 +28,10 @@ postgresql:
   listen: 0.0.0.0:5432
   # Patroni renames this directory when it has to copy the database again, so it cannot be the mount itself.
   data_dir: /data/postgres
-  bin_dir: /usr/lib/postgresql/15/bin
   pgpass: /tmp/pgpass
   use_unix_socket: true
+  # By default, a new standby waits minutes for a checkpoint before it starts to copy.
+  basebackup: {checkpoint: fast}
   authentication:
     superuser: {username: postgres}
     replication: {username: replicator}
