@@ -11,10 +11,10 @@ import { findDebianMirror, SUITE } from '../release/bare-debian.js';
 
 /** Files that no test needs. The largest are those of PostgreSQL's JIT compiler. */
 const OMITTED = [
-  ...['doc', 'info', 'locale', 'man', 'i18n/locales'].map((name) => `/usr/share/${name}`),
-  ...['libLLVM*', 'libz3*'].map((name) => `/usr/lib/*/${name}`),
+  ...['doc', 'info', 'locale', 'man', 'i18n', 'perl'].map((name) => `/usr/share/${name}`),
+  ...['libLLVM*', 'libz3*', 'gconv', 'perl'].map((name) => `/usr/lib/*/${name}`),
   ...['bitcode', 'llvmjit*'].map((name) => `/usr/lib/postgresql/*/lib/${name}`),
-  ...['/etc/apt/sources.list', '/etc/apt/sources.list.d/*'],
+  ...['/var/lib/postgresql/*', '/etc/apt/sources.list', '/etc/apt/sources.list.d/*'],
 ];
 
 /** Returns the packages that the `apt-get install` commands of the Containerfiles name. */

@@ -13,7 +13,7 @@ import type { CliResult } from '../e2e/cli-process.js';
 import { builderEnvironment } from '../harness/builders.js';
 import { projectRoot } from '../harness/process.mjs';
 import { AGENTS, MASTERS, MultihostCluster } from '../multihost/cluster.js';
-import { Machines } from '../year/machines.js';
+import { BOOT_ID, Machines } from '../year/machines.js';
 import { WriteRecord } from './write-record.js';
 
 export const MACHINES: readonly string[] = AGENTS;
@@ -49,8 +49,11 @@ export class ReplicaSite {
     chmodSync(this.cluster.path('records'), 0o777);
   }
 
-  stop(): Promise<void> {
-    return this.cluster.stop();
+  /** Another site can be created afterwards. */
+  async stop(): Promise<void> {
+    for (const path of ['/etc/resolv.conf', BOOT_ID]) await execa('umount', ['--lazy', path], { reject: false });
+    await this.cluster.stop();
+    this.cluster.network.remove();
   }
 
   /** Adds a machine that has only an agent. */
@@ -113,14 +116,17 @@ export class ReplicaSite {
   /** Returns the instances of an app such as "shop/db", ordered by their indexes. */
   async members(app: string): Promise<readonly Member[]> {
     const { instances = [], reservations = [] } = await this.#read<AppReport>(`/mesoctl/v1/apps/${app}`);
-    const members = instances.map(({ id, isLeader, isReady, phase, place, taskId }) => ({
-      index: reservations.find(({ instanceId }) => instanceId === id)?.memberIndex,
-      machine: this.#machines.find((name) => this.hostOf(name) === place?.host),
-      taskId,
-      isRunning: phase === 'running',
-      isReady,
-      isLeader: isLeader === true,
-    }));
+    const members = instances.map(({ id, isLeader, isReady, phase, place, taskId }) => {
+      const reservation = reservations.find(({ instanceId }) => instanceId === id);
+      return {
+        index: reservation?.memberIndex,
+        machine: this.#machines.find((name) => this.hostOf(name) === (place ?? reservation?.place)?.host),
+        taskId,
+        isRunning: phase === 'running',
+        isReady,
+        isLeader: isLeader === true,
+      };
+    });
     return members.sort((a, b) => (a.index ?? 0) - (b.index ?? 0));
   }
 
@@ -134,7 +140,7 @@ export class ReplicaSite {
   }
 
   /** Waits until a master schedules, and returns its machine. */
-  async leadingMachine(): Promise<string> {
+  async schedulerMachine(): Promise<string> {
     const { leader } = await this.#read<{ leader: string }>('/v2/leader');
     return assertPresent(
       MACHINES.find((name) => leader.startsWith(`${this.hostOf(name)}:`)),
@@ -142,10 +148,14 @@ export class ReplicaSite {
     );
   }
 
-  /** Makes the master of `machine` the leader. */
+  /** Makes the master of `machine` the leader and the scheduler. A scheduler moves only when its master stops. */
   async lead(machine: string): Promise<void> {
-    if ((await this.leadingMachine()) !== machine) await this.must('master transfer', masterOf(machine));
-    await this.cluster.until(`${machine} schedules`, async () => (await this.leadingMachine()) === machine);
+    await this.cluster.until(`${machine} leads and schedules`, async () => {
+      await this.must('master transfer', masterOf(machine));
+      const scheduler = await this.schedulerMachine();
+      if (scheduler !== machine) await this.cluster.daemon(masterOf(scheduler)).restart();
+      return scheduler === machine;
+    });
   }
 
   #read<T>(path: string): Promise<T> {

@@ -17,7 +17,7 @@ import { cgroupMount, killProcessesOf, removeCgroup, until } from '../harness/pr
 import type { MultihostCluster } from '../multihost/cluster.js';
 
 const DISK_MB = { master: 256, agent: 768 };
-const BOOT_ID = '/proc/sys/kernel/random/boot_id';
+export const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 
 export class Machines {
   #hasBooted = false;
