@@ -209,7 +209,10 @@ function findTargets(candidates: Candidates): readonly VolumeRow[] {
   const usable = instancesOf(
     owner.rows.filter((row) => isCurrent(row) || (row.state === 'importing' && row.insteadOf === undefined)),
   );
-  const lost = instancesOf(owner.rows.filter(({ state }) => state === 'lost'));
+  // The target of an unfinished move is no instance of its own, even after its agent is gone.
+  const isMoveTarget = ({ insteadOf }: VolumeRow) =>
+    insteadOf !== undefined && owner.rows.some(({ instanceId }) => instanceId === insteadOf);
+  const lost = instancesOf(owner.rows.filter((row) => row.state === 'lost' && !isMoveTarget(row)));
   const all = instancesOf([...lost, ...usable]);
   if (usable.length === 0) return lost;
   if (all.length === 1 || isShared(owner)) return usable;

@@ -2,6 +2,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { checkSeed } from './check-seed.js';
 import { loadModel, type Play } from './load-model.js';
+import type { Operator } from './operator.js';
 import type { ProjectFile } from './project-file.js';
 import { basicScenarioOf, type Step } from './scenario.js';
 
@@ -210,24 +211,24 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
   ],
   'holds an emptied volume for the earlier definition while the app moves to another volume': [
     deploy({ isPerInstance: true, isProtected: true }),
-    'app restart shop/db',
+    deploy({ hasWiki: true }),
     'erase',
     { do: 'project deploy --accept-data-risk', edit: { volume: 'other' } },
     { do: 'project deploy --force --accept-data-risk', edit: { volume: 'data' } },
+  ],
+  'restores no further instance for a move whose target was lost': [
+    deploy({ isPerInstance: true, hasWal: true }),
+    'volume backup shop',
+    'app wipe $INSTANCE',
+    'project stop shop',
+    'schedule',
+    { do: 'volume restore $INSTANCE --agent $AGENT', interruptAfter: 3 },
+    'gone',
   ],
   'reports the volume that a service leaves for one that has outlasted its project': [
     deploy(),
     'project delete shop',
     deploy({ volume: 'other' }),
-    deploy({ volume: 'data' }),
-  ],
-  'reports the volume that a service leaves for a restored one on which it has never run': [
-    deploy({ isPerInstance: true }),
-    'volume backup shop',
-    'rebuild',
-    'project deploy --no-start',
-    'volume restore shop',
-    { do: 'project deploy --accept-data-risk', edit: { volume: 'other' } },
     deploy({ volume: 'data' }),
   ],
 };
@@ -292,6 +293,24 @@ it.for([false, true])('does not hide an orphan when per_instance changes from %s
   const { error, transcript } = await play({ seed: 1, steps });
   expect(error, transcript.join('\n')).toBeUndefined();
 });
+
+it.for([false, true])(
+  'reports a return to a restored volume that never ran (per_instance: %s)',
+  async (isPerInstance) => {
+    const recovery = ['volume backup shop', 'rebuild', 'project deploy --no-start', 'volume restore shop'];
+    const steps: Step[] = [
+      deploy({ isPerInstance }),
+      ...recovery.map((one) => ({ do: one })),
+      { do: 'project deploy --accept-data-risk', edit: { volume: 'other' } },
+      deploy({ volume: 'data' }),
+    ];
+    const finish = async ({ services }: Operator) => {
+      const report = await services.problems(new AbortController().signal);
+      expect(report?.problems.map(({ code }) => code)).toContain('volume-abandoned');
+    };
+    expect((await play({ seed: 1, steps, finish })).error).toBeUndefined();
+  },
+);
 
 it('saves a copy before the advice after a snapshot restore overwrites it', async () => {
   const steps = [deploy(), ...['snapshot', ...MOVE, 'snapshot restore'].map((one) => ({ do: one }))];
