@@ -5,6 +5,8 @@ export interface VolumeListRow extends ListRow {
   /** The job that backs the volume up, and the start of the last run that saved it, in Unix ms. */
   readonly backup?: { readonly jobId: string; readonly lastAt?: number | undefined } | undefined;
   readonly reference: string;
+  /** For a volume that is named by a member's index, its name by the instance id, which links may use. */
+  readonly alias?: string | undefined;
   /** The ID of the app, or `/PROJECT:NAME` for a shared volume. Undefined for the volume of another framework. */
   readonly appId: string | undefined;
   /** The services that mount the volume, with an entry for each path. An orphan has the app that it belonged to. */

@@ -1,5 +1,7 @@
 /** Commands name the volume of a member by its index, and a restore gives each index its own backup. */
+import { Readable } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { watchVersion, withVersion } from '../../../src/cli/workloads/volume/archive-version.js';
 import type { VolumeReport } from '../../../src/services/api/reports.js';
 import { toVolumeRows } from '../../../src/views/fields/services/volume-rows.js';
 import { AgentVolumes } from '../../../src/views/operations/volumes/agent-volumes.js';
@@ -59,6 +61,14 @@ it.each([
   const request = { reference, agent: 'S2', isDestructive: false, signal: new AbortController().signal };
   const result = withImportTarget(request, catalog, async ({ replaced, row }) => `${row.id} replaces ${replaced?.id}`);
   expect(await result.catch(String)).toContain(expected);
+});
+
+it('carries the index in an export, even in that of an orphan without a version', async () => {
+  const { chunks, readOrigin } = watchVersion(
+    withVersion(Readable.from([Buffer.alloc(1024)]), undefined, undefined, 0),
+  );
+  await Readable.from(chunks).toArray();
+  expect(await readOrigin()).toEqual({ memberIndex: 0 });
 });
 
 /** Newest first. The letter of a backup names its instance. Member 0 was replaced, and member 1 has no backup. */

@@ -1,10 +1,11 @@
-/** Carries the version of a volume's data, and the time of its last write, in a comment at the start of its export. */
+/** Carries the version of a volume's data, the time of its last write and its member's index in a comment at the start of its export. */
 
 import { ByteReader } from '../../../runtime/archive/byte-reader.js';
 import { decompress, detectCompression } from '../../../runtime/archive/compression.js';
 import { parseTarHeader, TAR_BLOCK_BYTES } from '../../../runtime/archive/tar-header.js';
 import { encodeTarComment } from '../../../runtime/archive/tar-writer.js';
 import { readWrittenAt } from '../../../services/records/copies.js';
+import { parseMemberIndex } from '../../../services/spec/members.js';
 import type { ArchiveOrigin } from '../../../views/operations/volumes/newer-copies.js';
 import { type ArchivedVersion, readArchivedVersion } from '../../../wire/volume-transfer.js';
 
@@ -15,9 +16,11 @@ export async function* withVersion(
   archive: AsyncIterable<Buffer>,
   version: ArchivedVersion | undefined,
   writtenAt?: number,
+  memberIndex?: number,
 ) {
-  const json = JSON.stringify({ ...version, writtenAt });
-  let comment = (version ?? writtenAt) === undefined ? undefined : encodeTarComment(`mesoctl-data ${json}`);
+  const json = JSON.stringify({ ...version, writtenAt, memberIndex });
+  let comment =
+    (version ?? writtenAt ?? memberIndex) === undefined ? undefined : encodeTarComment(`mesoctl-data ${json}`);
   for await (const chunk of archive) {
     yield comment === undefined ? chunk : Buffer.concat([comment, chunk]);
     comment = undefined;
@@ -41,7 +44,8 @@ export function watchVersion(archive: AsyncIterable<Buffer>) {
     chunks: pass(),
     readOrigin: async (): Promise<ArchiveOrigin> => {
       const json = await readComment(decompress(replay(), detectCompression(head))).catch(() => undefined);
-      return { version: readArchivedVersion(json), writtenAt: readWrittenAt(json) };
+      const memberIndex = parseMemberIndex((json as ArchiveOrigin | undefined)?.memberIndex);
+      return { version: readArchivedVersion(json), writtenAt: readWrittenAt(json), memberIndex };
     },
   };
 }

@@ -51,9 +51,11 @@ export function exportVolume(
       const endsProblem = row.isLeftBehind && !(flags.live && (await agent.describe(row)).used_by);
       const copy = async (write: ChunkWriter) => {
         const body = addAbortSignal(transfer.signal, await agent.openExport(row, transfer.signal, maxPauseMs));
-        return copyArchive(transfer.count(withVersion(body, version, row.writtenAt)), write).catch((error: unknown) => {
-          throw error instanceof MesoError ? error : incompleteExportError(row, error);
-        });
+        return copyArchive(transfer.count(withVersion(body, version, row.writtenAt, row.memberIndex)), write).catch(
+          (error: unknown) => {
+            throw error instanceof MesoError ? error : incompleteExportError(row, error);
+          },
+        );
       };
       const bytes = await (file === '-'
         ? copy((chunk) => cluster.console.print(chunk))

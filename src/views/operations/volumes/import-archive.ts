@@ -47,7 +47,7 @@ export async function importArchive(
   );
   const { messages, row } = await handOverToApp(target, finish, archive, catalog);
   return {
-    messages,
+    messages: [...messages, ...warnOfOtherMember(row, archive)],
     result,
     row,
     summary: [...describeImport(row, result), ...(replace ? warnOfOverwrite(target.row, archive.version) : [])],
@@ -60,6 +60,16 @@ function findReplacedCopy(
   all: readonly VolumeRow[],
 ): VolumeRow | undefined {
   return replaced ?? (sharedVolumeIn(row) ? all.find((one) => isCurrent(one) && one.id !== row.id) : undefined);
+}
+
+function warnOfOtherMember(
+  { memberIndex: own, reference }: VolumeRow,
+  { memberIndex }: ArchiveOrigin,
+): readonly string[] {
+  if (own === undefined || memberIndex === undefined || own === memberIndex) return [];
+  return [
+    `Warning: ${reference} now has the data of member ${memberIndex}. If that data includes the member's identity, import the archive of member ${own} before it starts.`,
+  ];
 }
 
 function warnOfOverwrite(row: VolumeRow, archive: ArchivedVersion | undefined): readonly string[] {
@@ -81,11 +91,11 @@ async function handOverToApp(
   catalog: VolumeCatalog,
 ): Promise<{ readonly row: VolumeRow; readonly messages: readonly string[] }> {
   const { appId, instanceId } = row;
-  const { version: data, writtenAt } = archive;
+  const { memberIndex, version: data, writtenAt } = archive;
   const isMove =
     row.state === 'importing' || row.state === 'outdated' || row.mayBeOutdated === true || source !== undefined;
   if (appId === undefined || instanceId === undefined) return { row, messages: [] };
-  const request = { instanceId, insteadOf: source?.instanceId, volume: row.name, data, writtenAt };
+  const request = { instanceId, insteadOf: source?.instanceId, volume: row.name, data, writtenAt, memberIndex };
   const record = (isPartial: boolean) =>
     catalog.callServices((services, signal) => services.finishImport(appId, { ...request, isPartial }, signal));
   if (!isMove) {
@@ -122,8 +132,11 @@ async function handOverToApp(
       `Warning: ${replaced.host} is not connected, so a task may still run on the old copy. Make sure that the machine is off.`,
     );
   const all = await catalog.ofApp(appId);
-  messages.push(...warnOfNewerCopies(replaced ?? row, row, all, archive));
   const old = all.find(({ id }) => id === replaced?.id);
+  // The index of a member now names the new copy.
+  const previous =
+    old?.isNamedByIndex === false && replaced ? { ...replaced, reference: old.reference } : (replaced ?? row);
+  messages.push(...warnOfNewerCopies(previous, row, all, archive));
   if (old?.hasNewerWrites)
     messages.push(
       `Warning: ${describeNewerWrites(old, data)}, and has the only copy of those writes. To get them${old.state === 'lost' ? ' if its disk returns' : ''}, run: ${sh`mesoctl volume export ${old.reference} FILE`}`,

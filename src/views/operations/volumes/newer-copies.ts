@@ -12,6 +12,8 @@ export interface ArchiveOrigin {
   readonly version: ArchivedVersion | undefined;
   /** When the exported volume was last written, in Unix ms, if the archive says so. */
   readonly writtenAt?: number | undefined;
+  /** The member whose data the archive has, if it says so. */
+  readonly memberIndex?: number | undefined;
 }
 
 /**

@@ -66,7 +66,13 @@ export function filterRows<Row extends ListRow>(
 ): Omit<ListPayload<Row>, 'error'> {
   const wanted = text.trim().toLowerCase();
   const hasProblem = ({ severity }: Row) => severity !== 'normal';
-  const fitting = all.filter((row) => searchable.some((field) => String(row[field]).toLowerCase().includes(wanted)));
+  const fitting = all.filter((row) =>
+    searchable.some((field) =>
+      String(row[field] ?? '')
+        .toLowerCase()
+        .includes(wanted),
+    ),
+  );
   fitting.sort((a, b) => Number(hasProblem(b)) - Number(hasProblem(a)));
   const rows = fitting.slice(0, MAX_TABLE_ROWS);
   return { total: all.length, problems: all.filter(hasProblem).length, fitting: fitting.length, rows };

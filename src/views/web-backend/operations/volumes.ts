@@ -3,7 +3,13 @@ import { z } from 'zod';
 import { MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
 import { workloadName } from '../../../base/text/format.js';
-import { mountsOf, sortVolumes, toVolumeRows, type VolumeRow } from '../../fields/services/volume-rows.js';
+import {
+  instanceReference,
+  mountsOf,
+  sortVolumes,
+  toVolumeRows,
+  type VolumeRow,
+} from '../../fields/services/volume-rows.js';
 import { AgentVolumes } from '../../operations/volumes/agent-volumes.js';
 import { sendDismissal } from '../../operations/volumes/dismissal.js';
 import { withUsedBytes } from '../../operations/volumes/used-bytes.js';
@@ -29,7 +35,7 @@ export function subscribeToVolumes(
   context: BrowserClientContext,
   { all, text }: { readonly all: boolean; readonly text: string },
 ): BrowserSubscription {
-  const searchable = ['reference', 'usedBy', 'host', 'path', 'role', 'state'] as const;
+  const searchable = ['reference', 'alias', 'usedBy', 'host', 'path', 'role', 'state'] as const;
   const request = { part: 'volumes', text, all } as const;
   return createListSubscription<VolumeListRow>(context, { request, searchable }, async () => {
     const { rows } = await fetchVolumes(context, () => all);
@@ -47,6 +53,7 @@ export function subscribeToVolumes(
       return {
         key: keyOf(row),
         agentId,
+        alias: row.isNamedByIndex ? reference.replace(/^[^:]+/, instanceReference(row)) : undefined,
         appId,
         backup,
         deletion,

@@ -38,7 +38,9 @@ function VolumePage({ reference }: { readonly reference: string }) {
   // The activity outlives the row, because a restore onto another agent replaces the volume.
   const activity = useVolumeActivity(reference, mayBackUp && agent === '');
   if (payload === undefined) return <LoadingSkeleton lines={8} />;
-  const volume = payload.rows.find((row) => row.reference === reference && (agent === '' || row.agentId === agent));
+  const volume = payload.rows.find(
+    (row) => [row.reference, row.alias].includes(reference) && (agent === '' || row.agentId === agent),
+  );
   if (volume !== undefined) return <FoundVolume volume={volume} error={payload.error} activity={activity} />;
   return (
     <Page title={reference} crumbs={CRUMBS} command="mesoctl volume list">

@@ -112,6 +112,36 @@ describe.each([
   ['in a project', true],
   ['outside a project', false],
 ])('a member %s', (_where, isProject) => {
+  it('keeps its index in an orphan after a snapshot restore, and does not start empty beside it', async () => {
+    const db = new DataScenario({}, isProject);
+    const { world } = db;
+    world.clusterId = 'first';
+    db.takeOver();
+    const snapshot = new Map(world.stored);
+    const { instanceId, place } = db.member(1);
+    const agentId = db.freeAgentId;
+    db.change({ instances: 0 });
+    db.importOn(agentId, { insteadOf: instanceId });
+    db.wipe(instanceId);
+    db.change({ instances: 3 });
+    world.stored.clear();
+    for (const [key, record] of snapshot) world.stored.set(key, record);
+    world.clusterId = 'second';
+    world.restoreCount++;
+    db.takeOver();
+    // A project starts no task with data until it is deployed again.
+    if (isProject) db.request({ action: 'deploy', spec: project([dbService()]), prune: [], isStopped: false });
+    db.wipe(instanceId);
+    db.rest();
+    expect(db.members['db-1']).toBeUndefined();
+    expect((await db.listRows()).filter(({ state }) => state === 'orphaned')).toMatchObject([
+      { agentId, memberIndex: 1, isNamedByIndex: false },
+    ]);
+    const volume = db.importOn(place.agentId, {}, 1);
+    db.rest();
+    expect([db.member(1).place.volumes?.[0]?.id, db.data['db-1']]).toEqual([volume, volume]);
+  });
+
   it('cannot be deleted or moved while its agent is silent, even after a scale-down', () => {
     const db = new DataScenario({}, isProject);
     const { members } = db;
