@@ -371,7 +371,8 @@ export class ServicesState implements ServicesView {
 
   orphanedCopyOf(spec: AppSpec): OrphanedCopy | undefined {
     const { id, role } = spec;
-    if (!hasPersistentVolumes(spec) || !this.projects.get(projectNameOf(id) ?? '')?.[0].steps[id]) return undefined;
+    const waitsForData = spec.hasMembers ?? this.projects.get(projectNameOf(id) ?? '')?.[0].steps[id];
+    if (!hasPersistentVolumes(spec) || !waitsForData) return undefined;
     const own = this.reservations.of(id).filter((one) => isReservationRetained(one) && holdsData(one));
     // Only a snapshot restore forgets some of a service's instances and not the others.
     if (own.length >= (this.restoreRecord.hasCountedRestore ? Math.max(1, spec.instances) : 1)) return undefined;
