@@ -82,6 +82,19 @@ it('leads a name to running instances while none is ready, but not a VIP or a ro
   expect([cluster.tasksOf('/db').length, cluster.summary()]).toEqual([2, ['db:5432=1']]);
 });
 
+it.each([
+  ['is replaced', { cmd: 'good 2' }, 1],
+  ['is scaled to 0', { instances: 0 }, 0],
+])('keeps the name of a draining only instance only if a replacement follows: it %s', async (_, change, backends) => {
+  const cluster = new ScopeCluster();
+  await cluster.put('/db', { ...DB, upgradeStrategy: { minimumHealthCapacity: 0, maximumOverCapacity: 0 } });
+  await cluster.put('/db', change, 0);
+  cluster.advance(2_000);
+  const phases = [...cluster.view.instancesOf('/db').values()].map(({ phase }) => phase);
+  expect([phases.includes('stopping'), phases.includes('running')]).toEqual([true, false]);
+  expect(cluster.summary()).toEqual([`db:5432=${backends}`]);
+});
+
 it('gives a completed instance no traffic', async () => {
   const cluster = new ScopeCluster();
   await cluster.put('/db', { ...DB, restart: 'on-failure' });

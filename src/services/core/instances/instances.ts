@@ -255,11 +255,11 @@ export function killAfterDrain(
   context.setInstanceTimer(stopping.id, drainMs, () => killInstanceNow(context, appEntry, stopping));
 }
 
-export function drainMsOf({ app, instances, older }: AppEntry): number {
+export function drainMsOf({ app, older }: AppEntry): number {
   // A release may have moved the routes to another app just before the deletion.
   return app.isDeleting && (app.spec.routes ?? older[0]?.spec.routes) === undefined
     ? 0
-    : drainSecondsOf(app.spec, instances.size) * 1000;
+    : drainSecondsOf(app.spec) * 1000;
 }
 
 /** Returns the drain time for a stop that is immediate in Marathon. An ingress needs time to drop the backend. */

@@ -90,12 +90,23 @@ function addBackends(
   services: ReadonlyMap<string, ServiceBuilder>,
 ): void {
   let added = 0;
-  const backends = backendsOf(view, appId, id.name !== DEFAULT_SCOPE);
+  const isNamed = id.name !== DEFAULT_SCOPE;
+  const running = backendsOf(view, appId, isNamed);
+  const backends = isNamed && running.length === 0 ? lastBackendOf(view, appId) : running;
   for (const backend of backends.toSorted((a, b) => (a.instance.id < b.instance.id ? -1 : 1))) {
     // Stop at the limit: the scope will be truncated anyway, and instances times VIPs can reach many millions.
     if (added > SCOPE_WIRE_LIMITS.entries) return;
     for (const claim of scopeClaimsOf(backend.spec)) added += addBackend(services.get(claim.service), backend, claim);
   }
+}
+
+/** Returns an app's only instance while it stops for a replacement, because nothing else could take its connections. */
+function lastBackendOf(view: ServicesView, appId: string): readonly Backend[] {
+  const app = view.apps.get(appId);
+  if (app?.isDeleting !== false || app.spec.instances !== 1) return [];
+  return [...view.instancesOf(appId).values()].flatMap((one) =>
+    one.phase === 'stopping' && one.hasBeenReady === true ? (toPlacedBackend(view, one) ?? []) : [],
+  );
 }
 
 /** Returns the one backend of a name. A member has its name from its placement until its task exits, ready or not. */

@@ -57,6 +57,7 @@ import { ProbedTasks } from './probed-tasks.js';
 import { agentBlockingReason, ReservationIndex } from './reservation-index.js';
 import { isInventoryConfirmed, listVolumesOf, ReservationInventory } from './reservation-inventory.js';
 import {
+  hasUnfinishedImport,
   holdsData,
   isReservationLost,
   isReservationRetained,
@@ -373,7 +374,10 @@ export class ServicesState implements ServicesView {
     const { id, role } = spec;
     const waitsForData = spec.hasMembers ?? this.projects.get(projectNameOf(id) ?? '')?.[0].steps[id];
     if (!hasPersistentVolumes(spec) || !waitsForData) return undefined;
-    const own = this.reservations.of(id).filter((one) => isReservationRetained(one) && holdsData(one));
+    // An import may learn its member's index only when it finishes, so that member keeps waiting until then.
+    const own = this.reservations
+      .of(id)
+      .filter((one) => isReservationRetained(one) && holdsData(one) && !(spec.hasMembers && hasUnfinishedImport(one)));
     // Only a snapshot restore forgets some of a service's instances and not the others.
     if (own.length >= (this.restoreRecord.hasCountedRestore ? Math.max(1, spec.instances) : 1)) return undefined;
     const copies = findOrphans(this, id).filter((one) => one.role === role && !one.isPartial && one.volumes.length > 0);

@@ -145,7 +145,7 @@ const rollout = fields({
   deadline: key(duration, 'The update fails if this much time passes without a new instance becoming ready.'),
   drain: key(
     duration,
-    'Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes.',
+    'Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes or a `scope`.',
     '5s',
   ),
   on_failure: key(

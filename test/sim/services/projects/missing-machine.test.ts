@@ -1,4 +1,4 @@
-/** Tests releases of a service with volumes while one of its machines is down, and the stop of an only instance. */
+/** Tests releases of a service with volumes while one of its machines is down. */
 import { expect, it } from 'vitest';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { residentSpec } from '../resident-simulation.js';
@@ -30,15 +30,4 @@ it.each([
   sim.tellOf('a3');
   sim.run(60);
   expect(sim.commands).toEqual(Array(3).fill('serve 1'));
-});
-
-it('stops an only instance at once, but drains one that a scale-down removes', () => {
-  const sim = start({ instances: 2 });
-  sim.deploy(database('serve 1', { instances: 1 }));
-  sim.run(3);
-  expect(sim.commands).toEqual(['serve 1', 'serve 1']);
-  sim.finish();
-  sim.deploy(database('serve 2', { instances: 1 }));
-  sim.run(3);
-  expect(sim.commands).not.toContain('serve 1');
 });

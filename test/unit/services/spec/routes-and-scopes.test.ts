@@ -186,12 +186,10 @@ it('needs current masters for routes and scopes, and drains even an app that sto
     {},
     { routes: KEYS.routes },
     { scope: 'a' },
-    { scope: 'a', labels: { HAPROXY_GROUP: 'external' } },
-    { scope: 'a', instances: 2 },
     { scope: 'a', portDefinitions: [] },
     { ...KEYS, rollout: { drainSeconds: 1 } },
   ];
-  expect(cases.map((keys) => drainSecondsOf(app({ upgradeStrategy, ...keys })))).toEqual([0, 5, 0, 5, 5, 0, 1]);
+  expect(cases.map((keys) => drainSecondsOf(app({ upgradeStrategy, ...keys })))).toEqual([0, 5, 5, 0, 1]);
 });
 
 it('describes a deployment, in which an omitted key is removed', () => {
