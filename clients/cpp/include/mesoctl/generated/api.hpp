@@ -254,7 +254,7 @@ struct RolloutSpec {
   std::optional<std::string> min_healthy{};
   /// The update fails if this much time passes without a new instance becoming ready.
   std::optional<std::string> deadline{};
-  /// Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes. The default is `5s`.
+  /// Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes or a `scope`. The default is `5s`.
   std::optional<std::string> drain{};
   /// Selects what mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop. Values: none | pause | rollback.
   std::optional<std::string> on_failure{};

@@ -181,7 +181,7 @@ class RolloutSpec(TypedDict):
     deadline: NotRequired[str]
     """The update fails if this much time passes without a new instance becoming ready."""
     drain: NotRequired[str]
-    """Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes. The default is `5s`."""
+    """Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes or a `scope`. The default is `5s`."""
     on_failure: NotRequired[Literal["none", "pause", "rollback"]]
     """Selects what mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop."""
     on_secret_change: NotRequired[Literal["restart", "none"]]

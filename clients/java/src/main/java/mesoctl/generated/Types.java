@@ -388,9 +388,9 @@ public final class Types {
     public String deadline() { return readField("deadline", STRING); }
     /** The update fails if this much time passes without a new instance becoming ready. */
     public RolloutSpec deadline(String value) { set("deadline", value); return this; }
-    /** Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes. The default is <code>5s</code>. */
+    /** Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes or a <code>scope</code>. The default is <code>5s</code>. */
     public String drain() { return readField("drain", STRING); }
-    /** Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes. The default is <code>5s</code>. */
+    /** Sets how long an old instance keeps running after it is removed from routes and DNS, so that its open requests can finish. By default, an app without ports skips this wait. An app also skips the wait by default if its only instance must stop before the replacement starts. That second exception does not apply to apps with routes or a <code>scope</code>. The default is <code>5s</code>. */
     public RolloutSpec drain(String value) { set("drain", value); return this; }
     /** Selects what mesoctl does when an update fails. By default, mesoctl rolls back only if the new version is in a crash loop. */
     public String onFailure() { return readField("on_failure", STRING); }
