@@ -46,6 +46,7 @@ export interface AppFacts
     | 'deployments'
     | 'heldInstance'
     | 'lastFailure'
+    | 'leaderVacancy'
     | 'outdated'
     | 'ready'
     | 'reservations'

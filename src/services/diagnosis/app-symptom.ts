@@ -18,7 +18,7 @@ type Code = ServiceProblem['code'];
 const MAX_AGENTS = 20;
 const SHORTAGES: readonly Code[] = ['down', 'degraded'];
 const FAILED_DEPLOYMENTS: readonly Code[] = ['deployment-failed', 'rolled-back'];
-/** The problems that result from the state of an app's instances. Other problems are reported without evidence. */
+/** The problems that result from the state of an app's instances. Others, and any with its own advice, get no evidence. */
 const OF_INSTANCES: readonly Code[] = [
   ...SHORTAGES,
   ...FAILED_DEPLOYMENTS,
@@ -36,7 +36,7 @@ export interface FailureOrigin {
 }
 
 export function toAppSymptom(app: AppAssessment, problem: ServiceProblem, origin: FailureOrigin): Symptom | undefined {
-  if (!OF_INSTANCES.includes(problem.code)) return toSymptom(problem);
+  if (!OF_INSTANCES.includes(problem.code) || problem.advice !== undefined) return toSymptom(problem);
   if (isExpected(app, problem)) return undefined;
   const symptom = {
     ...toSymptom(problem),

@@ -2,7 +2,7 @@
 
 import { isRolloutActive } from '../records/apps.js';
 import { GRACE_MS } from '../records/grace-periods.js';
-import type { FailureStreak } from '../records/instances.js';
+import type { FailureStreak, LeaderVacancy } from '../records/instances.js';
 import type { Verdict } from '../records/verdict.js';
 import { type AppFacts, findObstacle } from './app-obstacle.js';
 import { type ExaminedApp, judgeApp } from './app-verdict.js';
@@ -18,6 +18,13 @@ export function assessApp(facts: AppFacts, now: number): AppAssessment {
   const app = { now, obstacle: findObstacle(facts, now), streak: findLongestStreak(facts, now), ...facts };
   const verdict = judgeApp(app);
   return Object.assign(app, { verdict, isShortageExpected: verdict.state !== 'failed' && isShortageExpected(app) });
+}
+
+/** Returns the app's vacancy once it has lasted longer than a handover. A planned handover gets more time. */
+export function findOverdueVacancy({ leaderVacancy, now, rollout, stopping }: ExaminedApp): LeaderVacancy | undefined {
+  const isPlanned = isRolloutActive(rollout) || Boolean(stopping?.length);
+  const graceMs = isPlanned ? GRACE_MS.shortage : GRACE_MS.handover;
+  return leaderVacancy && now - leaderVacancy.since >= graceMs ? leaderVacancy : undefined;
 }
 
 /**

@@ -10,6 +10,8 @@ export const GRACE_MS = {
   shortage: 60_000,
   /** The time without progress after which a rollout has stalled, and a slow launch or dependency is a symptom. */
   stalled: 5 * 60_000,
+  /** How long the members of an app may take to agree on a leader. */
+  handover: 15_000,
   /** How long an ingress may take to restart, or to find a new scheduler. */
   lostIngress: 20_000,
   /** How long a task failure is reported. */

@@ -1,6 +1,7 @@
 /** Adds warnings that do not affect an app's verdict to its explanation. Pure. */
 import { sh } from '../../base/text/shell-word.js';
 import { taskLogsCommand } from '../../services/api/messages/failure-remedy.js';
+import { explainVacancy } from '../../services/api/messages/leader-messages.js';
 import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
 import { describeSecretUpdate } from '../../services/api/messages/secret-messages.js';
 import { HELD_DATA_ADVICE } from '../../services/api/messages/symptom.js';
@@ -19,14 +20,22 @@ export function withAppWarnings(report: AppReport, explanation: WhyExplanation):
   const ofTasks = collectTaskWarnings(report).map(({ commands, message, remedy }) =>
     toEvidence(message, { text: remedy, commands }),
   );
-  const warnings = [explainProblem(report), ...ofTasks].filter((warning) => warning !== undefined);
+  const warnings = [explainMissingLeader(report), explainProblem(report), ...ofTasks].filter(
+    (warning) => warning !== undefined,
+  );
   const mayAdvise = report.verdict.advice === undefined || report.verdict.code === 'stabilizing';
   const result = withEvidence(explanation, ...warnings.map((one, at) => (mayAdvise && at === 0 ? one : one.summary)));
   return withEvidence(result, explainSecrets(report, result));
 }
 
-function explainProblem({ problem, rollout, spec, verdict }: AppReport): WhyExplanation | undefined {
-  if (problem === undefined) return undefined;
+function explainMissingLeader({ leaderVacancy, spec }: AppReport): WhyExplanation | undefined {
+  if (leaderVacancy === undefined) return undefined;
+  const { advice, cause } = explainVacancy(spec, leaderVacancy);
+  return toEvidence(`${cause}.`, advice);
+}
+
+function explainProblem({ leaderVacancy, problem, rollout, spec, verdict }: AppReport): WhyExplanation | undefined {
+  if (problem === undefined || (leaderVacancy && problem.code === 'degraded')) return undefined;
   if (verdict.state !== 'ok' && !isRequestProblem(problem) && problem.code !== 'second-writer') return undefined;
   const { name } = verdict.subject;
   const summary = `It ${problem.summary}${problem.cause ? `: ${simplifyFailureMessage(problem.cause)}` : '.'}`;

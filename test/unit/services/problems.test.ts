@@ -85,6 +85,7 @@ function viewOf({
     usage: new Map([['/web', { cpus: 0.25, mem_mb: 2, inactive_file_mb: 1 }]]),
     versionsOf: () => [app],
     awaySinceOf: () => undefined,
+    unreadySinceOf: () => undefined,
     rolloutOf: () => rollout && { to: VERSION, instancesBefore: 0, progressAt: NOW - 1_000, ...rollout },
     lockOf: () => undefined,
     waitOf: () => wait && { count: 1, since: NOW - 1_000, delayLeftMs: 0, offers: { rejects: [] }, ...wait },

@@ -10,7 +10,7 @@ import type { UnusedOffer } from '../../placement/placement.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { App, AppEvent, HostPathHomes, Rollout } from '../../records/apps.js';
 import type { Deletion } from '../../records/deletions.js';
-import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../records/instances.js';
+import type { EndedTask, Instance, LeaderVacancy, RecentAgent, TaskFailure } from '../../records/instances.js';
 import type { Project } from '../../records/projects.js';
 import type { LaunchQueueStatus } from '../../records/queues.js';
 import type {
@@ -85,6 +85,9 @@ export interface ServicesView {
   hasReadyInstance(appId: string): boolean;
   /** When this scheduler learned that the agent is not connected to the leading master, in Unix ms. Undefined if it is connected or unknown. */
   awaySinceOf(agentId: string): number | undefined;
+  /** When this scheduler saw the instance stop being ready, in Unix ms. Undefined if it is ready, or that was not seen. */
+  unreadySinceOf(instance: Pick<Instance, 'appId' | 'id'>): number | undefined;
+  leaderVacancyOf(appId: string): LeaderVacancy | undefined;
   /** A counter that increases whenever an agent disconnects or reconnects. */
   readonly awayRevision: number;
   /** Whether traffic should avoid the agent: it has disconnected, or is late to re-register after an election. */

@@ -62,6 +62,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     rollout,
     wait: view.waitOf(spec.id),
     lastFailure,
+    leaderVacancy: spec.leader && view.leaderVacancyOf(spec.id),
     requestFailure: spec.routes && requestFailureOf(view, app),
     awaitedSecret: findSecretAwaitedByApp(view, app),
     heldInstance: findHeldInstance(

@@ -57,12 +57,13 @@ export const summarizeInstances = cacheByRevision((view, appId, now: number): In
 });
 
 /**
- * Whether the app has no rollout and no recent failure, and has all its instances, each settled and up to date. Its
- * instances then cause no problem.
+ * Whether the app has no rollout and no recent failure, and has all its instances, each settled and up to date, and
+ * any leader that it needs. Its instances then cause no problem.
  */
 export function isAppSteady(view: ServicesView, { lastConfigChangeAt, spec }: App, now: number): boolean {
   const { id } = spec;
   if (view.rolloutOf(id) !== undefined || view.instancesOf(id).size < desiredInstancesOf(view, spec)) return false;
+  if (spec.leader && view.leaderVacancyOf(id)) return false;
   const failure = view.lastFailureOf(id);
   if (failure !== undefined && now - failure.at < GRACE_MS.recentFailure) return false;
   const isCurrent = (one: Instance) => one.configId === lastConfigChangeAt && isSettled(view, one, now);

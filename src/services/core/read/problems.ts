@@ -7,11 +7,12 @@ import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { describeLastWrite } from '../../api/messages/copy-messages.js';
+import { explainVacancy } from '../../api/messages/leader-messages.js';
 import { canNeverStart, describeWaitReason } from '../../api/messages/queue-messages.js';
 import { describeVolumeWait } from '../../api/messages/reservation-messages.js';
 import { describeSecretUpdate, describeUnavailableSecret } from '../../api/messages/secret-messages.js';
 import { isLiveInstance, isReadyInstance, listMissingInstances } from '../../diagnosis/app-obstacle.js';
-import type { AppAssessment } from '../../diagnosis/assess-app.js';
+import { type AppAssessment, findOverdueVacancy } from '../../diagnosis/assess-app.js';
 import { isInCrashLoop } from '../../diagnosis/failure-streak.js';
 import { type App, isRolloutActive } from '../../records/apps.js';
 import { latestWriteOf } from '../../records/copies.js';
@@ -60,7 +61,7 @@ const MAX_CAUSE_LENGTH = 300;
 const SHORT_UUID_LENGTH = 8;
 const URGENCY = Object.keys(SEVERITIES);
 
-type Diagnosis = Pick<ServiceProblem, 'code' | 'summary' | 'cause' | 'since'>;
+type Diagnosis = Pick<ServiceProblem, 'code' | 'summary' | 'cause' | 'since' | 'advice'>;
 
 export function appStatusOf(view: ServicesView, app: App, now: number): AppStatus {
   const assessed = assessmentOf(view, app, now);
@@ -123,27 +124,47 @@ function stateOf(assessed: AppAssessment): AppState {
   if (isFailing(assessed)) return 'failing';
   if (wait !== undefined) return 'waiting';
   if (assessed.spec.instances === 0) return 'suspended';
-  if (ready < wanted) return 'degraded';
+  if (ready < wanted || findOverdueVacancy(assessed)) return 'degraded';
   return outdated > 0 ? 'outdated' : 'running';
 }
 
 function diagnoseCapacity(view: ServicesView, app: App, assessed: AppAssessment): Diagnosis | undefined {
   const { isShortageExpected, obstacle, ready, wanted } = assessed;
-  if (!isFailing(assessed) && (ready >= wanted || isShortageExpected)) return undefined;
-  const since = listMissingInstances(assessed).reduce(
-    (first, instance) => Math.min(first, missingSince(view, instance)),
-    Number.POSITIVE_INFINITY,
-  );
   const count = `${ready} of ${formatCountWithNoun(wanted, 'instance')} ready`;
-  const details = { cause: obstacle?.cause, since: Number.isFinite(since) ? since : Date.parse(app.version) };
+  const vacancy = ready > 0 ? findOverdueVacancy(assessed) : undefined;
+  if (vacancy !== undefined)
+    return {
+      code: 'degraded',
+      summary: `has no leader: ${count}`,
+      since: vacancy.since,
+      ...explainVacancy(app.spec, vacancy),
+    };
+  if (!isFailing(assessed) && (ready >= wanted || isShortageExpected)) return undefined;
+  const details = { cause: obstacle?.cause, since: shortageSince(view, assessed) ?? Date.parse(app.version) };
   if (ready === 0) return { code: 'down', summary: `is down: ${count}`, ...details };
   if (isFailing(assessed)) return { code: 'failing', summary: `keeps failing: ${count}`, ...details };
   return { code: 'degraded', summary: `is degraded: ${count}`, ...details };
 }
 
-function missingSince(view: ServicesView, { health, phaseSince, place }: Instance): number {
-  const lastSuccessAt = health.find(({ isAlive }) => !isAlive)?.lastSuccessAt;
-  return lastSuccessAt ?? (place && view.awaySinceOf(place.agentId)) ?? phaseSince;
+/** Returns when the app lost its last ready instance if it is down, and its first one otherwise. */
+function shortageSince(view: ServicesView, assessed: AppAssessment): number | undefined {
+  const missing = listMissingInstances(assessed);
+  const losses = assessed.ready === 0 ? missing.flatMap((instance) => readinessLostAt(view, instance) ?? []) : [];
+  if (losses.length > 0) return losses.reduce((a, b) => Math.max(a, b));
+  const times = missing.map((one) => readinessLostAt(view, one) ?? lastPassOf(one) ?? one.phaseSince);
+  return times.length === 0 ? undefined : times.reduce((a, b) => Math.min(a, b));
+}
+
+function lastPassOf({ health }: Instance): number | undefined {
+  return health.find(({ isAlive }) => !isAlive)?.lastSuccessAt;
+}
+
+/** The instance of a disconnected agent is missing from then on, unless it has passed a check since. */
+function readinessLostAt(view: ServicesView, instance: Instance): number | undefined {
+  const seenAt = view.unreadySinceOf(instance);
+  const awaySince = instance.place && view.awaySinceOf(instance.place.agentId);
+  if (awaySince === undefined) return seenAt;
+  return Math.min(seenAt ?? Number.POSITIVE_INFINITY, Math.max(awaySince, lastPassOf(instance) ?? 0));
 }
 
 function diagnoseFailedDeployment({ rollout, verdict }: AppAssessment): Diagnosis | undefined {

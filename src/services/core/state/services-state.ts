@@ -8,7 +8,7 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { App, AppEvent, HostPathHomes, Rollout } from '../../records/apps.js';
 import { lastWriteOf, latestWriteOf, sortByLastWrite } from '../../records/copies.js';
 import { appIdFromInstanceId, uuidOf } from '../../records/instance-id.js';
-import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../records/instances.js';
+import type { EndedTask, Instance, LeaderVacancy, RecentAgent, TaskFailure } from '../../records/instances.js';
 import type { Project } from '../../records/projects.js';
 import type { FullAgents, LaunchQueueStatus } from '../../records/queues.js';
 import {
@@ -26,6 +26,7 @@ import type { UnreachableWriter } from '../../records/unreachable-writers.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
+import { memberNameOf } from '../../spec/members.js';
 import { RouteOwners } from '../../spec/network/route-owners.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { formatAutoscale } from '../../spec/rules/autoscale-rules.js';
@@ -281,6 +282,20 @@ export class ServicesState implements ServicesView {
 
   awaySinceOf(agentId: string): number | undefined {
     return this.awaySince.size === 0 ? undefined : this.awaySince.get(agentId);
+  }
+
+  unreadySinceOf({ appId, id }: Pick<Instance, 'appId' | 'id'>): number | undefined {
+    return this.#entries.get(appId)?.unreadySince.get(id);
+  }
+
+  leaderVacancyOf(appId: string): LeaderVacancy | undefined {
+    const appEntry = this.#entries.get(appId);
+    if (appEntry?.leaderlessSince === undefined) return undefined;
+    const passing = [...appEntry.leaderProbes].flatMap(([id, { hasPassed }]) => {
+      const index = hasPassed ? this.reservations.get(id)?.memberIndex : undefined;
+      return index === undefined ? [] : memberNameOf(appEntry.app.spec, index);
+    });
+    return { since: appEntry.leaderlessSince, passing: passing.sort() };
   }
 
   isAgentSuspect(agentId: string): boolean {

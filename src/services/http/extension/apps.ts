@@ -177,6 +177,7 @@ export function buildAppReport(view: ServicesView, app: App, now = Date.now()): 
     updateBlocker: app.spec.allAgents && view.updateBlockerOf(id),
     precedingRollout: app.precedingRollout,
     lastFailure: view.lastFailureOf(id),
+    leaderVacancy: app.spec.leader && view.leaderVacancyOf(id),
     wait: view.waitOf(id),
     secrets: appSecretStatuses(view, app),
     awaitedSecret: findSecretAwaitedByApp(view, app),

@@ -17,14 +17,14 @@ function file(given: Partial<AppSpec> = {}) {
   return project([owning('db', { data: 100 }, { ...keys, ...given })]);
 }
 
-function start(given: Partial<AppSpec> = {}, agents = ['a2', 'a3']) {
+function start(given: Partial<AppSpec> = {}, agents = ['a2', 'a3'], restMs = 600_000) {
   const world = new ProjectSimulation();
   for (const id of agents) world.addAgent(id);
   // A new term gets the whole list of agents.
   world.restart();
   world.deploy(file(given));
   world.run(60);
-  world.advance(600_000);
+  world.advance(restMs);
   const instanceOn = (host: string) =>
     assertPresent(
       [...world.core.view.instancesOf('/shop/db').values()].find(({ place }) => place?.host === host),
@@ -100,6 +100,71 @@ describe('a lost instance', () => {
     expect(world.release(file({ cmd: 'serve new' }))).not.toBe('succeeded');
     expect(why().summary).toContain('its volumes are on a3, which is unreachable');
     expect(why().first_step).toContain('2 other instances are ready');
+  });
+});
+
+describe('a lost member', () => {
+  const MEMBERS = { hasMembers: true } as const;
+
+  test('is replaced under its name by the advised commands', () => {
+    const { cutOff, instanceOn, report, symptom, why, world } = start(MEMBERS);
+    const { id } = instanceOn('a3');
+    const member = report().instances.find((one) => one.id === id)?.member ?? '';
+    const remove = `mesoctl volume delete shop/db/${member.at(-1)}`;
+    cutOff('a3');
+    expect(why().first_step).toMatch(new RegExp(`^2 other members are ready, and ${member} is(?!.*(restore|import))`));
+    expect(why().commands).toEqual(['mesoctl agent show a3', 'mesoctl agent gone a3', remove]);
+    world.markGone('a3');
+    world.advance(30_000);
+    expect(why().commands).toEqual([remove]);
+    expect(symptom()?.advice).toEqual({ text: expect.stringContaining(remove), commands: ['mesoctl why app shop/db'] });
+    expect(report().instances.find((one) => one.member === member)?.phase).toBe('waiting');
+    world.addAgent('a4');
+    world.ask({ type: 'kill', instances: [id], scale: false, wipe: true, force: false });
+    world.run(60);
+    expect(report().instances.find((one) => one.member === member)).toMatchObject({
+      isReady: true,
+      place: { host: 'a4' },
+    });
+  });
+
+  test('is restored if no other is ready', () => {
+    const { cutOff, why } = start(MEMBERS);
+    for (const host of ['a1', 'a2', 'a3']) cutOff(host);
+    expect(why().commands?.join()).toMatch(/^(?!.*volume delete).*volume import/);
+  });
+
+  test('that has no third machine is listed, and waits because of "unique"', () => {
+    const { report, why } = start(MEMBERS, ['a2'], 0);
+    expect(
+      report()
+        .instances.map(({ member, phase }) => `${member} ${phase}`)
+        .sort(),
+    ).toEqual(['db-0 running', 'db-1 running', 'db-2 waiting']);
+    expect(why().summary).toContain('"unique: hostname"');
+  });
+});
+
+describe('the start of a problem', () => {
+  test('is the first loss while the app is degraded, and the last one once it is down', () => {
+    const { failCheck, report, world } = start();
+    const times = ['a1', 'a2', 'a3'].map((host) => {
+      world.advance(60_000);
+      const at = world.unixMs;
+      failCheck(host);
+      world.advance(45_000);
+      return { at, since: report().problem?.since };
+    });
+    expect(times.map(({ since }) => since)).toEqual([times[0]?.at, times[0]?.at, times[2]?.at]);
+  });
+
+  test('is the disconnection of the agent, also after its task has become unreachable', () => {
+    const { cutOff, report, world } = start();
+    const since = world.unixMs;
+    world.tellOf('a3', { isAway: true });
+    world.advance(60_000);
+    cutOff('a3');
+    expect(report().problem).toMatchObject({ since });
   });
 });
 

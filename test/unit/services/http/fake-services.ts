@@ -106,6 +106,8 @@ export class FakeServices implements ActiveScheduler {
       watchBackends: () => ({ take: () => new Set(this.apps.keys()) }),
       awayRevision: 0,
       awaySinceOf: () => undefined,
+      unreadySinceOf: () => undefined,
+      leaderVacancyOf: () => undefined,
       versionsOf: (id) => this.versions.get(id) ?? [],
       rolloutOf: (id) => this.rollouts.get(id),
       lockOf: (id) => [...this.deployments.values()].find(({ affectedApps }) => affectedApps.includes(id))?.id,
