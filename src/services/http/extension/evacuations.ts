@@ -49,8 +49,7 @@ function* appTasksOn(view: ServicesView, permissions: Permissions, agentId: stri
     const missingMember = missing && (id === undefined ? 'another member' : missing);
     for (const instance of instances) {
       if (instance.phase === 'unreachable' || instance.phase === 'replaced') continue;
-      if (instance.phase === 'stopping')
-        yield { id, state: 'stopping', killInMs: killTimeOf(view, app, instance) - now };
+      if (instance.phase === 'stopping') yield { id, state: 'stopping', killInMs: killTimeOf(app, instance) - now };
       else if (app.spec.hasMembers === true)
         yield { id, state: 'movable', isMember: true, ...(missingMember ? { missingMember } : { shortfall }) };
       else if (reason !== undefined) yield { id, state: 'staying', reason, shortfall };
@@ -64,8 +63,8 @@ function describeDelay(view: ServicesView, app: App, now: number): string | unde
   return hold === undefined ? describeMissingInstances(view, app, now) : describeIngressHold(hold.ingress).cause;
 }
 
-function killTimeOf(view: ServicesView, { spec }: App, { phaseSince }: Instance): number {
-  return phaseSince + drainSecondsOf(spec, view.instancesOf(spec.id).size) * 1000;
+function killTimeOf({ spec }: App, { phaseSince }: Instance): number {
+  return phaseSince + drainSecondsOf(spec) * 1000;
 }
 
 function* jobTasksOn(jobs: JobsView, permissions: Permissions, agentId: string): Iterable<EvacuatedTask> {
