@@ -11,7 +11,7 @@ import type { ServicesContext } from '../step/context.js';
 
 type Stops = ReconcileDecision['end'];
 
-/** How often a waiting app checks whether a member has ended its crash loop, which no event reports. */
+/** How often a waiting app checks for the changes that cause no reconciliation: the end of a crash loop, or a first failed check. */
 const RECOVERY_CHECK_MS = 1_000;
 
 /** Returns the stops that may proceed. `isHeld` says whether an instance's replacement could not start. */
@@ -33,17 +33,19 @@ export function limitMemberStops(
   if (unrestricted.length > 0) return unrestricted;
   // The reconciler chooses within one configuration, but the leader must also wait for those of other configurations.
   const outdated = first.why === 'rollout' ? listOutdatedMembers(state, app) : [];
+  // A leader that fails its health check goes first, because no other member may stop meanwhile.
   const next = [first.instance, ...outdated].find(
     (one) =>
       one.phase === 'running' &&
       one.task !== undefined &&
-      !(one.isLeader && one.isReady && outdated.length > 1) &&
+      !(one.isLeader && one.isHealthy !== false && outdated.length > 1) &&
       !isHeld(one) &&
       findMissingMember(state, app, [one], now.unixMs) === undefined,
   );
   if (next !== undefined) return [{ instance: next, why: first.why }];
   context.awaitingAgents.add(app.spec.id);
-  if ([...instances.values()].some(({ failures, isReady }) => isReady && failures !== undefined))
-    context.reconcileLater(appEntry, RECOVERY_CHECK_MS);
+  const mayChange = ({ failures, isHealthy, isLeader, isReady, phase }: Instance) =>
+    isReady ? failures !== undefined : isLeader === true && phase === 'running' && isHealthy === undefined;
+  if ([...instances.values()].some(mayChange)) context.reconcileLater(appEntry, RECOVERY_CHECK_MS);
   return [];
 }

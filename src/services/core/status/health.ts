@@ -8,6 +8,7 @@
 
 import { shallowMerge } from '../../../base/merged.js';
 import { isUnlimitedGrace, quietSecondsOf } from '../../../wire/health-grace.js';
+import { agentCheckIndexOf } from '../../placement/task/check-targets.js';
 import {
   effectiveHealthChecks,
   type HealthResult,
@@ -16,7 +17,7 @@ import {
   taskIdOf,
 } from '../../records/instances.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
-import { effectiveRolloutPolicy, isAgentCheck, isResidentApp } from '../../spec/app-traits.js';
+import { effectiveRolloutPolicy, isAgentCheck, isResidentApp, isSchedulerCheck } from '../../spec/app-traits.js';
 import { isAgentDisconnected } from '../decisions/absent-agents.js';
 import { findRestartBlocker } from '../decisions/restart-blockers.js';
 import { publishFailedCheck } from '../events/health-check-events.js';
@@ -136,6 +137,18 @@ export function handleHealthCheckReport(
     if (context.state.probed.isCutOff) warnOfProber(context);
     updateReadiness(context, appEntry, next);
   }
+}
+
+/**
+ * Discards the results of the scheduler's probes, so that the instance is ready only after it has passed them again.
+ * The agent's result stays, because an agent reports only changes.
+ */
+export function withoutProbeResults(spec: AppSpec, instance: Instance): Instance {
+  const agentCheck = agentCheckIndexOf(spec, instance.place);
+  const isProbed = spec.healthChecks.map((definition, i) => isSchedulerCheck(definition) && i !== agentCheck);
+  if (!isProbed.includes(true)) return instance;
+  const health = instance.health.map((result, i) => (isProbed[i] ? NO_RESULT : result));
+  return { ...instance, health, isHealthy: undefined };
 }
 
 /** Whether a replacement for the instance could start. If not, an unhealthy task is left running, as it may recover. */

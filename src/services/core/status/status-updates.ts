@@ -50,7 +50,7 @@ import type { AppEntry } from '../state/app-entry.js';
 import { launchKeyOf } from '../state/launch-failures.js';
 import type { ServicesContext } from '../step/context.js';
 import { recordRefusal } from '../volumes/identities.js';
-import { handleHealthCheckReport, recordUnhealthyKill, updateReadiness } from './health.js';
+import { handleHealthCheckReport, recordUnhealthyKill, updateReadiness, withoutProbeResults } from './health.js';
 import {
   aggregatePodStatus,
   haveAllContainersReported,
@@ -206,8 +206,10 @@ function becomeRunning(context: ServicesContext, appEntry: AppEntry, before: Ins
     (isDeploying || isMoving) &&
     after.readiness === undefined &&
     after.hasBeenReady !== true;
+  // A member that was cut off may be far behind its peers, so its earlier results must not let another member stop.
+  const isReturningMember = before.phase === 'unreachable' && appEntry.app.spec.hasMembers === true;
   const running = put(context, appEntry, {
-    ...after,
+    ...(isReturningMember && app !== undefined ? withoutProbeResults(app.spec, after) : after),
     phase: 'running',
     // A takeover loads every placed instance as running, so the stored `phaseSince` is valid only if the instance has
     // been ready.
