@@ -343,10 +343,12 @@ function withUniqueRule({ instances, spec }: AppFacts, cause: string, advice: Ad
 
 /**
  * Finds an instance that fails a check or is being killed. The code is `unhealthy` only for a failed check of a task
- * that has been ready, while no change is in progress. Otherwise it is `starting`.
+ * that has been ready, while no change is in progress and no other member is starting. Otherwise it is `starting`.
  */
 function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec }: AppFacts): Obstacle | undefined {
-  const isChanging = isUnproven || rollout?.state === 'rolling' || rollout?.state === 'returning';
+  // The check of a member may need a quorum, and then fails until its peers have started.
+  const awaitsMember = spec.hasMembers === true && instances.some(({ hasBeenReady }) => hasBeenReady !== true);
+  const isChanging = isUnproven || awaitsMember || rollout?.state === 'rolling' || rollout?.state === 'returning';
   for (const instance of instances) {
     const { id, isReady, phase, place, task } = instance;
     // Report a kill before looking at failed checks, because the kill itself makes the checks fail.
