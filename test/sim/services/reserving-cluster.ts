@@ -84,9 +84,13 @@ export class ReservingCluster extends FakeCluster {
   }
 
   override loseAgent(id: string, standing: 'unreachable' | 'gone'): void {
+    this.rescindOffersOf(id);
+    super.loseAgent(id, standing);
+  }
+
+  rescindOffersOf(id: string): void {
     for (const [offerId, { agentId }] of this.#offered)
       if (agentId === id && this.#offered.delete(offerId)) this.scheduler?.rescinded(offerId);
-    super.loseAgent(id, standing);
   }
 
   override suppress(): void {

@@ -32,6 +32,14 @@ declare const linked: { boundary: Boundary; now: () => number };
 
 export const NO_TIMEOUT = new AbortController().signal;
 export const ADDRESS = { host: '127.0.0.1', port: 1 };
+export const COMMON_FLAGS = {
+  services: '127.0.0.1:1',
+  timeout: '30s',
+  detach: true,
+  json: false,
+  yes: true,
+  'no-input': true,
+};
 const PERMISSIONS = new Permissions(ANONYMOUS_CALLER, ALLOW_ALL_APPROVER, 'nobody');
 
 export class Boundary {

@@ -1,7 +1,15 @@
 /** Runs a seed, and shrinks its scenario if it fails. */
 import { scenarioOf } from './data-accidents.js';
 import type { Play } from './load-model.js';
-import type { Scenario, Step } from './scenario.js';
+
+interface EditingStep {
+  readonly edit?: object | undefined;
+}
+
+interface Sequence<Step> {
+  readonly seed: number;
+  readonly steps: readonly Step[];
+}
 
 /** Returns what the seed has covered. Rejects with the shortest sequence found that fails in the same way. */
 export async function checkSeed(play: Play, seed: number, draw = scenarioOf): Promise<ReadonlySet<string>> {
@@ -19,7 +27,12 @@ export async function checkSeed(play: Play, seed: number, draw = scenarioOf): Pr
   throw new Error(lines.join('\n'), { cause: error });
 }
 
-async function shrink(play: Play, { seed, steps }: Scenario, failure: string): Promise<Scenario> {
+/** Removes steps and edits while the sequence still has this failure. */
+export async function shrink<Step extends EditingStep>(
+  play: (sequence: Sequence<Step>) => Promise<{ readonly failure?: string }>,
+  { seed, steps }: Sequence<Step>,
+  failure: string,
+): Promise<Sequence<Step>> {
   let shortest = steps;
   for (let end = steps.length; end > 1; end -= 4) {
     const candidate = [...shortest.slice(0, Math.max(1, end - 4)), ...shortest.slice(end)];
@@ -39,7 +52,7 @@ async function shrink(play: Play, { seed, steps }: Scenario, failure: string): P
 }
 
 /** Yields replacements for a step: nothing, and then the step without one of its edits. */
-function* simplificationsOf(step: Step): Generator<readonly Step[]> {
+function* simplificationsOf<Step extends EditingStep>(step: Step): Generator<readonly Step[]> {
   yield [];
   const edits = Object.entries(step.edit ?? {});
   for (const at of edits.keys()) yield [{ ...step, edit: Object.fromEntries(edits.toSpliced(at, 1)) }];

@@ -22,7 +22,7 @@ function replaceMethod(file: string, method: string, parameter: string, name: ke
   return { file, from: `  ${method}(${parameter}`, to };
 }
 
-const BOUNDARY: readonly SourceChange[] = [
+export const BOUNDARY: readonly SourceChange[] = [
   replace('cli/shared/sessions/session.ts', 'async function', 'withSession'),
   replace('cli/workloads/image/call-agents.ts', 'async function', 'findAgents'),
   replace('cli/workloads/sandbox/save-file.ts', 'async function', 'saveFile'),
@@ -53,7 +53,7 @@ function memoize(file: string, name: string): SourceChange {
   return { file: `services/formats/native/${file}`, from: `export function ${name}(`, to };
 }
 
-const CACHES = [
+export const CACHES = [
   memoize('parse-document.ts', 'parseDocument'),
   memoize('print-document.ts', 'toNativeDocument'),
   memoize('read-document.ts', 'readNativeDocument'),

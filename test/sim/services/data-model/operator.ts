@@ -22,7 +22,7 @@ import type { ServicesEffect } from '../../../../src/services/core/protocol/prot
 import { uuidOf } from '../../../../src/services/records/instance-id.js';
 import { instanceReference, toVolumeRows, type VolumeRow } from '../../../../src/views/fields/services/volume-rows.js';
 import { matchVolumes } from '../../../../src/views/operations/volumes/volume-reference.js';
-import { ADDRESS, Boundary, NO_TIMEOUT } from './boundary.js';
+import { ADDRESS, Boundary, COMMON_FLAGS, NO_TIMEOUT } from './boundary.js';
 import { type Import, Oracle, Violation } from './oracle.js';
 import { type ProjectFile, toEarlierDocuments, toProjectDocument } from './project-file.js';
 import { Repository } from './repository.js';
@@ -34,14 +34,6 @@ const TEXT = { type: 'string' } as const;
 const OPTIONS = {
   ...{ agent: TEXT, confirm: TEXT, from: TEXT, replace: FLAG, finish: FLAG, force: FLAG, prune: FLAG },
   ...{ volumes: FLAG, 'no-start': FLAG, 'accept-data-risk': FLAG },
-};
-const COMMON_FLAGS = {
-  services: '127.0.0.1:1',
-  timeout: '30s',
-  detach: true,
-  json: false,
-  yes: true,
-  'no-input': true,
 };
 
 /** A refusal names a command, a flag or other arguments, unless there is nothing to do, or the file lacks a key. */
@@ -141,7 +133,7 @@ export class Operator {
 
   #createWorld(): World {
     const hosts = this.seed % 3 === 0 ? ['m1', 'm2', 'm3'] : ['m1', 'm2'];
-    return new World(this.seed++, hosts, this.oracle, this.#print, this.onEffect);
+    return new World(this.seed++, hosts, this.oracle, this.#print, { onEffect: this.onEffect });
   }
 
   async #dispatch(line: CommandLine): Promise<unknown> {

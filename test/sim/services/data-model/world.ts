@@ -12,6 +12,7 @@ import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';
 import { ROLE, volumeIdsIn } from '../reserving-cluster.js';
 import { ResidentSimulation } from '../resident-simulation.js';
+import type { ServicesSimulationOptions } from '../services-simulation.js';
 import { type IdentityFile, SimulatedDisk } from '../simulated-disks.js';
 import type { DeployedService, Oracle, Writer } from './oracle.js';
 import { BACKUP_SECRET, HOST_PATH, type Program } from './project-file.js';
@@ -29,6 +30,8 @@ export interface Machine {
   savedDisk?: ReadonlyMap<string, Pick<Directory, 'isEmptied' | 'rows'> & { readonly identity: IdentityFile }>;
 }
 
+export type WorldObserver = Pick<Oracle, 'check' | 'cloned' | 'dataLost' | 'machineLeft' | 'taskStarted' | 'write'>;
+
 /** Each pause of `rest` outlasts a release's stability period, and the scheduler's waits of one minute. */
 const PAUSE_MS = 61_000;
 /** Enough for three crashes and the rollback that follows. */
@@ -36,7 +39,7 @@ const MAX_PAUSES = 6;
 
 export class World extends ResidentSimulation {
   readonly machines: readonly Machine[];
-  readonly #oracle: Oracle;
+  readonly #oracle: WorldObserver;
   readonly #log: (line: string) => void;
   /** The effects that the machines have yet to see. */
   readonly #effects: ServicesEffect[];
@@ -52,13 +55,14 @@ export class World extends ResidentSimulation {
   constructor(
     seed: number,
     hosts: readonly string[],
-    oracle: Oracle,
+    oracle: WorldObserver,
     log: (line: string) => void,
-    onEffect?: (effect: ServicesEffect) => void,
+    { onEffect, ...hooks }: Pick<ServicesSimulationOptions, 'crashes' | 'onEffect' | 'onStep'> = {},
   ) {
     const [random, effects] = [seededRandom(seed), [] as ServicesEffect[]];
     const uuid = () => formatUuid(randomUuidBytes(random));
     super({
+      ...hooks,
       seed,
       core: { uuid },
       jobs: () => new JobScheduler({ random, nextDue }),
@@ -117,7 +121,7 @@ export class World extends ResidentSimulation {
   async rest(): Promise<void> {
     this.settle();
     for (let pauses = 0; pauses < MAX_PAUSES; pauses++) {
-      await this.#runBackups();
+      await this.runBackups();
       if (!this.#isBusy()) break;
       const before = this.#changes;
       this.skip(PAUSE_MS);
@@ -301,7 +305,7 @@ export class World extends ResidentSimulation {
     this.cluster.update(taskId, 'TASK_FAILED', { message: 'Command exited with status 1' });
   }
 
-  async #runBackups(): Promise<void> {
+  async runBackups(): Promise<void> {
     for (const [taskId, { machine, plan, task }] of this.#backups) {
       this.#backups.delete(taskId);
       if (!this.#isLive(taskId)) continue;
