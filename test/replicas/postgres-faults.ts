@@ -4,6 +4,8 @@ import { expect } from 'vitest';
 import { DB, expectSuccess, type PostgresShop, SERVICES, secondsOf } from './postgres-shop.js';
 
 const SAMPLE_INTERVAL_MS = 300;
+/** The `ttl` of the example's patroni.yaml. */
+const LEASE_MS = 20_000;
 
 export async function cutPower(shop: PostgresShop, machine: string): Promise<string> {
   const { site } = shop;
@@ -25,12 +27,12 @@ export async function cutPower(shop: PostgresShop, machine: string): Promise<str
   return `${pauses}; ready ${secondsOf(readyMs)} after the boot; after the boot, ${await shop.audit(bootedMs)}`;
 }
 
-/** Writes must resume while the machine is still isolated. */
+/** If the partition outlasts the lease, writes must resume before it ends. */
 export async function isolate(shop: PostgresShop, machine: string, durationMs: number): Promise<string> {
   const startedMs = Date.now();
   shop.site.isolate(machine);
   await sleep(durationMs);
-  await shop.untilWritten();
+  if (durationMs > LEASE_MS) await shop.untilWritten();
   shop.site.reconnect(machine);
   await untilReplicating(shop);
   return shop.audit(startedMs);
