@@ -216,6 +216,14 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     { do: 'project deploy --accept-data-risk', edit: { volume: 'other' } },
     { do: 'project deploy --force --accept-data-risk', edit: { volume: 'data' } },
   ],
+  'leaves an instance on its volume if a paused update has reached only another instance': [
+    deploy({ isPerInstance: true }),
+    'drain',
+    deploy({ volume: 'other' }),
+    'app scale shop/db 2',
+    'app scale shop/db 1',
+    'app pause shop/db',
+  ],
   'restores no further instance for a move whose target was lost': [
     deploy({ isPerInstance: true, hasWal: true }),
     'volume backup shop',

@@ -95,6 +95,8 @@ interface Start extends Writer {
   readonly row: number;
   /** True during a rolling update, in which the replicas of both definitions run and restart side by side. */
   readonly isOldReplica: boolean;
+  /** True if the task runs another definition than the deployed one. */
+  readonly isOld: boolean;
   readonly instances: number;
 }
 
@@ -115,6 +117,8 @@ export class Oracle {
   readonly #starts: Start[] = [];
   /** For each image and mount of a service: the value in use, followed by those that the operator has named since. */
   readonly #choices = new Map<string, readonly (number | string)[]>();
+  /** The volume that each instance last had at each path. */
+  readonly #lastOwnVolumes = new Map<string, string>();
   readonly #imageOfRow = new Map<number | undefined, number>();
   /** The volumes of which an instance may start empty, because the operator has deleted its data. */
   readonly #deleted = new Set<string>();
@@ -150,9 +154,10 @@ export class Oracle {
 
   taskStarted(writer: Writer, deployed: DeployedService | undefined): void {
     const { instances = 1, ...wanted } = deployed ?? {};
-    const isOldReplica = instances > 1 && JSON.stringify(wanted) !== JSON.stringify(writer.program);
+    const isOld = JSON.stringify(wanted) !== JSON.stringify(writer.program);
+    const isOldReplica = instances > 1 && isOld;
     const mounts = writer.mounts.map((mount) => ({ ...mount, found: mount.directory.rows }));
-    this.#starts.push({ ...writer, mounts, instances, isOldReplica, row: this.#append(writer) });
+    this.#starts.push({ ...writer, mounts, instances, isOld, isOldReplica, row: this.#append(writer) });
   }
 
   /** Lets a running task write a row. */
@@ -515,7 +520,12 @@ export class Oracle {
       )
         this.#hasSwitched = true;
       if (!start.isOldReplica) this.#remembered.add(key);
-      if (!start.isOldReplica && !this.#choose(key, volume))
+      // An instance that an update has not reached stays on its own volume, although another instance has switched.
+      const ownKey = `${directory.instance} ${path}`;
+      const isUnmoved = start.isOld && this.#lastOwnVolumes.get(ownKey) === volume;
+      const staysBehind = isUnmoved && !this.#choices.get(key)?.includes(volume);
+      if (directory.instance !== undefined) this.#lastOwnVolumes.set(ownKey, volume);
+      if (!start.isOldReplica && !staysBehind && !this.#choose(key, volume))
         throw new Violation('starts on its volume', `${service} has returned to ${volume}=[${found}] unasked`);
       const isSharedWithNewImage = start.isOldReplica && directory.instance === undefined;
       if (!isImageChosen && !isSharedWithNewImage && (this.#imageOfRow.get(found.at(-1)) ?? 0) > image)
