@@ -10,7 +10,7 @@ import { execa } from 'execa';
 import { assertPresent } from '../../src/base/assert.js';
 import type { AppReport } from '../../src/services/api/reports.js';
 import type { CliResult } from '../e2e/cli-process.js';
-import { builderEnvironment } from '../harness/builders.js';
+import { builderEnvironment, writeFiles } from '../harness/builders.js';
 import { projectRoot } from '../harness/process.mjs';
 import { AGENTS, MASTERS, MultihostCluster } from '../multihost/cluster.js';
 import { BOOT_ID, Machines } from '../year/machines.js';
@@ -79,13 +79,21 @@ export class ReplicaSite {
     return stdout;
   }
 
-  /** Gives the builder an image with the files of a tar archive, so that `FROM name` needs no registry. */
-  async addBaseImage(name: string, rootArchive: string): Promise<void> {
+  /** Gives the builder an image with the files of tar archives, so that `FROM name` needs no registry. */
+  async addBaseImage(name: string, ...rootArchives: readonly string[]): Promise<void> {
     const buildah = (...args: string[]) => execa('buildah', args, { env: this.#builderEnv });
     const { stdout: container } = await buildah('from', 'scratch');
-    await buildah('add', container, rootArchive, '/');
+    await buildah('add', container, ...rootArchives, '/');
     await buildah('config', '--env', 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', container);
     await buildah('commit', '--rm', container, name);
+  }
+
+  /** Like `addBaseImage`, for archives in memory. */
+  async addLayeredImage(name: string, layers: readonly Buffer[]): Promise<void> {
+    const files = Object.fromEntries(layers.map((layer, index) => [`${index}.tar`, layer]));
+    const directory = this.cluster.path('layers', name);
+    writeFiles(directory, files);
+    await this.addBaseImage(name, ...Object.keys(files).map((file) => join(directory, file)));
   }
 
   /** Copies a folder of the checkout, such as "examples/postgres-ha", and returns the path of the copy. */
