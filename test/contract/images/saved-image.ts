@@ -15,16 +15,19 @@ export interface ImageParts {
   readonly config?: object;
   readonly created?: string;
   readonly architecture?: string;
+  /** One entry for each layer. Without it, podman cannot build more than one step on the image. */
+  readonly history?: readonly object[];
 }
 
 export function configOf({
   architecture = OWN_ARCHITECTURE,
   config = {},
   created = '2024-01-02T03:04:05Z',
+  history,
   layers,
 }: ImageParts): Buffer {
   const rootfs = { type: 'layers', diff_ids: layers.map(digestOf) };
-  return Buffer.from(JSON.stringify({ architecture, os: 'linux', created, config, rootfs }));
+  return Buffer.from(JSON.stringify({ architecture, os: 'linux', created, config, rootfs, history }));
 }
 
 /** Returns the files of a `docker save` archive. `images` is keyed by image name. */
