@@ -73,7 +73,7 @@ export function planVolumes(
       const isReplaced = !isPerInstance && shared === undefined && !mounts.some((one) => one.name === atPath?.name);
       const hidden = ofOther ?? (isReplaced ? atPath : undefined);
       if (hidden !== undefined)
-        errors.push({ at: ['services', service, ...at], why: hidesData(project, name, hidden, existing) });
+        errors.push({ at: ['services', service, ...at], why: hidesData(project, service, name, hidden, existing) });
       else if (sharesNone && keys.per_instance !== true && (kind === 'job' || service !== users[0]?.service))
         errors.push({ at: ['services', service, ...at], why: NO_SHARED_VOLUMES });
     }
@@ -168,6 +168,7 @@ function instanceVolumesOf(current: ProjectSpec | undefined): readonly OwnVolume
  */
 function hidesData(
   project: ProjectDocument,
+  user: string,
   volume: string,
   hidden: ExistingVolume,
   all: readonly OwnVolume[],
@@ -177,6 +178,9 @@ function hidesData(
   const cause = `this mount would be empty, because the volume "${name}" belongs to the instances of ${app}`;
   if (name !== volume)
     return `${cause}. To keep its data, name the project's volume "${name}". To start empty, deploy without this mount first`;
+  const keys = project.services[user];
+  if (keys !== undefined && 'members' in keys && keys.members !== undefined)
+    return `${cause}. Members cannot be renamed: keep the name "${service}", and add further names with "aliases"`;
   const own = all.filter((one) => one.name === name && one.service === service);
   // Commands first match a relative name against the ends of app ids, so an ambiguous name needs a leading slash.
   const target = `${all.some((one) => one.service === project.name) ? '/' : ''}${project.name}:${name}`;

@@ -26,6 +26,13 @@ test.each<[string, object, object, RegExp]>([
   ['a volume on each agent', { place: { agentId: 'n3', host: 'n3' } }, {}, /^$/],
   ['a spare beside a volume', { isSpare: true }, {}, /^$/],
   ['an outdated copy beside a volume', { isOutdated: true }, {}, /^$/],
+  [
+    'members that were placed before',
+    {},
+    { hasMembers: true, constraints: [['hostname', 'UNIQUE']] },
+    /only new volumes/,
+  ],
+  ['members that may share an agent', {}, { hasMembers: true }, /^$/],
   ['a rule that allows two on an agent', {}, { constraints: [['hostname', 'MAX_PER', '2']] }, /^$/],
 ])('checks the spread of replicas with %s', (_, third, keys, expected) => {
   const on = (host: string) => ({ state: 'created', place: { agentId: host, host } });

@@ -9,7 +9,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { formatContainerTaskId, parseTaskId } from '../../../services/records/instance-id.js';
 import { absoluteId } from '../../../services/spec/app-id.js';
-import { findAppAndInstance } from '../../../views/fields/services/app-name.js';
+import { findAppAndInstance, resolveMemberIndex } from '../../../views/fields/services/app-name.js';
 import type { LabelledTaskId } from '../../../views/fields/services/log-tasks.js';
 import {
   findNewlyFailedTask,
@@ -57,7 +57,7 @@ export function showAppLogs(target: string, flags: AppLogFlags): Promise<number>
     const report = await withinTimeout(timeoutMs, 'the app', (signal) => session.services.app(app.id, signal));
     if (report === undefined) throw new MesoError('NOT_FOUND', `app "${workloadName(app.id)}" no longer exists`);
     refuseUnknownContainer(report, flags.container);
-    const source = new AppLogSource(session, report, instance, flags.container);
+    const source = new AppLogSource(session, report, resolveMemberIndex(report, instance), flags.container);
     return printLogs(flags.previous === true ? { list: (out) => source.listPrevious(out) } : source, flags, session);
   });
 }

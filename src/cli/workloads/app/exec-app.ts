@@ -4,7 +4,7 @@ import { MesoError } from '../../../base/error.js';
 import { workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import { findAppAndInstance, instanceUuid } from '../../../views/fields/services/app-name.js';
+import { findAppAndInstance, instanceUuid, resolveMemberIndex } from '../../../views/fields/services/app-name.js';
 import { INSTANCE_LABEL_LENGTH } from '../../../views/fields/services/log-tasks.js';
 import { instanceTaskId, refuseUnknownContainer } from '../../../views/fields/services/pod-containers.js';
 import { replaceControlChars } from '../../../views/text/width.js';
@@ -44,7 +44,7 @@ export async function findAppContainer(
     return { report: (await services.app(app.id, signal)) ?? app, intended: instance };
   });
   refuseUnknownContainer(report, container);
-  const chosen = chooseInstance(report, intended);
+  const chosen = chooseInstance(report, resolveMemberIndex(report, intended));
   const taskReference = { reference: instanceTaskId(chosen, container), framework: undefined };
   const task = await findContainer(taskReference, cluster).catch((error) => {
     throw translateTaskNotFoundError(error, chosen);

@@ -90,7 +90,13 @@ function describeUnchanged(report: AppReport): DescribedChange {
  * only counted. Returns '' if there are none.
  */
 export function formatAppSpecDiff(before: AppSpec, after: AppSpec): string {
-  const [old, now] = [comparedFieldsOf(before), comparedFieldsOf(after)];
+  // The key `members` hides defaults from the printed form, so its change is compared without it.
+  const isAdoption = before.hasMembers !== after.hasMembers;
+  const fieldsOf = (spec: AppSpec): Readonly<Record<string, unknown>> =>
+    isAdoption
+      ? { ...comparedFieldsOf({ ...spec, hasMembers: undefined }), members: spec.hasMembers && spec.instances }
+      : comparedFieldsOf(spec);
+  const [old, now] = [fieldsOf(before), fieldsOf(after)];
   const changed = Object.keys({ ...old, ...now }).filter((key) => !isDeepEqual(old[key], now[key]));
   const words = changed.slice(0, MAX_CHANGES).map((key) => describeField(key, old[key], now[key]));
   const more = changed.length > MAX_CHANGES ? ` and ${changed.length - MAX_CHANGES} more` : '';

@@ -1,8 +1,13 @@
 /** Resolves app names: the full ID, the ID without its leading slash, or a unique path suffix. */
+
 import { MesoError } from '../../../base/error.js';
 import { workloadName } from '../../../base/text/format.js';
 import { findNearest } from '../../../base/text/nearest.js';
+import { sh } from '../../../base/text/shell-word.js';
+import type { AppReport } from '../../../services/api/reports.js';
+import { uuidOf } from '../../../services/records/instance-id.js';
 import { absoluteId } from '../../../services/spec/app-id.js';
+import { memberNameOf, parseMemberIndex } from '../../../services/spec/members.js';
 
 const MAX_SHOWN = 5;
 
@@ -78,4 +83,14 @@ export interface DisplayedHost {
 /** Returns the host for connections and constraints, for which a display name does not work. */
 export function advertisedHostOf({ advertisedHost, host }: DisplayedHost): string {
   return advertisedHost ?? host;
+}
+
+/** Replaces a member's index, the INSTANCE of APP/INSTANCE, by the UUID of its instance. Throws NOT_FOUND. */
+export function resolveMemberIndex({ id, instances = [], spec }: AppReport, instance: string | undefined) {
+  const index = spec.hasMembers && parseMemberIndex(instance);
+  if (index === undefined) return instance;
+  const found = instances.find(({ member }) => member === memberNameOf(spec, index));
+  if (found !== undefined) return uuidOf(found.id);
+  const name = workloadName(id);
+  throw new MesoError('NOT_FOUND', `${name} has no member ${index}`, { suggestions: [sh`mesoctl app show ${name}`] });
 }

@@ -77,7 +77,9 @@ function unconfirmedStopWarning({
 
 /** Warns if instances have their own volumes on one agent, because the default spread is only a preference. */
 function sharedAgentWarning({ reservations = [], spec }: AppReport): TaskWarning | undefined {
-  const isChosen = spec.hasMembers === true || spec.constraints.some(([field]) => /^@?hostname$/.test(field));
+  // Volumes stay where they are when a definition gains `unique`, so that rule can be violated.
+  const isUnique = spec.constraints.some(([, operator]) => operator === 'UNIQUE');
+  const isChosen = !isUnique && (spec.hasMembers ?? spec.constraints.some(([field]) => /^@?hostname$/.test(field)));
   if (isChosen || volumeKindOf(spec) !== 'own' || spec.sharedVolumes !== undefined) return undefined;
   const used = reservations.filter(({ isOutdated, isSpare, state }) => state === 'created' && !isSpare && !isOutdated);
   const byAgent = [...groupBy(used, ({ place }) => place.agentId).values()];
@@ -86,7 +88,9 @@ function sharedAgentWarning({ reservations = [], spec }: AppReport): TaskWarning
   return {
     code: 'volumes-on-one-agent',
     message: `${others.length + 1} of ${used.length} instances have their volumes on ${replaceControlChars(first.place.host)}, so they fail together.`,
-    remedy: 'If they are replicas of each other, move a volume to another agent, and then set "unique: hostname".',
+    remedy: isUnique
+      ? 'The key "unique" places only new volumes, so move one of them to another agent.'
+      : 'If they are replicas of each other, move a volume to another agent, and then set "unique: hostname".',
     commands: ['mesoctl volume list'],
   };
 }

@@ -1,4 +1,4 @@
-// The plan of a release says which instances with volumes stop together.
+// What the plan of a release says about replicas: which of them stop together, and how members change.
 import { expect, it } from 'vitest';
 import { ProjectCluster } from './project-cluster.js';
 
@@ -30,6 +30,21 @@ it('leaves out the services that needs puts in order, also through a third', () 
   const summaries = summariesOf({ a: db, web, b: { ...db, needs: { web: 'ready' } }, c: db });
   expect(summaries.a).toMatch(/ as c\.$/);
   expect(summaries.b).toMatch(/ as c\.$/);
+});
+
+it('lists only real changes when a service adopts members, and refuses to rename them', () => {
+  const project = (name: string, keys: object) => ({
+    kind: 'project',
+    name: 'shop',
+    volumes: { data: { size: '1G', per_instance: true } },
+    services: { [name]: { ...db, scope: 'shop', volumes: { data: 'data' }, ...keys } },
+  });
+  const cluster = new ProjectCluster();
+  cluster.deploy(project('db', { instances: 3, unique: 'hostname' }));
+  expect(cluster.deploy(project('db', { members: 3 })).services[0]?.summary).toMatch(
+    /^members none -> 3, health, rollout\. Restarts 3 members/,
+  );
+  expect(cluster.errorsOf(project('pg', { members: 3 }))).toEqual([expect.stringContaining('keep the name "db"')]);
 });
 
 it('says that members restart one at a time', () => {
