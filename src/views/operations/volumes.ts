@@ -83,7 +83,13 @@ function volumesOfAgent({
   });
 }
 
-export function volumeInUseError({ appId, reference, state }: VolumeRow, user = 'a task'): MesoError {
+export function volumeInUseError(row: VolumeRow, user = 'a task'): MesoError {
+  const { agentId, appId, isNamedByIndex, reference, state } = row;
+  if (isNamedByIndex === true && state === 'in-use') {
+    const advice = 'To keep the other members running, drain its agent. To stop them all, scale the app to 0';
+    const suggestions = [sh`mesoctl agent drain ${agentId}`];
+    return new MesoError('REFUSED', `the volume ${reference} is in use by its member. ${advice}`, { suggestions });
+  }
   const [project] = sharedVolumeIn({ appId })?.split(':') ?? [];
   const stop = project === undefined ? sh`app scale ${workloadName(appId ?? '')} 0` : sh`project stop ${project}`;
   const advice = project === undefined ? '' : `. ${ADVICE_TO_STOP_RUNS}, and its project`;

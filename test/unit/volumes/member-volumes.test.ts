@@ -10,6 +10,7 @@ import { withImportTarget } from '../../../src/views/operations/volumes/import-t
 import { planRestore } from '../../../src/views/operations/volumes/restore-plan.js';
 import type { VolumeCatalog } from '../../../src/views/operations/volumes/volume-catalog.js';
 import { matchVolumes } from '../../../src/views/operations/volumes/volume-reference.js';
+import { volumeInUseError } from '../../../src/views/operations/volumes.js';
 import type { Snapshot } from '../../../src/wire/backup-snapshot.js';
 import { residentSpec } from '../../sim/services/resident-simulation.js';
 
@@ -33,6 +34,14 @@ function catalogOf(volumes: readonly VolumeReport[], instances = 0) {
     callServices: (call: (client: object) => unknown) => call(services),
   } as unknown as VolumeCatalog;
 }
+
+it('suggests stopping only the member whose volume is in use', () => {
+  const rows = toVolumeRows([volume('a', 0, { state: 'in-use' }), volume('b', undefined, { state: 'in-use' })]);
+  expect(rows.map((row) => volumeInUseError(row).suggestions)).toEqual([
+    ['mesoctl agent drain S1'],
+    ['mesoctl app scale db 0'],
+  ]);
+});
 
 it('reads a small number as an index only for an app with members', () => {
   const outdated = volume('1ccccccc', 1, { isNamedByIndex: false, state: 'outdated' });
