@@ -9,7 +9,7 @@ export const REQUIRED_COVERAGE: readonly string[] = [
   ...['finished drain', 'failed drain', 'cancelled drain', 'drain --now', 'two drains', 'drain beside a release'],
   ...['drain of two members', 'drain of the leader'],
   ...['agent gone', 'volume delete', 'start after a deletion'],
-  ...['volume import', 'start on a moved volume', 'volume restore', 'rebuild', 'start on a recovered volume'],
+  ...['volume import', 'volume restore', 'rebuild', 'start on a copy'],
   'snapshot restore',
   ...['two members pass', 'the name leaves a silent holder', 'the name stays with a silent holder'],
   ...['the name stays with a stopping holder', 'the name stays with an unreachable holder'],

@@ -78,7 +78,7 @@ export class Operator {
   rebuildCluster(): void {
     const { elapsedMs } = this.cluster;
     this.note('rebuild');
-    this.oracle.clusterLost();
+    this.oracle.clusterLost([...this.cluster.databases.tasks.values()]);
     this.#boundary.world = new MemberCluster(++this.seed, this.oracle, this.#print);
     this.cluster.skip(elapsedMs + 60_000);
   }

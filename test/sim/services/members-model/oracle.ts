@@ -99,8 +99,7 @@ export class Oracle {
     if (before !== undefined && directory.rows.length === 0)
       throw new Violation('an index belongs to the data', `${name} starts empty, but has data on ${before.host}`);
     if (directory.rows.length === 0 && this.#authors.includes(name)) this.covered.add('start after a deletion');
-    if (before !== undefined && before.host !== host) this.covered.add('start on a moved volume');
-    if (before === undefined && directory.rows.length > 0) this.covered.add('start on a recovered volume');
+    if (before !== undefined && before !== directory) this.covered.add('start on a copy');
     directory.rows = [...directory.rows, this.#authors.push(name) - 1];
     this.#data.set(name, directory);
     this.#known.set(task.id, { task });
@@ -113,8 +112,9 @@ export class Oracle {
     if (!(await send()) && name !== undefined && directory !== undefined) this.#data.set(name, directory);
   }
 
-  clusterLost(): void {
-    this.#data.clear();
+  /** The backup has the data of the members that were running, so only the others may start empty. */
+  clusterLost(running: readonly MemberTask[]): void {
+    for (const name of this.#data.keys()) if (!running.some((task) => task.name === name)) this.#data.delete(name);
     this.#known.clear();
     this.#setHolder(undefined);
     this.#snapshot = undefined;
